@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import type { Sample, TransferMethod } from './handoff/methods.ts';
 import type { MediumResult } from './handoff/table.ts';
-import type { Sample, TransferMethod } from './handoff/ways.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -38,7 +38,7 @@ else await compare(Number(values.size), Number(values.rounds), values.on.split('
 async function compare(size: number, rounds: number, on: string[]): Promise<void> {
   // Import these lazily. The sender and the receiver also run this file, and their memory is
   // measured.
-  const { handoff, pipe, ssh } = await import('./handoff/ways.ts');
+  const { handoff, pipe, ssh } = await import('./handoff/methods.ts');
   const { table } = await import('./handoff/table.ts');
   const { MIB } = await import('./handoff/data.ts');
   const keys = await mkdtemp(join(tmpdir(), 'covey-bench-'));

@@ -4,7 +4,7 @@
 import puppeteer from 'puppeteer-core';
 import { sleep } from '../src/lib/sleep.ts';
 import { serveUi } from '../src/ui/server.ts';
-import { fakeCluster, fakeDesk } from '../test/support/made-up-desk.ts';
+import { fakeCluster, fakeDesk } from '../test/support/fake-cluster.ts';
 import { markdown } from './markdown.ts';
 import { quantile } from './statistics.ts';
 

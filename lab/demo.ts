@@ -7,7 +7,7 @@ import { asCoveyError } from '../src/lib/errors.ts';
 import { createWebUiAccess } from './demo/browser.ts';
 import { type GuestBook, runDeploySteps } from './demo/deploys.ts';
 import { runMoveSteps } from './demo/moves.ts';
-import { log, printSummary } from './demo/stage.ts';
+import { log, printSummary } from './demo/steps.ts';
 import { root } from './settings.ts';
 
 async function main(): Promise<void> {

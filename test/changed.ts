@@ -15,7 +15,7 @@ const ALWAYS_RUN = ['test/unit/docs/'];
 
 const SOURCES = /[.](?:tsx?|mjs)$/;
 /** The importers of this file start the CLI as a process, so they do not import its sources. */
-const CLI_RUNNER = 'test/integration/cli/runs.ts';
+const CLI_RUNNER = 'test/integration/cli/run-cli.ts';
 
 const gitLines = async (...git: string[]) =>
   (await run(['git', ...git], { cwd: root })).split('\n').filter(Boolean);

@@ -13,9 +13,9 @@ import { ensureDocker } from '../lab/host/engine.ts';
 import { down, prepare } from '../lab/lab.ts';
 import { run as output } from '../lab/run.ts';
 import { testsOfChanges } from './changed.ts';
+import { listTestResources } from './leftovers.ts';
 import { expectedDurations } from './sharding/durations.ts';
 import { filesOfShard, parseShard, SHARD_VARIABLE, type Shard } from './sharding/shards.ts';
-import { listTestResources } from './traces.ts';
 
 const reportSchema = z.object({
   numPassedTests: z.number(),

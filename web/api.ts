@@ -1,4 +1,4 @@
-import { t } from './say.ts';
+import { t } from './i18n.ts';
 
 /** An error returned by the API, or a failure to reach it. */
 export class ApiError extends Error {

@@ -1,21 +1,13 @@
 import { useState } from 'preact/hooks';
 import type { AppReply__Output as AppReply } from '../src/generated/covey/v1/AppReply.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../src/generated/covey/v1/SnapshotsReply.ts';
+import type { UiAction } from './actions.ts';
 import { callApi } from './api.ts';
-import { ComposeFiles } from './app/definition.tsx';
+import { ComposeFiles } from './app/compose-files.tsx';
 import { Timeline } from './app/timeline.tsx';
+import { ErrorAlert } from './error-alert.tsx';
 import { describeMember, isMasterLost, serviceKeyOf } from './facts.ts';
 import { FileBrowser, shortVolumeName } from './files.tsx';
-import { InlineCode } from './inline-code.tsx';
-import { LiveLogs } from './logs.tsx';
-import { ProblemFix, ProblemMessage } from './problem-text.tsx';
-import { listProblems } from './problems.ts';
-import { rich, t, translateTerm } from './say.ts';
-import { type ClusterState, useFetched } from './state.ts';
-import { Terminal, type TerminalTarget } from './terminal.tsx';
-import { type AppTraffic, RequestCharts, UsageCharts, useTraffic } from './traffic.tsx';
-import { ErrorAlert } from './trouble.tsx';
-import type { UiAction } from './wanted.ts';
 import {
   appTitleOf,
   formatCount,
@@ -26,7 +18,15 @@ import {
   operationLinkOf,
   parseDeployDate,
   safeSiteUrl,
-} from './words.ts';
+} from './format.ts';
+import { rich, t, translateTerm } from './i18n.ts';
+import { InlineCode } from './inline-code.tsx';
+import { LiveLogs } from './logs.tsx';
+import { ProblemFix, ProblemMessage } from './problem-text.tsx';
+import { listProblems } from './problems.ts';
+import { type ClusterState, useFetched } from './state.ts';
+import { Terminal, type TerminalTarget } from './terminal.tsx';
+import { type AppTraffic, RequestCharts, UsageCharts, useTraffic } from './traffic.tsx';
 
 /** A certificate that expires this soon should have been renewed, and is shown as a warning. */
 const EXPIRY_WARNING_MS = 7 * 86_400_000;

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { t } from './say.ts';
+import { t } from './i18n.ts';
 
 /** A time series. A negative value means unknown and leaves a gap in the line. */
 export interface Curve {

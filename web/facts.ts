@@ -4,8 +4,8 @@ import type { Node__Output as Node } from '../src/generated/covey/v1/Node.ts';
 import type { ServiceUse__Output as ServiceUse } from '../src/generated/covey/v1/ServiceUse.ts';
 import type { StatusReply__Output as Status } from '../src/generated/covey/v1/StatusReply.ts';
 import type { VolumeStatus__Output as Volume } from '../src/generated/covey/v1/VolumeStatus.ts';
-import { t, translateTerm } from './say.ts';
-import { formatRelativeTime, formatSize, formatTime } from './words.ts';
+import { formatRelativeTime, formatSize, formatTime } from './format.ts';
+import { t, translateTerm } from './i18n.ts';
 
 /**
  * The containers and volumes that the nodes report, indexed by app because each render makes

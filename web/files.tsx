@@ -2,9 +2,9 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FileEntry__Output as FileEntry } from '../src/generated/covey/v1/FileEntry.ts';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../src/generated/covey/v1/HeldSnapshot.ts';
 import { ApiError, decodeBase64, streamApi } from './api.ts';
-import { t } from './say.ts';
-import { ErrorAlert } from './trouble.tsx';
-import { formatDateTime, formatSize } from './words.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { formatDateTime, formatSize } from './format.ts';
+import { t } from './i18n.ts';
 
 /** Returns the name of a volume as written in the compose file, without the project prefix. */
 export const shortVolumeName = (volume: string) => volume.slice(volume.indexOf('_') + 1);

@@ -1,11 +1,11 @@
 import type { HistoryReply__Output as HistoryReply } from '../src/generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../src/generated/covey/v1/PastOperation.ts';
 import { callApi } from './api.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { appLinkOf, formatDateTime, formatTimeSpan, operationLinkOf } from './format.ts';
+import { t, translateTerm } from './i18n.ts';
 import { InlineCode } from './inline-code.tsx';
-import { t, translateTerm } from './say.ts';
 import { useFetched } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
-import { appLinkOf, formatDateTime, formatTimeSpan, operationLinkOf } from './words.ts';
 
 /** Shows the recent operations on all apps, newest first. */
 export function HistoryPage() {

@@ -1,9 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogsEvent__Output as LogsEvent } from '../src/generated/covey/v1/LogsEvent.ts';
 import type { ApiError } from './api.ts';
-import { locale, t } from './say.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { locale, t } from './i18n.ts';
 import { followStream } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
 
 interface Line {
   id: number;

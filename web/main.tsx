@@ -1,19 +1,19 @@
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { WhoAmIReply__Output as WhoAmI } from '../src/generated/covey/v1/WhoAmIReply.ts';
-import { ActionDialog } from './act.tsx';
+import { ActionDialog } from './action-dialog.tsx';
+import type { UiAction } from './actions.ts';
 import { CONNECTION_LOST, callApi, isServedByNode, isSignedIn, signOut, storeKeyFromUrl } from './api.ts';
 import { AppPage } from './app.tsx';
 import { ClusterPage } from './cluster/cluster.tsx';
+import { ErrorAlert } from './error-alert.tsx';
 import { HistoryPage } from './history.tsx';
+import { LANGUAGES, language, saveLanguage, t } from './i18n.ts';
 import { OperationPage } from './operation.tsx';
 import { RunningOperations } from './running.tsx';
-import { LANGUAGES, language, saveLanguage, t } from './say.ts';
 import { SignIn, SignInCallback } from './sign-in.tsx';
 import { followLive, useCluster, useFetched, useIsOutdated, useRoute } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
 import { UsersPage } from './users.tsx';
-import type { UiAction } from './wanted.ts';
 
 const PAGES = { '': t('Cluster'), history: t('History'), users: t('Users') } as const;
 /** The roles that may manage users. `peer` is a node's own certificate, which has full access. */

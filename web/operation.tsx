@@ -2,13 +2,13 @@ import { useEffect, useState } from 'preact/hooks';
 import type { HistoryReply__Output as HistoryReply } from '../src/generated/covey/v1/HistoryReply.ts';
 import type { UiOperation } from '../src/ui/operations.ts';
 import { type ApiError, CONNECTION_LOST, callApi } from './api.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { appLinkOf, formatDateTime } from './format.ts';
 import { OperationLink } from './history.tsx';
+import { t } from './i18n.ts';
 import { describeProgress, OperationOutput, OperationSteps, operationTitleOf } from './running.tsx';
-import { t } from './say.ts';
 import { followStream, useFetched } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
 import { Warnings } from './warnings.tsx';
-import { appLinkOf, formatDateTime } from './words.ts';
 
 /** After these errors the steps may still arrive, from another peer or once the plan exists. */
 const RETRYABLE_CODES = [CONNECTION_LOST, 'unavailable', 'not-found'];

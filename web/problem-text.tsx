@@ -1,6 +1,6 @@
+import { appLinkOf } from './format.ts';
 import { InlineCode } from './inline-code.tsx';
 import type { ListedProblem } from './problems.ts';
-import { appLinkOf } from './words.ts';
 
 /** A problem's message. With `linksApp`, the name of its app links to the app's page. */
 export function ProblemMessage({ text, problem, linksApp = false }: ListedProblem & { linksApp?: boolean }) {

@@ -3,11 +3,11 @@ import type { UiOperation } from '../src/ui/operations.ts';
 import type { DrillLoadSeries } from '../src/workflows/drill.ts';
 import { type ApiError, callApi } from './api.ts';
 import { Charts } from './chart.tsx';
-import { rich, t, translateTerm } from './say.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { formatCount, formatNumber, formatTimeSpan, operationLinkOf } from './format.ts';
+import { rich, t, translateTerm } from './i18n.ts';
 import { useOperations } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
 import { Warnings } from './warnings.tsx';
-import { formatCount, formatNumber, formatTimeSpan, operationLinkOf } from './words.ts';
 
 /**
  * How long a successful operation stays visible. One that failed, has warnings or is a drill stays

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type ApiError, callApi, signIn, signOutReason, waitForToken } from './api.ts';
-import { rich, t } from './say.ts';
-import { ErrorAlert } from './trouble.tsx';
+import { ErrorAlert } from './error-alert.tsx';
+import { rich, t } from './i18n.ts';
 
 /** The single sign-on provider, if one is configured, and the origins on which it can be used. */
 interface SignInMethods {

@@ -6,7 +6,7 @@ import type { NodesReply__Output as NodesReply } from '../src/generated/covey/v1
 import type { StatusReply__Output as Status } from '../src/generated/covey/v1/StatusReply.ts';
 import type { UiOperation } from '../src/ui/operations.ts';
 import { type ApiError, CONNECTION_LOST, callApi, streamApi } from './api.ts';
-import { parseRoute } from './words.ts';
+import { parseRoute } from './format.ts';
 
 /** The most recently fetched state of the cluster. */
 export interface ClusterState {

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, callApi, decodeBase64, streamApi } from './api.ts';
-import { t } from './say.ts';
-import { ErrorAlert } from './trouble.tsx';
+import { ErrorAlert } from './error-alert.tsx';
+import { t } from './i18n.ts';
 
 /** The container in which to open a shell. */
 export interface TerminalTarget {

@@ -2,12 +2,12 @@ import { useRef, useState } from 'preact/hooks';
 import type { TrafficReply__Output as TrafficReply } from '../src/generated/covey/v1/TrafficReply.ts';
 import { callApi } from './api.ts';
 import { Charts } from './chart.tsx';
+import { ErrorAlert } from './error-alert.tsx';
 import { computeCpuPercent, createTimeLabels, toRequestRates } from './facts.ts';
+import { formatCount, formatNumber, formatSize, formatTimeSpan } from './format.ts';
+import { t } from './i18n.ts';
 import { InlineCode } from './inline-code.tsx';
-import { t } from './say.ts';
 import { type Fetched, useFetched } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
-import { formatCount, formatNumber, formatSize, formatTimeSpan } from './words.ts';
 
 /** The requests to an app and the resource usage of its containers. */
 export interface AppTraffic extends Fetched<TrafficReply> {

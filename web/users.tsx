@@ -5,11 +5,11 @@ import type { TokensReply__Output as TokensReply } from '../src/generated/covey/
 import type { User__Output as User } from '../src/generated/covey/v1/User.ts';
 import type { UsersReply__Output as UsersReply } from '../src/generated/covey/v1/UsersReply.ts';
 import { type ApiError, callApi } from './api.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { formatCount, formatDateTime } from './format.ts';
+import { rich, t, translateTerm } from './i18n.ts';
 import { InlineCode } from './inline-code.tsx';
-import { rich, t, translateTerm } from './say.ts';
 import { refreshAll, useFetched } from './state.ts';
-import { ErrorAlert } from './trouble.tsx';
-import { formatCount, formatDateTime } from './words.ts';
 
 /**
  * The roles that can be selected, with their descriptions. A tenant needs quotas and is added with

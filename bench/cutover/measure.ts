@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { openDrillLanes } from '../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../src/drill/load.ts';
-import { openDrillLanes } from '../../src/drill/look.ts';
 import type { DrillSample } from '../../src/drill/report.ts';
 import type { Scenario } from './stage.ts';
 

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import * as lab from '../../lab/lab.ts';
 import { until } from '../../lab/run.ts';
 import { identify } from '../../src/app/identity.ts';
-import type { DrillTarget } from '../../src/drill/connections/asker.ts';
+import type { DrillTarget } from '../../src/drill/connections/client.ts';
 import type { Cleanup } from '../routes/cleanup.ts';
 
 const NODES = ['node1', 'node2', 'node3'] as const;

@@ -9,8 +9,8 @@ import { startTestEngine, type TestEngine } from '../../test/support/engines.ts'
 import { startSshd } from '../../test/support/sshd.ts';
 import { MIB } from './data.ts';
 import type { ImageReport } from './image-sides.ts';
+import { type Sample, sideCommand, sideEnvironment } from './methods.ts';
 import type { MediumResult } from './table.ts';
-import { type Sample, sideCommand, sideEnvironment } from './ways.ts';
 
 /** The sizes of the base image and of the app's own layer. */
 const BASE_MIB = 700;

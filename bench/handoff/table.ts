@@ -1,6 +1,6 @@
 import { median } from '../statistics.ts';
 import { MIB } from './data.ts';
-import type { Sample, TransferMethod } from './ways.ts';
+import type { Sample, TransferMethod } from './methods.ts';
 
 /**
  * The samples of each method on one medium (disk, tmpfs or images), in the order of measurement.

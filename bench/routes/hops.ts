@@ -2,9 +2,9 @@ import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { viewOf } from '../../src/cluster/view.ts';
 import { createApplier } from '../../src/proxy/applier.ts';
-import { type HttpRequest, httpGet, waitForResponse } from './ask.ts';
 import type { Cleanup } from './cleanup.ts';
 import { controlsOf, startNodeProxies } from './containers.ts';
+import { type HttpRequest, httpGet, waitForResponse } from './http.ts';
 import { hostOf, keyOf, makeApps, recordOf } from './records.ts';
 import { type Stage, UPSTREAM } from './stage.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { waitForResponse } from './ask.ts';
+import { waitForResponse } from './http.ts';
 import { cpuOf, waitUntilIdle } from './process.ts';
 import { type BenchApp, hostOf, SELF } from './records.ts';
 import { OTHERS, type Stage, UPSTREAM } from './stage.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { waitForResponse } from './ask.ts';
+import { waitForResponse } from './http.ts';
 import { switchMaster } from './latency.ts';
 import { cpuOf, memoryOf, waitUntilIdle } from './process.ts';
 import { hostOf } from './records.ts';

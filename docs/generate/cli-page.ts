@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { exitStatusesByCommand, exitTable } from '../../src/cli/exit.ts';
 import { loadProgram } from '../../src/cli/program.ts';
-import { cliVariables } from '../../src/config/caller.ts';
+import { cliVariables } from '../../src/config/cli-environment.ts';
 import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
 const intro = `# CLI reference

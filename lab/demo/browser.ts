@@ -1,5 +1,5 @@
 import { address, exec } from '../lab.ts';
-import { expect } from './stage.ts';
+import { expect } from './steps.ts';
 
 const USER = 'demo';
 

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { publish, up } from '../lab.ts';
-import { covey, expect, log, queryJson, requestVia, runStep, SITE } from './stage.ts';
+import { covey, expect, log, queryJson, requestVia, runStep, SITE } from './steps.ts';
 
 /** The demo's guest book app: its source directory and its state so far. */
 export interface GuestBook {

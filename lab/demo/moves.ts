@@ -1,7 +1,7 @@
 import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
 import { deploy, expectNotes, type GuestBook, postNote } from './deploys.ts';
-import { covey, expect, measureLongestWait, queryJson, runStep, SITE, until } from './stage.ts';
+import { covey, expect, measureLongestWait, queryJson, runStep, SITE, until } from './steps.ts';
 
 interface Volume {
   app: string;

@@ -5,6 +5,8 @@ import type { MigrateRequest__Output as MigrateRequest } from '../generated/cove
 import type { PlanRequest__Output as PlanRequest } from '../generated/covey/v1/PlanRequest.ts';
 import type { PushInput__Output as PushInput } from '../generated/covey/v1/PushInput.ts';
 import { CoveyError } from '../lib/errors.ts';
+import type { Tenant, UserRole } from './people.ts';
+import { isRepositoryAllowed } from './repositories.ts';
 import {
   filterAppsForTenant,
   filterClusterEventForTenant,
@@ -17,10 +19,8 @@ import {
   filterStatusForTenant,
   filterVolumesForTenant,
   MAX_LIST_LIMIT,
-} from './cuts.ts';
-import type { Tenant, UserRole } from './people.ts';
-import { isRepositoryAllowed } from './repositories.ts';
-import type { TenantView, TenantViewApp } from './sight.ts';
+} from './response-filters.ts';
+import type { TenantView, TenantViewApp } from './tenant-view.ts';
 
 /** The request and response types of each call of the Cluster service. */
 type Calls = {

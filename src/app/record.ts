@@ -6,8 +6,8 @@ import { cronSchema, updateSchema } from './definition/cron.ts';
 import { followingSchema } from './definition/following.ts';
 import { scheduleSchema } from './definition/schedules.ts';
 import { takeoverSchema } from './definition/takeover.ts';
-import { outsideSchema } from './outside.ts';
-import { previewSchema } from './trial.ts';
+import { outsideSchema } from './outside-resources.ts';
+import { previewSchema } from './preview.ts';
 
 /** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
 const text = z.string();

@@ -6,7 +6,7 @@ import { cronSchema, updateSchema } from './definition/cron.ts';
 import { followingSchema } from './definition/following.ts';
 import { hostNeedsSchema } from './definition/host-needs.ts';
 import { takeoverSchema } from './definition/takeover.ts';
-import { outsideSchema } from './outside.ts';
+import { outsideSchema } from './outside-resources.ts';
 
 const volume = z.object({
   /** The name in the compose file. */

@@ -20,7 +20,7 @@ import { asCoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
 import { problemText } from '../lib/problem.ts';
 import { type SecretId, secretPathOf } from '../secrets/cipher.ts';
-import { secretIdOf } from '../secrets/kept.ts';
+import { secretIdOf } from '../secrets/stored-secret.ts';
 import type { Vault } from '../secrets/vault.ts';
 import { createKeyedLock } from '../volumes/keyed-lock.ts';
 import type { BackupClockCheck } from './backup.ts';

@@ -1,4 +1,4 @@
-import type { ResticRepository } from './place.ts';
+import type { ResticRepository } from './repository.ts';
 import { resticFailureOf } from './restic-errors.ts';
 import type { ResticProcess } from './restic-process.ts';
 

@@ -10,7 +10,7 @@ import { execa } from 'execa';
 import { z } from 'zod';
 import { abortError, streamSettings } from '../lib/command.ts';
 import { readJson } from '../lib/json.ts';
-import { type ResticRepository, sshHostArguments, urlWithRestAccount } from './place.ts';
+import { type ResticRepository, sshHostArguments, urlWithRestAccount } from './repository.ts';
 import {
   classifyResticFailure,
   isPermanentResticError,

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
-import { type VolumeEntry, withAtLeastOneChunk } from '../volumes/look.ts';
-import type { ResticRepository } from './place.ts';
+import { type VolumeEntry, withAtLeastOneChunk } from '../volumes/read-path.ts';
+import type { ResticRepository } from './repository.ts';
 import { isBackupStoreFull, resticFailureOf } from './restic-errors.ts';
 import {
   createResticLockWaiter,

@@ -8,10 +8,10 @@ import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
 import { appBackupsOf, type BackupClockCheck, expiredBackupIds } from './backup.ts';
 import { unusedImageBackups } from './images.ts';
-import { readVerifiedBackupTime } from './proofs.ts';
 import type { Restic, ResticOptions, ResticSnapshot } from './restic.ts';
 import { isBackupStoreFull } from './restic-errors.ts';
 import { type BackupStore, type BackupStoreSettings, CLUSTER_APP_NAME, consulDataTag } from './store.ts';
+import { readVerifiedBackupTime } from './verification-state.ts';
 
 /**
  * Applies the retention patterns. It never removes the newest backup of an app, the last verified

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { runCommand } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
-import { type ResticRepository, sftpTarget } from './place.ts';
+import { type ResticRepository, sftpTarget } from './repository.ts';
 import { redactRepositorySecrets } from './restic-process.ts';
 
 /**

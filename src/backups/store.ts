@@ -8,7 +8,7 @@ import type { Kv } from '../consul/kv.ts';
 import { parseInterval, parseRetention } from '../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Vault } from '../secrets/vault.ts';
-import { assertBackupStoreUrl } from './place.ts';
+import { assertBackupStoreUrl } from './repository.ts';
 import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from './restic.ts';
 import { resticFailureOf } from './restic-errors.ts';
 

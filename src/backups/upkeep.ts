@@ -5,7 +5,7 @@ import type { AcquireLock } from '../consul/lock.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { backoffDelay } from '../lib/retry.ts';
-import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from './last.ts';
+import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from './backup-state.ts';
 import type { Restic } from './restic.ts';
 import type { BackupRetention } from './retention.ts';
 import type { BackupStore } from './store.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { loadCliEnvironment } from '../config/caller.ts';
+import { loadCliEnvironment } from '../config/cli-environment.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { hasCode, readIfExists, writeNewFile } from '../lib/files.ts';
 import { formatPeerTarget, parsePeerTarget } from '../rpc/dial.ts';

@@ -1,15 +1,15 @@
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { loadCliEnvironment } from '../config/caller.ts';
+import { loadCliEnvironment } from '../config/cli-environment.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { formatPeerTarget, parsePeerTarget } from '../rpc/dial.ts';
 import { clusterMethods } from '../rpc/proto.ts';
-import { loadKeysForToken } from './by-token.ts';
 import { assertCanSaveToken, forgetCluster, saveCluster, selectedClusterName } from './clusters.ts';
+import { readHiddenInput } from './hidden-input.ts';
 import { isJson } from './options.ts';
 import { print, printJson, sanitizeLine } from './output.ts';
 import { connectToServingPeer, interruptible } from './session.ts';
-import { readHiddenInput } from './unseen.ts';
+import { loadKeysForToken } from './token-keys.ts';
 
 const help = `
 Reads the token from \`COVEY_TOKEN\`, from standard input or from a prompt. The

@@ -14,7 +14,7 @@ const json = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined)
 try {
   const only = selectedCommand(args.slice(2), json);
   // The package also runs on Node 20, where the commands need polyfills.
-  if (Number.parseInt(process.versions.node, 10) < 24) await import('./older-node.ts');
+  if (Number.parseInt(process.versions.node, 10) < 24) await import('./polyfills.ts');
   const program = await loadProgram({ json, only });
   await program.parseAsync();
 } catch (thrown) {

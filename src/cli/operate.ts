@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises';
 import type { Command } from 'commander';
-import { isPlainTerminal } from '../config/caller.ts';
+import { isPlainTerminal } from '../config/cli-environment.ts';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { PastOperation__Output as PastOperation } from '../generated/covey/v1/PastOperation.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
@@ -8,7 +8,7 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
-import { withFullAppName } from './ask.ts';
+import { withFullAppName } from './call-and-print.ts';
 import { print, printJson, sanitizeLine } from './output.ts';
 import { isStepInProgress, progressText } from './progress-text.ts';
 import { type CliSession, withPeer } from './session.ts';

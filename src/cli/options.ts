@@ -2,14 +2,14 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
-import { cliVariables, loadCliEnvironment } from '../config/caller.ts';
+import { cliVariables, loadCliEnvironment } from '../config/cli-environment.ts';
 import { renewedCertificatePath } from '../config/schema.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readIfExists } from '../lib/files.ts';
 import { DEFAULT_PEER_PORT, formatPeerTarget, type PeerTarget, parsePeerTarget } from '../rpc/dial.ts';
 import { loadTls, type TlsKeys } from '../rpc/tls.ts';
-import { loadKeysForToken } from './by-token.ts';
 import { findSavedCluster, preferPeer, selectedClusterName } from './clusters.ts';
+import { loadKeysForToken } from './token-keys.ts';
 
 interface GlobalOptions {
   cluster?: string;

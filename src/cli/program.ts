@@ -1,9 +1,9 @@
 import { Command, Help, type HelpConfiguration } from 'commander';
 import { version } from '../lib/version.ts';
+import { CLI_GROUP, commandNames, findCommandName, loadCommands } from './commands.ts';
 import { exitHelp, exitStatusesByCommand } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { USAGE_HINT, writeError } from './output.ts';
-import { CLI_GROUP, commandNames, findCommandName, loadCommands } from './verbs.ts';
 
 const footer = `
 Run \`covey COMMAND --help\` for the arguments and options of a command.

@@ -15,13 +15,13 @@ import {
   type KnownAppState,
   lastRevision,
   parseLastKnown,
-} from '../app/known.ts';
+} from '../app/last-known.ts';
 import {
   hasLostMaintenanceChange,
   type MaintenanceState,
   maintenanceMarkAfterRestore,
   maintenanceStateOf,
-} from '../app/maintained.ts';
+} from '../app/maintenance.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { snapshottedVolumes } from '../app/definition/schedules.ts';
 import { type Hold, parseHold } from '../app/hold.ts';
 import { APP_PREFIX, HOLD_PREFIX, MAINTENANCE_PREFIX } from '../app/keys.ts';
-import { type MaintenanceState, restoredMaintenanceApps } from '../app/maintained.ts';
+import { type MaintenanceState, restoredMaintenanceApps } from '../app/maintenance.ts';
 import { type AppRecord, parseRecord } from '../app/record.ts';
 import { parseSwarm, type SwarmKey, swarmKeyOf } from '../app/swarm.ts';
 import type { KvEntry } from '../consul/kv.ts';

@@ -17,7 +17,7 @@ import {
   sitesSetting,
   textSetting,
   webhooksSetting,
-} from './kinds.ts';
+} from './setting-types.ts';
 
 /** The default certificate directory. */
 export const DEFAULT_TLS_DIR = '/etc/covey/tls';

@@ -4,8 +4,8 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
-import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/own-times.ts';
-import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/sealed.ts';
+import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/pinned.ts';
+import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/timeouts.ts';
 import { abortableUntilStarted, callDocker } from './docker-call.ts';
 import { retainedImageId } from './images/image-name.ts';
 

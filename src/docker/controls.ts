@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { z } from 'zod';
-import { stopGraceSecondsOf } from './compose/own-times.ts';
+import { stopGraceSecondsOf } from './compose/timeouts.ts';
 import { type DockerCallOptions, ignoreDockerStatus, type RunDockerRequest } from './docker-call.ts';
 import { runPreStop } from './pre-stop.ts';
 

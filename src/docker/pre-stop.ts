@@ -2,8 +2,8 @@ import type Docker from 'dockerode';
 import { z } from 'zod';
 import { asCoveyError } from '../lib/errors.ts';
 import { withOutput } from '../lib/output-block.ts';
-import { stopGraceSecondsOf } from './compose/own-times.ts';
-import { PRE_STOP_LABEL } from './compose/sealed.ts';
+import { PRE_STOP_LABEL } from './compose/pinned.ts';
+import { stopGraceSecondsOf } from './compose/timeouts.ts';
 import type { DockerCallOptions, RunDockerRequest } from './docker-call.ts';
 import { execInContainer } from './exec.ts';
 

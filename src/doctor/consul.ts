@@ -1,5 +1,5 @@
+import type { ConsulExposure } from '../consul/exposure.ts';
 import type { Member } from '../consul/members.ts';
-import type { ConsulExposure } from '../consul/strangers.ts';
 import {
   type Check,
   combineFindings,

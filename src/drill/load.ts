@@ -1,6 +1,6 @@
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import { describeRequestError, describeRequestTimeout, describeResponseMismatch } from './expected.ts';
-import type { DrillLane } from './look.ts';
+import type { DrillLane } from './lanes.ts';
 import type { DrillSample } from './report.ts';
 
 export const MAX_DRILL_RATE = 1_000;

@@ -1,7 +1,7 @@
 import type { Kv } from '../consul/kv.ts';
 import type { AcquireLock, Locks } from '../consul/lock.ts';
 import type { Member } from '../consul/members.ts';
-import type { ObservedLease } from '../lease/signs.ts';
+import type { ObservedLease } from '../lease/observer.ts';
 import type { Faults } from '../lib/faults.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { PeerClients } from '../rpc/peer-client.ts';

@@ -2,7 +2,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { simpleGit } from 'simple-git';
-import { createReleaseDir } from '../docker/folder.ts';
+import { createReleaseDir } from '../docker/release-dirs.ts';
 import { baseEnvironment } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { pathExists, readIfExists } from '../lib/files.ts';

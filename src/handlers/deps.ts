@@ -7,7 +7,7 @@ import type { ConsulEvents } from '../consul/events.ts';
 import type { EngineContext, EngineTimeouts } from '../engine/context.ts';
 import type { LoadsReply } from '../generated/covey/v1/LoadsReply.ts';
 import type { Vault } from '../secrets/vault.ts';
-import type { VolumeEntry } from '../volumes/look.ts';
+import type { VolumeEntry } from '../volumes/read-path.ts';
 import type { Membership } from './nodes/membership.ts';
 import type { Memory } from './status/memory.ts';
 import type { ProblemTimes } from './status/problem-times.ts';

@@ -10,13 +10,13 @@ import { migrateHandler } from './apps/migrate.ts';
 import { planHandler } from './apps/plan.ts';
 import { pushedHandler, pushHandler } from './apps/push.ts';
 import { rollbackHandler } from './apps/rollback.ts';
-import { backupHandler } from './backups/backup.ts';
-import { backupsHandler } from './backups/backups.ts';
-import { backupClusterHandler, restoreClusterHandler } from './backups/cluster.ts';
-import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './backups/here.ts';
-import { proveBackupHandler } from './backups/prove.ts';
+import { backupClusterHandler, restoreClusterHandler } from './backups/cluster-backup.ts';
+import { backupHandler } from './backups/create-backup.ts';
+import { backupsHandler } from './backups/list-backups.ts';
+import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './backups/node-handlers.ts';
 import { restoreHandler } from './backups/restore.ts';
-import { backupStoreHandler, setBackupStoreHandler } from './backups/store.ts';
+import { backupStoreHandler, setBackupStoreHandler } from './backups/store-handlers.ts';
+import { proveBackupHandler } from './backups/verify.ts';
 import { containerExecHandler, execHandler } from './containers/exec.ts';
 import { containerLogsHandler, logsHandler } from './containers/logs.ts';
 import type { Deps } from './deps.ts';
@@ -35,15 +35,15 @@ import {
 import { createProgressLog, nodeStepsHandler, stepsHandler } from './operations/progress-log.ts';
 import { runStepHandler, type StepDeps, undoStepHandler } from './operations/run-step.ts';
 import { recordsHandler, settleRecordsHandler } from './records/disputes.ts';
-import { type ReleaseDeps, releaseHandler } from './releases/release.ts';
 import { releasesHandler } from './releases/releases.ts';
-import { secretKeyHandler } from './secrets/key.ts';
+import { type ReleaseDeps, releaseHandler } from './releases/send-release.ts';
+import { secretKeyHandler } from './secrets/key-handler.ts';
 import {
   removeSecretHandler,
   rotateSecretsHandler,
   secretsHandler,
   setSecretHandler,
-} from './secrets/secrets.ts';
+} from './secrets/secret-handlers.ts';
 import { appHandler, appsHandler } from './status/apps.ts';
 import { historyHandler } from './status/history.ts';
 import { nodeOutdatedHandler, outdatedHandler } from './status/outdated.ts';

@@ -1,5 +1,5 @@
 import { formatDuration } from '../lib/durations.ts';
-import { FAILOVER_HEAD_START_MS, LEASE_OVERDUE_AFTER_MS, LEASE_UNGUARDED_AFTER_MS } from './bounds.ts';
+import { FAILOVER_HEAD_START_MS, LEASE_OVERDUE_AFTER_MS, LEASE_UNGUARDED_AFTER_MS } from './timing.ts';
 
 /** The facts from which a slave decides on an automatic failover. Durations are in milliseconds. */
 export interface FailoverSituation {

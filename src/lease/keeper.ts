@@ -7,6 +7,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import { logFailedWrite, logStateLoss, openStateFile, type StateFile } from '../lib/state-file.ts';
+import type { StopApps } from './stopping.ts';
 import {
   LEASE_CHECK_INTERVAL_MS,
   LEASE_RENEW_INTERVAL_MS,
@@ -15,8 +16,7 @@ import {
   LEASE_STARTUP_GRACE_MS,
   LEASE_STOP_AFTER_MS,
   stopGraceSeconds,
-} from './bounds.ts';
-import type { StopApps } from './stopping.ts';
+} from './timing.ts';
 import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
 
 /** The lease state that a peer needs after a restart, when Consul may be unreachable. */

@@ -2,7 +2,7 @@ import { projectOf } from '../app/identity.ts';
 import type { Engine } from '../docker/engine.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { LEASE_STOP_TIMEOUT_MS } from './bounds.ts';
+import { LEASE_STOP_TIMEOUT_MS } from './timing.ts';
 
 /**
  * Stops all containers of the apps in parallel. Never throws. Returns the apps that were running,

@@ -2,7 +2,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import { OPERATION_KINDS, type OperationObserver } from '../engine/operations/log.ts';
 import type { GossipContact, GossipRequestMessage } from '../gossip/gossip.ts';
 import type { WatchCall } from '../rpc/handler.ts';
-import { registerNodeGauges, type ScrapeState } from './node.ts';
+import { registerNodeGauges, type ScrapeState } from './node-gauges.ts';
 
 export interface PeerMetrics {
   registry: Registry;

@@ -1,5 +1,5 @@
 import { createWatched } from '../lib/watched.ts';
-import { type ClusterEvent, createClusterEvent } from './occurrence.ts';
+import { type ClusterEvent, createClusterEvent } from './cluster-event.ts';
 
 /**
  * A queue of cluster events for one consumer. Above `maxSize`, it drops the oldest events and

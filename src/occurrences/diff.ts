@@ -2,7 +2,7 @@ import type { ViewedApp } from '../cluster/view.ts';
 import type { ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { type Problem, problemKey, problemText } from '../lib/problem.ts';
-import { type ClusterEvent, createClusterEvent } from './occurrence.ts';
+import { type ClusterEvent, createClusterEvent } from './cluster-event.ts';
 import {
   type ClusterObservation,
   hasReportedState,
@@ -10,7 +10,7 @@ import {
   type NodeLossCause,
   presentMembers,
   replicaKey,
-} from './seen.ts';
+} from './observation.ts';
 
 /**
  * Returns the cluster events between two observations. Missing information is not treated as a

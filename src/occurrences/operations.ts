@@ -4,7 +4,7 @@ import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../app/keys.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import { readJson } from '../lib/json.ts';
 import { singleLine } from '../lib/output-block.ts';
-import { type ClusterEvent, createClusterEvent } from './occurrence.ts';
+import { type ClusterEvent, createClusterEvent } from './cluster-event.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value'>;
 

@@ -7,7 +7,7 @@ import {
   type CallerCredentials,
   nextTokenExpiry,
   parseAccessData,
-} from '../access/recognise.ts';
+} from '../access/authenticate.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';

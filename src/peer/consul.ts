@@ -5,7 +5,7 @@ import { createConsulEvents } from '../consul/events.ts';
 import { createKv } from '../consul/kv.ts';
 import { createLocks, lockSessionName } from '../consul/lock.ts';
 import { createConsulMembers } from '../consul/members.ts';
-import { ensurePrefixToken } from '../consul/places.ts';
+import { ensurePrefixToken } from '../consul/prefix-tokens.ts';
 import { createServiceRegistry } from '../consul/registration.ts';
 import { destroySessions } from '../consul/session.ts';
 import { asCoveyError } from '../lib/errors.ts';

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { loadCliEnvironment } from '../config/caller.ts';
+import { loadCliEnvironment } from '../config/cli-environment.ts';
 import { loadConfig } from '../config/load.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogger } from '../lib/logger.ts';
-import { exitWithin, hostMountedPaths, waitForStaleMount } from './cut-off.ts';
 import { startPeer } from './peer.ts';
+import { exitWithin, hostMountedPaths, waitForStaleMount } from './stale-mounts.ts';
 import { clearStartFailure, recordStartFailure } from './start-failure.ts';
 
 /** The exit status for an invalid configuration (sysexits.h). A supervisor need not retry. */

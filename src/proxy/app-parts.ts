@@ -7,12 +7,12 @@ import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
-import { type CutoverState, cutoverStateOf } from './cutover/standing.ts';
+import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
 import { memo } from './memo.ts';
-import type { PartOrError } from './settle.ts';
+import type { PartOrError } from './quarantine.ts';
+import { withReplacements } from './replacements.ts';
 import { addRemoteSites } from './shared-hosts.ts';
-import { withReplacements } from './stand-ins.ts';
 
 /** Each app's part of the two proxy configurations, or the error that prevents rendering it. */
 export interface AppParts {

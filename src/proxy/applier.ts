@@ -23,12 +23,12 @@ import {
   interimDiversions,
   remainingDiversions,
   withHeldState,
-} from './cutover/asides.ts';
+} from './cutover/diversions.ts';
 import { fallbackRoutes, rerouteLeavingApps, withHoldsOpen } from './cutover/fallback.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { memo } from './memo.ts';
-import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './settle.ts';
+import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import { nextHostOwners } from './shared-hosts.ts';
 import {
   assertNoPartConflicts,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SourcesCache } from '../cluster/follow.ts';
 import { createLocalRevisions, type ServedRoutes } from '../cluster/served.ts';
+import type { SourcesCache } from '../cluster/sources.ts';
 import { type BalanceState, type ClusterView, createViewBuilder, type ViewSources } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
@@ -10,9 +10,9 @@ import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
 import { createBalanceStates } from './balance-states.ts';
+import { createReplacementStates } from './replacement-states.ts';
+import type { SetReplacements } from './replacements.ts';
 import type { RoutableContainer } from './replicas.ts';
-import { createReplacementStates } from './stand-in-states.ts';
-import type { SetReplacements } from './stand-ins.ts';
 
 /** Keeps this node's proxies in sync with the app records. */
 export interface ProxyRoutes {

@@ -6,7 +6,7 @@ import { readCaddyfile } from '../render/caddyfile/app.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { compareCodeUnits } from '../render/haproxy/domains.ts';
 import { memo } from './memo.ts';
-import type { PartOrError } from './settle.ts';
+import type { PartOrError } from './quarantine.ts';
 import { type HaproxyConfigPart, hostsOfPart, isSwarmPart } from './swarm.ts';
 
 const addressesOf = memo((app: CaddyApp) => servedAddresses(readCaddyfile(app.caddyfile).sites).flat());

@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { SWARM_PREFIX } from '../app/keys.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { findProxyConflicts, type ProxyClaimant, type ProxyConflict } from '../render/haproxy/clashes.ts';
 import type { HaproxyApp, HaproxySwarm } from '../render/haproxy/config.ts';
+import { findProxyConflicts, type ProxyClaimant, type ProxyConflict } from '../render/haproxy/conflicts.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import { memo } from './memo.ts';
-import type { PartOrError } from './settle.ts';
+import type { PartOrError } from './quarantine.ts';
 
 /** A part of HAProxy's configuration. Maps key it by app name or `swarm/<key>`. */
 export type HaproxyConfigPart = HaproxyApp | HaproxySwarm;

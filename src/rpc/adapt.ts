@@ -6,7 +6,7 @@ import type {
   ServerWritableStream,
 } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { waitForDrain } from './drained.ts';
+import { waitForDrain } from './backpressure.ts';
 import type { AdmittedCall } from './gate.ts';
 import type {
   CallContext,

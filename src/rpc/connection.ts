@@ -1,6 +1,7 @@
 import { type ClientUnaryCall, connectivityState, Metadata, type requestCallback } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
+import { sendAllRequests } from './backpressure.ts';
 import {
   DEFAULT_DIAL_TIMES,
   type DialTimes,
@@ -9,7 +10,6 @@ import {
   type GrpcChannel,
   type PeerTarget,
 } from './dial.ts';
-import { sendAllRequests } from './drained.ts';
 import type { RpcMethod } from './proto.ts';
 import { fromServiceError, isCallNeverStarted } from './status.ts';
 import type { TlsKeys } from './tls.ts';

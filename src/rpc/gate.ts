@@ -5,12 +5,12 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Admission, AuthenticateCaller, Caller } from './handler.ts';
 import type { WarnAboutClient } from './listener.ts';
 import { toGrpcStatus } from './status.ts';
+import { certificateIdentity } from './tls.ts';
 import {
   createUnauthenticatedTracker,
   UNAUTHENTICATED_LIMITS,
   type UnauthenticatedLimits,
-} from './strangers.ts';
-import { certificateIdentity } from './tls.ts';
+} from './unauthenticated.ts';
 
 /** Limits for connections that have presented neither a certificate nor a valid token. */
 export interface GateLimits extends UnauthenticatedLimits {

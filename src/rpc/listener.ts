@@ -4,7 +4,7 @@ import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Caller } from './handler.ts';
-import { createTicketRouter, type IssueConnectionTicket } from './invitations.ts';
+import { createTicketRouter, type IssueConnectionTicket } from './tickets.ts';
 import { certificateIdentity, type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
 /**

@@ -12,8 +12,8 @@ import {
   type PeerTarget,
 } from './dial.ts';
 import type { Caller } from './handler.ts';
-import type { IssueConnectionTicket } from './invitations.ts';
 import type { RawProtocol } from './listener.ts';
+import type { IssueConnectionTicket } from './tickets.ts';
 import { type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
 /** The ALPN names of the protocols that share a peer's port with gRPC. */

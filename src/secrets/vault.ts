@@ -17,7 +17,7 @@ import {
   parseStoredSecret,
   type StoredSecret,
   secretIdOf,
-} from './kept.ts';
+} from './stored-secret.ts';
 
 /** The same limit as for Docker's own secrets. */
 export const MAX_SECRET_BYTES = 500 * 1024;

@@ -1,8 +1,8 @@
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
-import type { UiSession } from './desk.ts';
 import { applyUiProgress, type UiOperation } from './operations.ts';
+import type { UiSession } from './session.ts';
 
 /** The delay before watching the cluster again after an error. */
 const WATCH_RETRY_MS = 1_000;

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CoveyError } from '../lib/errors.ts';
-import { createUiRequestHandler, readWebAssets } from './answers.ts';
-import type { UiSession } from './desk.ts';
+import { createUiRequestHandler, readWebAssets } from './request-handler.ts';
+import type { UiSession } from './session.ts';
 
 /** How long the server waits for browsers to read their final responses when it closes. */
 const CLOSE_TIMEOUT_MS = 1_000;

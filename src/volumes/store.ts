@@ -14,7 +14,14 @@ import {
   snapshotSubvolume,
   subvolumesIn,
 } from './btrfs.ts';
+import {
+  copyDirectoryToSubvolume,
+  copyWithNested,
+  listNestedSubvolumes,
+  snapshotWithNested,
+} from './copy.ts';
 import { createKeyedLock } from './keyed-lock.ts';
+import type { VolumeLeftover } from './leftover.ts';
 import {
   isProvisional,
   listProvisionalVolumes,
@@ -24,7 +31,7 @@ import {
   subvolumeExists,
   unmarkProvisional,
   volumeStagingPath,
-} from './places.ts';
+} from './replace.ts';
 import {
   assertSnapshotLabel,
   assertSnapshotName,
@@ -37,14 +44,7 @@ import {
   precedingSnapshotsOf,
   type SnapshotName,
 } from './snapshot-name.ts';
-import type { VolumeLeftover } from './tell.ts';
 import { disableCopyOnWrite } from './transfer/copy-on-write.ts';
-import {
-  copyDirectoryToSubvolume,
-  copyWithNested,
-  listNestedSubvolumes,
-  snapshotWithNested,
-} from './whole.ts';
 
 /**
  * The volumes and snapshots of a node, in Buttervolume's layout. Calls for the same volume run one

@@ -9,7 +9,7 @@ import {
 } from './btrfs.ts';
 import { lastVolumeStateOf, REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
-import { startBtrfsSend } from './transfer/child.ts';
+import { startBtrfsSend } from './transfer/btrfs-process.ts';
 import { invalidSendStreamError, readLastTransaction } from './transfer/stream-head.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { DrillTarget } from '../drill/connections/asker.ts';
+import type { DrillTarget } from '../drill/connections/client.ts';
 import type { DrillFailure, DrillSummary } from '../drill/report.ts';
 import { type DrillSite, selectDrillSites } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';

@@ -1,5 +1,5 @@
+import type { DrillLane } from '../drill/lanes.ts';
 import { startDrillLoad } from '../drill/load.ts';
-import type { DrillLane } from '../drill/look.ts';
 import { createDrillRecorder, type DrillSample, type DrillSummary } from '../drill/report.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';

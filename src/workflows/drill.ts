@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { openDrillLanes } from '../drill/look.ts';
+import { openDrillLanes } from '../drill/lanes.ts';
 import type { DrillSample } from '../drill/report.ts';
 import { drillSiteUrl } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';

@@ -17,7 +17,7 @@ import {
   runOn,
   shortName,
 } from './support.ts';
-import { clearWriteLogs, overlaps, writePeriods, writerCompose } from './writing.ts';
+import { clearWriteLogs, overlaps, writePeriods, writerCompose } from './write-log.ts';
 
 const HOST = 'automatic.lab';
 /** The required maximum time from the loss of the master to the app's next response. */

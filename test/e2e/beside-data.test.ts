@@ -10,7 +10,7 @@ import {
   publish,
   requestVia,
 } from './support.ts';
-import { startTraffic } from './visiting.ts';
+import { startTraffic } from './traffic.ts';
 
 const REPO = 'beside-data';
 const HOST = `${REPO}.lab`;

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { crashCoordinator } from './coordinator.ts';
-import { drill, expectNoFailedRequests } from './drilling.ts';
+import { drill, expectNoFailedRequests } from './drill-app.ts';
 import {
   covey,
   deploy,
@@ -14,7 +14,7 @@ import {
   requestVia,
   rootCertificate,
 } from './support.ts';
-import { startTraffic } from './visiting.ts';
+import { startTraffic } from './traffic.ts';
 
 const REPO = 'beside';
 const HOST = `${REPO}.lab`;

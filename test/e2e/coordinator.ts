@@ -1,4 +1,4 @@
-import { arm } from './faulty.ts';
+import { arm } from './fault-injection.ts';
 import { covey, eventually, must, type NodeName, type PublishedApp, runOn } from './support.ts';
 
 export interface CoordinatorCrash {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { arm, disarm } from './faulty.ts';
+import { arm, disarm } from './fault-injection.ts';
 import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { deployDrillApp, drill, expectNoFailedRequests, HOST } from './drilling.ts';
+import { deployDrillApp, drill, expectNoFailedRequests, HOST } from './drill-app.ts';
 import { expectAt } from './placement.ts';
 import { covey, destroy, type PublishedApp } from './support.ts';
 

@@ -3,8 +3,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { identify } from '../../src/app/identity.ts';
-import { arm } from './faulty.ts';
-import { records } from './keys.ts';
+import { records } from './consul-keys.ts';
+import { arm } from './fault-injection.ts';
 import type { StepName } from './moves.ts';
 import type { Roles } from './placement.ts';
 import {
@@ -21,7 +21,7 @@ import {
   requestVia,
   runOn,
 } from './support.ts';
-import { WRITE_LOG_DIR } from './writing.ts';
+import { WRITE_LOG_DIR } from './write-log.ts';
 
 /** The pause between two writes of a client. */
 const WRITE_INTERVAL_MS = 1_000;

@@ -4,7 +4,7 @@ import type { ContainerStatus__Output as Container } from '../../src/generated/c
 import type { NodeStatus__Output as NodeStatus } from '../../src/generated/covey/v1/NodeStatus.ts';
 import type { PeerConnection } from '../../src/rpc/connection.ts';
 import { clusterMethods } from '../../src/rpc/proto.ts';
-import { connectToPeer } from './ask.ts';
+import { connectToPeer } from './peer-connection.ts';
 import {
   covey,
   deploy,

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { docker } from '../../lab/docker.ts';
 import * as lab from '../../lab/lab.ts';
 import { names } from '../../lab/settings.ts';
-import { cutOffGit, reconnectGit } from './faulty.ts';
+import { cutOffGit, reconnectGit } from './fault-injection.ts';
 import {
   composeFile,
   covey,

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { crashCoordinator } from './coordinator.ts';
-import { arm, disarm } from './faulty.ts';
+import { arm, disarm } from './fault-injection.ts';
 import { postNote } from './placement.ts';
 import {
   covey,

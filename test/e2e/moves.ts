@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { z } from 'zod';
 import * as lab from '../../lab/lab.ts';
-import { arm, disarm } from './faulty.ts';
-import { keysBelow } from './keys.ts';
+import { keysBelow } from './consul-keys.ts';
+import { arm, disarm } from './fault-injection.ts';
 import { expectRoles, type Roles } from './placement.ts';
 import { SITUATIONS, type SituationName } from './situations.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { records } from './keys.ts';
+import { records } from './consul-keys.ts';
 import {
   eventually,
   mustAll,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { arm, disarm } from './faulty.ts';
+import { arm, disarm } from './fault-injection.ts';
 import { deploy, destroy, dropSnapshots, eventually, must, type PublishedApp, publish } from './support.ts';
 
 /** One service with a volume and a raw TCP port in HAProxy, but no site. */

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { arm, disarm } from './faulty.ts';
+import { arm, disarm } from './fault-injection.ts';
 import {
   composeFile,
   covey,

@@ -8,7 +8,7 @@ import {
   publishOn,
   releaseDirsByNode,
   servedReleases,
-} from './several.ts';
+} from './multi-node-app.ts';
 import {
   covey,
   deploy,
@@ -22,7 +22,7 @@ import {
   rootCertificate,
   shortName,
 } from './support.ts';
-import { startTraffic } from './visiting.ts';
+import { startTraffic } from './traffic.ts';
 
 let app: PublishedApp;
 

@@ -1,9 +1,9 @@
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type Page, requestSite, type SiteRequest } from '../../lab/http-client.ts';
 import * as lab from '../../lab/lab.ts';
 import type { RunOptions, RunResult } from '../../lab/run.ts';
-import { type Page, requestSite, type SiteRequest } from '../../lab/visitor.ts';
 import { identify } from '../../src/app/identity.ts';
 
 export const NODES = ['node1', 'node2', 'node3'] as const;

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { cutOffGit, reconnectGit } from './faulty.ts';
+import { cutOffGit, reconnectGit } from './fault-injection.ts';
 import { expectAt, postNote, resourcesOn } from './placement.ts';
 import {
   covey,

@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunResult } from '../../lab/run.ts';
 import { projectOf } from '../../src/app/identity.ts';
-import { attempts } from './attempts.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from './registry.ts';
 import {
   composeFile,
@@ -17,6 +16,7 @@ import {
   requestVia,
   runOn,
 } from './support.ts';
+import { attempts } from './tenant-violations.ts';
 
 const HOST = 'shop.agency.lab';
 const OTHER = 'neighbour.lab';

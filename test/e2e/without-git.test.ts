@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { cutOffGit, reconnectGit } from './faulty.ts';
+import { cutOffGit, reconnectGit } from './fault-injection.ts';
 import {
   covey,
   deploy,

@@ -1,6 +1,6 @@
 import { test } from 'vitest';
-import { useCertificates } from '../integration/cli/runs.ts';
-import { commandCases, expectErrorAsJson } from '../integration/cli/verbs.ts';
+import { commandCases, expectErrorAsJson } from '../integration/cli/command-cases.ts';
+import { useCertificates } from '../integration/cli/run-cli.ts';
 
 useCertificates();
 

@@ -2,8 +2,8 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { requestSite } from '../../lab/http-client.ts';
 import { until } from '../../lab/run.ts';
-import { requestSite } from '../../lab/visitor.ts';
 import { folder, install, pack, useInstallDirectory } from '../integration/peer/installed.ts';
 import { type FreshMachines, freshMachines } from './fresh/machines.ts';
 

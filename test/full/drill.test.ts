@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { deployDrillApp, drill, HOST, waitForAllNodes } from '../e2e/drilling.ts';
+import { deployDrillApp, drill, HOST, waitForAllNodes } from '../e2e/drill-app.ts';
 import { destroy, eventually, type PublishedApp, record, requestVia } from '../e2e/support.ts';
 
 let app: PublishedApp;

@@ -8,7 +8,7 @@ import * as lab from '../../lab/lab.ts';
 import { limited } from '../../lab/run.ts';
 import { readIfExists } from '../../src/lib/files.ts';
 import type { Problem } from '../../src/lib/problem.ts';
-import { disarm } from '../e2e/faulty.ts';
+import { disarm } from '../e2e/fault-injection.ts';
 import {
   armStep,
   createFleetApp,
@@ -25,7 +25,7 @@ import { STEPS, waitUntilIdle } from '../e2e/moves.ts';
 import { expectAllRoles, type Roles } from '../e2e/placement.ts';
 import { STRIKES, type Strike, type StrikeName } from '../e2e/strikes.ts';
 import { covey, destroy, eventually, NODES, type NodeName, runOn } from '../e2e/support.ts';
-import { clearWriteLogs, overlaps, writePeriodsByFile } from '../e2e/writing.ts';
+import { clearWriteLogs, overlaps, writePeriodsByFile } from '../e2e/write-log.ts';
 import { seededRandom } from '../support/gossip-simulation.ts';
 
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);

@@ -21,7 +21,7 @@ import {
   runOn,
   shortName,
 } from '../e2e/support.ts';
-import { startTraffic } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/traffic.ts';
 
 /** The fourth machine. */
 const NEW_NODE = 'node4';

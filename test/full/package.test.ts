@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { run } from '../../lab/run.ts';
 import { root } from '../../lab/settings.ts';
-import { useCertificates } from '../integration/cli/runs.ts';
+import { useCertificates } from '../integration/cli/run-cli.ts';
 import {
   expectWorks,
   folder,

@@ -6,7 +6,7 @@ import {
   publishOn,
   releaseDirsByNode,
   servedReleases,
-} from '../e2e/several.ts';
+} from '../e2e/multi-node-app.ts';
 import {
   covey,
   deploy,
@@ -17,7 +17,7 @@ import {
   type PublishedApp,
   record,
 } from '../e2e/support.ts';
-import { startTraffic } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/traffic.ts';
 
 let app: PublishedApp;
 beforeAll(async () => {

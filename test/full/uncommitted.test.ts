@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { waitForAllNodes } from '../e2e/drilling.ts';
-import { arm, disarm } from '../e2e/faulty.ts';
+import { waitForAllNodes } from '../e2e/drill-app.ts';
+import { arm, disarm } from '../e2e/fault-injection.ts';
 import { waitUntilIdle } from '../e2e/moves.ts';
 import { expectAt, postNote } from '../e2e/placement.ts';
 import {

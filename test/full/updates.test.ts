@@ -3,7 +3,7 @@ import type { AppImage__Output as AppImage } from '../../src/generated/covey/v1/
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
 import { covey, deploy, destroy, must, type PublishedApp, publish, requestVia } from '../e2e/support.ts';
-import { startTraffic } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/traffic.ts';
 
 const HOST = 'updates.lab';
 const BASE = `${REGISTRY}/base:1`;

@@ -12,7 +12,7 @@ import {
   record,
   requestVia,
 } from '../e2e/support.ts';
-import { startTraffic } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/traffic.ts';
 
 const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
 const SETUP_TIMEOUT_MS = 20 * 60_000;

@@ -1,5 +1,11 @@
 import fc from 'fast-check';
-import { caddyTraps, haproxyTraps, hostileCaddyText, hostileHaproxyText, insertTrap } from './hostile.ts';
+import {
+  caddyTraps,
+  haproxyTraps,
+  hostileCaddyText,
+  hostileHaproxyText,
+  insertTrap,
+} from './hostile-text.ts';
 import { apps, host, type RawRecord } from './records.ts';
 
 /**

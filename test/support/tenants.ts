@@ -1,11 +1,15 @@
-import type { AccessData } from '../../src/access/recognise.ts';
-import { authenticateCaller, type CallerCredentials, parseAccessData } from '../../src/access/recognise.ts';
+import type { AccessData } from '../../src/access/authenticate.ts';
+import {
+  authenticateCaller,
+  type CallerCredentials,
+  parseAccessData,
+} from '../../src/access/authenticate.ts';
 import type { ClusterCallName } from '../../src/access/rules.ts';
 import { guardClusterHandlers } from '../../src/handlers/access/guard.ts';
 import type { CallContext, RpcHandlers } from '../../src/rpc/handler.ts';
 import { clusterMethods } from '../../src/rpc/proto.ts';
+import { fakeKv } from './fake-kv.ts';
 import { fakeMemory } from './memory.ts';
-import { fakeKv } from './plain-kv.ts';
 
 const record = (name: string, owner: string | undefined, overrides: object = {}) => ({
   repo_url: `https://git.example.com/${owner ?? 'staff'}/${name}`,

@@ -2,7 +2,7 @@ import type { Kv, KvEntry } from '../../src/consul/kv.ts';
 import type { Lock } from '../../src/consul/lock.ts';
 import type { Random } from '../../src/gossip/gossip.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
-import { createKeyStore } from './plain-kv.ts';
+import { createKeyStore } from './fake-kv.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 /** The minimum time from a session's last renewal until it expires. */

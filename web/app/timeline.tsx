@@ -7,14 +7,14 @@ import type { HistoryReply__Output as HistoryReply } from '../../src/generated/c
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
 import { type ApiError, callApi } from '../api.ts';
-import { Collapsible } from '../cluster/more.tsx';
+import { Collapsible } from '../cluster/collapsible.tsx';
+import { ErrorAlert } from '../error-alert.tsx';
 import { shortVolumeName } from '../files.tsx';
+import { formatCount, formatDateTime, formatSize } from '../format.ts';
 import { OperationLink } from '../history.tsx';
+import { t } from '../i18n.ts';
 import { InlineCode } from '../inline-code.tsx';
-import { t } from '../say.ts';
 import { useFetched } from '../state.ts';
-import { ErrorAlert } from '../trouble.tsx';
-import { formatCount, formatDateTime, formatSize } from '../words.ts';
 import { buildTimeline, type SnapshotSet, type TimelinePoint } from './points.ts';
 
 /** An action that returns the app to an earlier state. */

@@ -1,13 +1,11 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import type { UiAction } from '../actions.ts';
 import { indexAppFacts } from '../facts.ts';
-import { t } from '../say.ts';
+import { displayUrlOf, formatCount } from '../format.ts';
+import { t } from '../i18n.ts';
 import { type ClusterState, useOperations } from '../state.ts';
-import type { UiAction } from '../wanted.ts';
-import { displayUrlOf, formatCount } from '../words.ts';
 import { type ColumnContext, GroupColumn, NodeColumn } from './columns.tsx';
-import { SearchResults } from './found.tsx';
-import { useIncrementalRender } from './gradually.ts';
 import {
   GROUPINGS,
   type Grouping,
@@ -16,7 +14,9 @@ import {
   loadGrouping,
   saveGrouping,
 } from './groups.ts';
-import { ClusterProblems, Notices } from './needs.tsx';
+import { useIncrementalRender } from './incremental-render.ts';
+import { ClusterProblems, Notices } from './problem-list.tsx';
+import { SearchResults } from './search-results.tsx';
 
 interface Props {
   cluster: ClusterState;

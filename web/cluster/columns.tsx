@@ -1,8 +1,7 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
+import type { UiAction } from '../actions.ts';
 import { type AppFacts, describeAppState, describeReplica, isMasterLost } from '../facts.ts';
-import { t, translateTerm } from '../say.ts';
-import type { UiAction } from '../wanted.ts';
 import {
   appLinkOf,
   appTitleOf,
@@ -10,10 +9,11 @@ import {
   formatRelativeTime,
   formatSize,
   parseDeployDate,
-} from '../words.ts';
-import { NodeLoadCharts } from './day.tsx';
+} from '../format.ts';
+import { t, translateTerm } from '../i18n.ts';
+import { Collapsible } from './collapsible.tsx';
 import type { AppGroup } from './groups.ts';
-import { Collapsible } from './more.tsx';
+import { NodeLoadCharts } from './node-load.tsx';
 
 /** The data that all columns share. */
 export interface ColumnContext {

@@ -1,6 +1,6 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import { type AppFacts, describeAppState } from '../facts.ts';
-import { t } from '../say.ts';
+import { t } from '../i18n.ts';
 
 /** The ways to group apps, with their labels. */
 export const GROUPINGS = { node: t('by node'), owner: t('by owner'), state: t('by state') } as const;

@@ -2,8 +2,8 @@ import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
 import type { StatusReason } from '../../src/handlers/status/reasons.ts';
+import type { UiAction } from '../actions.ts';
 import { isMasterLost } from '../facts.ts';
-import type { UiAction } from '../wanted.ts';
 
 interface Cluster {
   apps: readonly App[];

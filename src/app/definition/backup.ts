@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { formatDuration, parseInterval, parseRetention } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { commandArguments, commandExtension } from './cron.ts';
-import { refineWith } from './told.ts';
+import { refineWith } from './refine.ts';
 
 const commandSchema = z.looseObject({ service: z.string(), command: z.array(z.string()) });
 

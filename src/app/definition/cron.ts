@@ -1,7 +1,7 @@
 import { Cron } from 'croner';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { refineWith } from './told.ts';
+import { refineWith } from './refine.ts';
 
 /** A cron job as stored in the record. */
 export const cronSchema = z.looseObject({

@@ -20,9 +20,13 @@ import {
   isBuiltInFrontend,
   type ServiceHaproxy,
 } from '../../render/haproxy/sections.ts';
-import { findOutsideResources, unreplicatedDataWarnings, writableReleaseWarnings } from '../outside.ts';
+import {
+  findOutsideResources,
+  unreplicatedDataWarnings,
+  writableReleaseWarnings,
+} from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
-import { withOwnContainers } from '../stand-ins.ts';
+import { withOwnContainers } from '../replace-upstreams.ts';
 import { parseBackupSettings } from './backup.ts';
 import { isPerNodeVolume, isReachedByPort, parseBalanceSpec } from './balanced.ts';
 import { parseCheckUrls } from './checks.ts';

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { type Follow, roleSchema } from '../follow.ts';
 import { parseHours } from '../hours.ts';
 import { parsePreviewLifetimeChange } from '../merge-requests.ts';
-import { refineWith } from './told.ts';
+import { refineWith } from './refine.ts';
 
 /** The schema of `x-covey.follow` in the compose file: `true`, or a mapping of options. */
 export const followExtension = z.preprocess(

@@ -1,5 +1,5 @@
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { validateCaddyfile } from '../../render/caddyfile/judge.ts';
+import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
 import type { Release } from '../release.ts';
 
 /**

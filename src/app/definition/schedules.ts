@@ -5,8 +5,8 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { type Balanced, perNodeVolumesOn } from './balanced.ts';
+import { refineWith } from './refine.ts';
 import { failoverLimits } from './takeover.ts';
-import { refineWith } from './told.ts';
 
 /** The volume labels for the replication interval, the snapshot interval and the retention. */
 const LABELS = { replicate: 'covey.replicate', snapshot: 'covey.snapshot', retention: 'covey.retention' };

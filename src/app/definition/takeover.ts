@@ -4,7 +4,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { backupExtension } from './backup.ts';
 import { cronExtension, updateExtension } from './cron.ts';
 import { followExtension, parseFollowOptions } from './following.ts';
-import { refineWith } from './told.ts';
+import { refineWith } from './refine.ts';
 
 /** A master that is cut off from the cluster has stopped the app within this time. */
 export const MIN_FAILOVER_DELAY_MS = 10_000;

@@ -1,11 +1,11 @@
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { validateCaddyfile } from '../../render/caddyfile/judge.ts';
+import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
 import { parseHaproxy } from '../../render/haproxy/definition.ts';
 import { parseBindPorts } from '../../render/haproxy/line.ts';
 import { frontendBinds, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 import { parseCheckUrls } from '../definition/checks.ts';
-import { withOwnContainers } from '../stand-ins.ts';
+import { withOwnContainers } from '../replace-upstreams.ts';
 import { isHostAllowed, isPortAllowed, portRangeHint } from './hosts.ts';
 import { ignoreInvalid, type PolicyFault, type PolicyRule, type PolicyScope } from './rule.ts';
 

@@ -3,7 +3,7 @@ import type { Token__Output as Token } from '../../generated/covey/v1/Token.ts';
 import type { TokensReply__Output as TokensReply } from '../../generated/covey/v1/TokensReply.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `

@@ -7,7 +7,7 @@ import type { User__Output as User } from '../../generated/covey/v1/User.ts';
 import type { UsersReply__Output as UsersReply } from '../../generated/covey/v1/UsersReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatTable, formatTitledList, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import {

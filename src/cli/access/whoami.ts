@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { WhoAmIReply__Output as WhoAmIReply } from '../../generated/covey/v1/WhoAmIReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatTitledList, sanitizeLine } from '../output.ts';
 import { alignLabeledRows, limitRows } from './limits.ts';
 

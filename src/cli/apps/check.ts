@@ -6,8 +6,8 @@ import { EXIT_CHECK_NOT_RUN, EXIT_PROBLEMS } from '../exit.ts';
 import { isJson } from '../options.ts';
 import { print, printError, printJson } from '../output.ts';
 import { interruptible } from '../session.ts';
-import { addCheckAsOptions, findLimitWithoutRole } from './check-as.ts';
-import type { CheckOptions } from './check-folder.ts';
+import { addCheckAsOptions, findLimitWithoutRole } from './check-as-options.ts';
+import type { CheckOptions } from './check-directory.ts';
 
 interface Options extends CheckOptions {
   showCaddyfile?: boolean;
@@ -44,7 +44,7 @@ export function checkCommand(): Command {
       const json = isJson(command);
       // Imported on demand: the app validator is as large as the rest of the CLI, and no other
       // command needs it.
-      const { checkFolder, checkedText } = await import('./check-folder.ts');
+      const { checkFolder, checkedText } = await import('./check-directory.ts');
       try {
         await interruptible(async (signal) => {
           const result = await checkFolder(resolve(dir), options, signal);

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { loadFullEnvironment } from '../../config/caller.ts';
+import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { type CommandResult, runCommand, streamCommandOutput } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { FollowReply__Output as FollowReply } from '../../generated/covey/v1/FollowReply.ts';
 import { readWarnings } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP, addFormerOption } from '../options.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 

@@ -12,7 +12,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { loadFullEnvironment } from '../../config/caller.ts';
+import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';

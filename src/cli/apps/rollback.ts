@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { RollbackRequest } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withFullAppName } from '../ask.ts';
+import { withFullAppName } from '../call-and-print.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withFullAppName } from '../ask.ts';
+import { withFullAppName } from '../call-and-print.ts';
 import { showOperationProgress } from '../operate.ts';
 import { APP_HELP, WAIT_HELP } from '../options.ts';
 import { withPeer } from '../session.ts';

@@ -2,12 +2,12 @@ import { Command } from 'commander';
 import { formatSize } from '../../access/sizes.ts';
 import type { BackupsReply__Output as BackupsReply } from '../../generated/covey/v1/BackupsReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { appsInBackups } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, formatUtcTime } from '../output.ts';
-import { verificationsText } from './prove.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
+import { verificationsText } from './verification-text.ts';
 
 const help = `
 Lists the newest backup of each app. If you name an app, lists all of its

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { RestoreClusterReply__Output as RestoreClusterReply } from '../../generated/covey/v1/RestoreClusterReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { askForConfirmation, assertCanConfirm } from '../operate.ts';
 import { formatTable, formatTitledList, formatUtcTime, print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';

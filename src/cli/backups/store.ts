@@ -2,12 +2,12 @@ import { Command } from 'commander';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
+import { readHiddenInput } from '../hidden-input.ts';
 import { addFormerOption, parsePositiveIntegerOption } from '../options.ts';
 import { formatUtcTime } from '../output.ts';
 import { readSecretValue } from '../secrets/value.ts';
 import { interruptible } from '../session.ts';
-import { readHiddenInput } from '../unseen.ts';
 
 /** The peer tests the store before it responds. */
 const STORE_TEST_TIMEOUT_MS = 5 * 60_000;

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import type { IssueCertificateOptions } from '../../rpc/ca.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { collectRepeatedOption, isJson } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import type { JoinBundleOptions } from './bundle.ts';

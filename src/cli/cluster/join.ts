@@ -2,10 +2,10 @@ import type { Finding__Output as Finding } from '../../generated/covey/v1/Findin
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { isMachineReachable } from '../../rpc/answers.ts';
 import { connectToPeer } from '../../rpc/connection.ts';
 import { DEFAULT_PEER_PORT, parsePeerTarget } from '../../rpc/dial.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { isMachineReachable } from '../../rpc/reachability.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 
 const POLL_INTERVAL_MS = 2_000;

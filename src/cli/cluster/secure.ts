@@ -5,11 +5,11 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { listSavedClusters } from '../clusters.ts';
-import { clusterCaDir, openClusterCa } from './authority.ts';
+import { clusterCaDir, openClusterCa } from './cluster-ca.ts';
 import { CONSUL_STATES, type ConsulState, type MachineFacts, parseMachineFacts } from './facts.ts';
+import { createSetupReporter } from './reporter.ts';
 import { createSshMachine, type SshMachine } from './ssh.ts';
 import { NODE_INSTALL_DIR } from './steps.ts';
-import { createSetupReporter } from './told.ts';
 
 interface Node {
   machine: SshMachine;

@@ -5,14 +5,14 @@ import { CoveyError } from '../../lib/errors.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import { listSavedClusters, selectedClusterName } from '../clusters.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
-import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './authority.ts';
+import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './cluster-ca.ts';
 import { type MachineFacts, parseMachineFacts } from './facts.ts';
 import { archiveNodeFiles } from './files.ts';
 import { fetchClusterNodes, findReachableAddress } from './join.ts';
-import { type PreflightResult, runPreflightChecks } from './judge.ts';
+import { type PreflightResult, runPreflightChecks } from './preflight.ts';
+import { createSetupReporter } from './reporter.ts';
 import { createSshMachine, resolveSshHost, sshHostOf } from './ssh.ts';
 import { isRunningNode, planNodeSetup } from './steps.ts';
-import { createSetupReporter } from './told.ts';
 
 /** Options of `covey cluster init` and `add`. */
 export interface NodeSetupOptions {

@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net';
-import { loadFullEnvironment } from '../../config/caller.ts';
+import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { lastLines, runCommand, shellQuote } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';

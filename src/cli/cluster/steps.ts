@@ -1,10 +1,10 @@
 import { saveCluster } from '../clusters.ts';
-import type { ClusterCa } from './authority.ts';
+import type { ClusterCa } from './cluster-ca.ts';
 import type { MachineFacts } from './facts.ts';
 import type { NodeFiles } from './files.ts';
 import { type NamedNodeAddress, waitUntilNodeHealthy } from './join.ts';
+import type { PlannedSetupStep, SetupProgressListener } from './reporter.ts';
 import type { SshMachine } from './ssh.ts';
-import type { PlannedSetupStep, SetupProgressListener } from './told.ts';
 
 /** The directory in which the package is installed on a node. */
 export const NODE_INSTALL_DIR = '/opt/covey';

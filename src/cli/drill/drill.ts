@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
+import { openDrillLanes } from '../../drill/lanes.ts';
 import { MAX_DRILL_RATE } from '../../drill/load.ts';
-import { openDrillLanes } from '../../drill/look.ts';
 import { drillSiteUrl } from '../../drill/sites.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';

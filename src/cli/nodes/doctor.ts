@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { DoctorReply__Output as DoctorReply } from '../../generated/covey/v1/DoctorReply.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatTable } from '../output.ts';
 import { explainUnreachablePeer } from './start-failure.ts';
 

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 
 /**
  * The node's Consul takes up to 30 s to leave, and the peer responds only after it has seen that.

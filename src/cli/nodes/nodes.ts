@@ -3,7 +3,7 @@ import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeLoad__Output as NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatTable } from '../output.ts';
 
 const TITLES = ['NODE', 'ADDRESS', 'STATE', 'VERSION', 'MASTER OF', 'SLAVE OF', 'SERVICES OF'];

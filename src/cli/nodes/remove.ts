@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 
 /** The peer responds only after its own Consul, or that of every node, has seen the removal. */
 const REMOVE_TIMEOUT_MS = 30_000;

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { z } from 'zod';
-import { loadCliEnvironment } from '../../config/caller.ts';
+import { loadCliEnvironment } from '../../config/cli-environment.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { loadPeerAccess } from '../options.ts';
 

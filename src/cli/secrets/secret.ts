@@ -4,7 +4,7 @@ import type { SetSecretReply__Output as SetSecretReply } from '../../generated/c
 import { shellQuote } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 import { interruptible } from '../session.ts';

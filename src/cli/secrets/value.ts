@@ -1,5 +1,5 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { readHiddenInput } from '../unseen.ts';
+import { readHiddenInput } from '../hidden-input.ts';
 
 /** The largest value that a peer accepts. */
 const MAX_VALUE_BYTES = 500 * 1024;

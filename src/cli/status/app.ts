@@ -7,7 +7,7 @@ import type { PastOperation__Output as PastOperation } from '../../generated/cov
 import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
 import { formatDeployTime, formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 import { volumesText } from '../volumes/volumes.ts';

@@ -5,7 +5,7 @@ import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/Ap
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { Member__Output as Member } from '../../generated/covey/v1/Member.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatDeployTime, formatTable, formatUtcTime } from '../output.ts';
 
 export function appsCommand(): Command {

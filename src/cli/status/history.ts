@@ -3,7 +3,7 @@ import type { HistoryReply__Output as HistoryReply } from '../../generated/covey
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { APP_HELP, parsePositiveIntegerOption } from '../options.ts';
 import { formatTable, formatUtcTime, indentMessage, sanitizeLine } from '../output.ts';

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { OutdatedReply__Output as OutdatedReply } from '../../generated/covey/v1/OutdatedReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, formatTitledList } from '../output.ts';
 

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { RenderReply__Output as RenderReply } from '../../generated/covey/v1/RenderReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { sanitizeLine, sanitizeText } from '../output.ts';
 
 const help = `

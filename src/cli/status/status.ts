@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
-import { verificationsText } from '../backups/prove.ts';
+import { verificationsText } from '../backups/verification-text.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { formatTable } from '../output.ts';
 import { balancedNodeStateText, containerStateText } from './apps.ts';
 import { noticesText, problemsText } from './problems.ts';

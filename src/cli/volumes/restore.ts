@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import type { RestoreRequest } from '../../generated/covey/v1/RestoreRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withFullAppName } from '../ask.ts';
 import { runClusterRestore } from '../backups/cluster.ts';
 import { restoreAllApps } from '../backups/restore-all.ts';
+import { withFullAppName } from '../call-and-print.ts';
 import { appsInBackups, appsInHistory } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP, YES_HELP } from '../options.ts';

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';

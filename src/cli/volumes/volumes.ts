@@ -3,7 +3,7 @@ import type { Retention__Output as Retention } from '../../generated/covey/v1/Re
 import type { Volume__Output as Volume } from '../../generated/covey/v1/Volume.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { callAndPrint } from '../ask.ts';
+import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 

@@ -5,13 +5,21 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
-import { withContainerLinks } from '../own-names.ts';
 import { previewNetworkOwner, withoutPreviewNetwork, withPreviewNetwork } from '../preview/network.ts';
-import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './bases.ts';
+import { withContainerLinks } from '../scoped-names.ts';
+import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './base-images.ts';
 import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadComposeModel } from './load-model.ts';
 import type { ModelSource } from './missing-values.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
-import { totalHealthTimeoutMs } from './own-times.ts';
+import {
+  type DeclaredImage,
+  declaredImagesOf,
+  type PinOptions,
+  pinModel,
+  tenantOfPinnedModel,
+  unpinModel,
+} from './pinned.ts';
+import { readPreviewHosts, toPreviewModel } from './preview.ts';
 import {
   findComposeFile,
   isPinnedRelease,
@@ -21,17 +29,9 @@ import {
   writePinnedModel,
 } from './release-files.ts';
 import { requiredSecretFiles, withoutSecretsAsFiles, withSecretsAsFiles } from './release-secrets.ts';
-import {
-  type DeclaredImage,
-  declaredImagesOf,
-  type PinOptions,
-  pinModel,
-  tenantOfPinnedModel,
-  unpinModel,
-} from './sealed.ts';
 import type { SecretFiles } from './secret-files.ts';
 import { buildStrictly } from './strict-build.ts';
-import { readPreviewHosts, toPreviewModel } from './trial.ts';
+import { totalHealthTimeoutMs } from './timeouts.ts';
 
 export interface ComposeSettings {
   /** The directory with the operator's `config.json`, for private images. */

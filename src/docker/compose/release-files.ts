@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { hasCode, pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { serializeModel } from './model.ts';
-import { PINNED_FILE } from './sealed.ts';
+import { PINNED_FILE } from './pinned.ts';
 
 /** In the order in which compose searches for them. */
 const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];

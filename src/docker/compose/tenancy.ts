@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { serviceLimitsOf } from '../../access/bounds.ts';
 import { CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
+import { serviceLimitsOf } from '../../access/service-limits.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The tenant who owns a release, and the cluster's settings for that tenant's containers. */

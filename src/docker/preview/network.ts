@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { tenantNetworkOf } from '../../access/people.ts';
-import { scopedName } from '../own-names.ts';
+import { scopedName } from '../scoped-names.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from './model.ts';
 
 /** The key in a pinned file with the original names of the preview's external networks. */

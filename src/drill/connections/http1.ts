@@ -1,7 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { request as requestTls, Agent as TlsAgent } from 'node:https';
 import type { DrillResponse } from '../expected.ts';
-import { type DrillClient, type DrillTarget, readResponseBody } from './asker.ts';
+import { type DrillClient, type DrillTarget, readResponseBody } from './client.ts';
 
 /** Limits only idle connections. Many more are open while requests are held. */
 const MAX_IDLE_CONNECTIONS = 8;

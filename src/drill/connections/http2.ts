@@ -2,7 +2,7 @@ import { on, once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import type { DrillResponse } from '../expected.ts';
-import { type DrillClient, type DrillTarget, readResponseBody } from './asker.ts';
+import { type DrillClient, type DrillTarget, readResponseBody } from './client.ts';
 
 const { NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = constants;
 

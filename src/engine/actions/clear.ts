@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { hasSnapshotsOff } from '../../app/definition/schedules.ts';
 import type { ServiceRegistry } from '../../consul/registration.ts';
 import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
-import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../git/put-away.ts';
+import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../git/release-cleanup.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -16,8 +16,8 @@ import {
   removeSavedVolume,
 } from '../../volumes/unchanged.ts';
 import { removeContainers } from './containers.ts';
-import type { VolumeDeps } from './given-up.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import type { VolumeDeps } from './volume-undo.ts';
 
 interface ClearDeps extends VolumeDeps {
   registration: ServiceRegistry;

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Compose } from '../../docker/compose/compose.ts';
+import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
 import { isPinnedRelease, readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
 import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
 import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
-import { servicesWithoutProfile } from '../../docker/compose/sealed.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { exists } from '../../docker/folder.ts';
 import { retainedImageId } from '../../docker/images/image-name.ts';
+import { exists } from '../../docker/release-dirs.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import { stopOrder } from '../../docker/stop-order.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -17,10 +17,10 @@ import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningFields, warningOnNode } from '../../lib/warnings.ts';
 import { imageIdsSchema } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
-import { removeAddedVolumes, type VolumeDeps } from './given-up.ts';
+import { normalizeContainerNames } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
-import { normalizeContainerNames } from './names.ts';
+import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
 
 /** Fetches a release's lost image from any node that has it. Returns false if none does. */
 export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean>;

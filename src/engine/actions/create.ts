@@ -3,9 +3,9 @@ import type { Compose } from '../../docker/compose/compose.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLineReporter } from './action.ts';
 import { undoReleaseStart } from './containers.ts';
-import type { VolumeDeps } from './given-up.ts';
 import { defineNodeStep, fillSnapshots, releaseLocationFields } from './kind.ts';
 import type { IncomingVolumeDeps } from './restore.ts';
+import type { VolumeDeps } from './volume-undo.ts';
 
 /**
  * Creates an app's containers before the app moves here, so that `start` only has to start them.

@@ -11,9 +11,9 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { ActionOptions } from './action.ts';
+import { canonicalContainerName } from './container-names.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
-import { canonicalContainerName } from './names.ts';
 
 /** The durations for readiness checks, in milliseconds. */
 export interface HealthTimes {

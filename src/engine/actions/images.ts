@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { type ImageOrigins, originsSchema } from '../../app/origins.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { MemberPlacement } from '../../docker/compose/members.ts';
+import { type ContainerLogLimits, tenantOfPinnedModel } from '../../docker/compose/pinned.ts';
 import { isPinnedRelease, readPinnedModel, unpinRelease } from '../../docker/compose/release-files.ts';
-import { type ContainerLogLimits, tenantOfPinnedModel } from '../../docker/compose/sealed.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import {

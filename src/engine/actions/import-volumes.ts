@@ -2,10 +2,10 @@ import { dirname } from 'node:path';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { mountPoints } from '../../lib/files.ts';
+import { assertCopyable } from '../../volumes/copy.ts';
 import { readVolumeOrigins } from '../../volumes/unchanged.ts';
-import { assertCopyable } from '../../volumes/whole.ts';
-import { assertVolumesUnused, type VolumeDeps } from './given-up.ts';
 import { defineNodeStep } from './kind.ts';
+import { assertVolumesUnused, type VolumeDeps } from './volume-undo.ts';
 
 const schema = z.object({
   kind: z.literal('import'),

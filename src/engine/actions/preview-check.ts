@@ -1,9 +1,9 @@
 import { foreignUpstreams } from '../../app/definition/preview-upstreams.ts';
 import type { Release } from '../../app/release.ts';
-import { referencedHostPaths } from '../../app/tenant/judge.ts';
+import { referencedHostPaths } from '../../app/tenant/policy.ts';
 import { findEscapingPaths } from '../../docker/compose/checkout.ts';
+import { readPreviewHosts } from '../../docker/compose/preview.ts';
 import { readReleaseFile } from '../../docker/compose/release-files.ts';
-import { readPreviewHosts } from '../../docker/compose/trial.ts';
 import { liveEndpoints } from '../../docker/preview/endpoints.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../../docker/preview/model.ts';
 import { CoveyError } from '../../lib/errors.ts';

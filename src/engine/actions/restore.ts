@@ -5,8 +5,8 @@ import { isVolumeUnchangedSince } from '../../volumes/unchanged.ts';
 import type { MountGuard } from '../guards/mounts.ts';
 import { snapshotsFromStep } from '../results.ts';
 import { removeContainers, stopContainers } from './containers.ts';
-import { assertVolumesUnused, removeAddedVolumes, revertVolumes, type VolumeDeps } from './given-up.ts';
 import { defineNodeStep, fillSnapshots } from './kind.ts';
+import { assertVolumesUnused, removeAddedVolumes, revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
 export interface IncomingVolumeDeps extends VolumeDeps {
   /** Allows mounting volumes here before the record names this node as their master. */

@@ -4,8 +4,8 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
 import { stopContainers } from './containers.ts';
-import { revertVolumes, type VolumeDeps } from './given-up.ts';
 import { defineNodeStep } from './kind.ts';
+import { revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
 /**
  * Takes a snapshot of each existing volume, or a safety snapshot if `label` is set. The app is

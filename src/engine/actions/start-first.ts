@@ -1,18 +1,18 @@
 import { z } from 'zod';
-import { hasUpstreamName, upstreamName } from '../../app/stand-ins.ts';
+import { hasUpstreamName, upstreamName } from '../../app/replace-upstreams.ts';
 import type { ContainerReplacements } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { warningFields } from '../../lib/warnings.ts';
-import type { SetReplacements } from '../../proxy/stand-ins.ts';
+import type { SetReplacements } from '../../proxy/replacements.ts';
 import { createLineReporter } from './action.ts';
 import { updateCaddyWithTimeout } from './balance.ts';
+import { normalizeContainerNames } from './container-names.ts';
 import { type ComposeDeps, preStopWarningsOf, runPreStopHooks } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import type { HealthDeps } from './health.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
-import { normalizeContainerNames } from './names.ts';
 
 interface StandInDeps extends HealthDeps {
   standIn: SetReplacements;

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { hostNeedsSchema } from '../../app/definition/host-needs.ts';
 import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
 import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
-import { scopedName } from '../../docker/own-names.ts';
+import { scopedName } from '../../docker/scoped-names.ts';
 import { extraStopSeconds } from '../../docker/stop-order.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -10,14 +10,14 @@ import { problemText } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
+import type { VolumeLeftover } from '../../volumes/leftover.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
-import type { VolumeLeftover } from '../../volumes/tell.ts';
 import { estimateMissingBytes, listSnapshotIdentities } from '../../volumes/transfer/estimate.ts';
 import { imageIdsSchema } from '../results.ts';
-import { findVolumeWriters, type VolumeDeps } from './given-up.ts';
 import type { CutoverTimes } from './health.ts';
 import { assertHostReady, type HostProbe } from './host-ready.ts';
 import { defineNodeStep } from './kind.ts';
+import { findVolumeWriters, type VolumeDeps } from './volume-undo.ts';
 
 /** The state of an app on a node. A peer of version 0.1.0 omits the optional fields. */
 export const surveyResult = z.object({

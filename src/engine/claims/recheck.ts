@@ -1,11 +1,11 @@
 import type { OperationCourse } from '../../app/claims.ts';
 import { type AppRecord, parseRecord } from '../../app/record.ts';
 import { type AppRecords, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
-import { redactError, type TenantViewer, tenantViewOf } from '../../cluster/tenant-sight.ts';
+import { redactError, type TenantViewer, tenantViewOf } from '../../cluster/tenant-view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { loadUncommittedRecords } from '../journal.ts';
 import type { Performer } from '../runner.ts';
-import { checkClaimConflicts } from './clashes.ts';
+import { checkClaimConflicts } from './conflicts.ts';
 import { checkSplitHosts } from './split-hosts.ts';
 
 /** The claims of a new record, and the state that they were first checked against. */

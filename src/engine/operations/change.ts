@@ -1,6 +1,6 @@
 import { APP_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
-import { formatLastKnown, lastRevision, nextRevision } from '../../app/known.ts';
-import { anonymousVolumeWarnings } from '../../app/outside.ts';
+import { formatLastKnown, lastRevision, nextRevision } from '../../app/last-known.ts';
+import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
 import { type AppRecord, formatRecord } from '../../app/record.ts';
 import {
   formatReleases,

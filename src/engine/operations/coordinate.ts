@@ -3,7 +3,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { LEASE_UNGUARDED_AFTER_MS } from '../../lease/bounds.ts';
+import { LEASE_UNGUARDED_AFTER_MS } from '../../lease/timing.ts';
 import { formatLease, leaseKey, parseLease } from '../../lease/value.ts';
 import { type Clock, whileAwakeClock } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';

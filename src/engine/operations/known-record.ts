@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, JOURNAL_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
-import { type KnownAppState, nextRevision, parseLastKnown } from '../../app/known.ts';
+import { type KnownAppState, nextRevision, parseLastKnown } from '../../app/last-known.ts';
 import { type AppRecord, formatRecord, parseDeployDate, parseRecord } from '../../app/record.ts';
 import { formatReleases, withRelease } from '../../app/releases.ts';
 import { loadReleasesOrEmpty } from '../../cluster/releases.ts';

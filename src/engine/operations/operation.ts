@@ -8,7 +8,7 @@ import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { problemText } from '../../lib/problem.ts';
 import { createWarning, groupWarnings, warningProgress } from '../../lib/warnings.ts';
-import { undoRemarksOf } from '../actions/given-up.ts';
+import { undoRemarksOf } from '../actions/volume-undo.ts';
 import { withClaimsRecheck } from '../claims/recheck.ts';
 import type { EngineContext } from '../context.ts';
 import type { Action, Plan, Step } from '../plan.ts';

@@ -3,7 +3,7 @@ import { assertBelowAppLimit } from '../../access/rules.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, FORMER_OWNER_PREFIX, TENANT_PREFIX } from '../../app/keys.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { quotaExceededError, type ResourceTotals } from '../../app/tenant/takes.ts';
+import { quotaExceededError, type ResourceTotals } from '../../app/tenant/resources.ts';
 import { loadRecord, loadRecords } from '../../cluster/records.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';

@@ -1,4 +1,4 @@
-import { anonymousVolumeWarnings } from '../../app/outside.ts';
+import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, type ReleaseSources } from '../plan.ts';
 import {
   addAdditionalNodeCleanup,

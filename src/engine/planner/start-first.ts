@@ -1,6 +1,6 @@
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { canReplaceUpstreams } from '../../app/stand-ins.ts';
+import { canReplaceUpstreams } from '../../app/replace-upstreams.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';

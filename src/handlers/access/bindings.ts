@@ -14,7 +14,7 @@ import type { LoginBinding } from '../../generated/covey/v1/LoginBinding.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { revokeTokens, userNotFoundError } from './people.ts';
+import { revokeTokens, userNotFoundError } from './user-store.ts';
 
 /** The limit of OpenID Connect for the claim `sub`. */
 const MAX_SUBJECT_LENGTH = 255;

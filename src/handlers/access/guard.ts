@@ -7,7 +7,7 @@ import {
   type TenantAccessRule,
   type TenantCaller,
 } from '../../access/rules.ts';
-import { createTenantView, mapMessageStrings, type TenantView } from '../../access/sight.ts';
+import { createTenantView, mapMessageStrings, type TenantView } from '../../access/tenant-view.ts';
 import { identify } from '../../app/identity.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import {
@@ -18,16 +18,16 @@ import {
   loadRecords,
   recordsOf,
 } from '../../cluster/records.ts';
-import { redactError, toTenantViewApp } from '../../cluster/tenant-sight.ts';
+import { redactError, toTenantViewApp } from '../../cluster/tenant-view.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
-import { ifAvailable } from '../status/happen.ts';
+import { ifAvailable } from '../status/cluster-events.ts';
 import type { Memory } from '../status/memory.ts';
-import { redactForTenant } from './seen.ts';
+import { redactForTenant } from './tenant-redaction.ts';
 
 export interface GuardDeps {
   kv: Kv;

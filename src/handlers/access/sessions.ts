@@ -5,7 +5,7 @@ import type { KvOp } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Deps } from '../deps.ts';
 import { bindAccount, type StoredBinding } from './bindings.ts';
-import { loadToken, loadTokens } from './people.ts';
+import { loadToken, loadTokens } from './user-store.ts';
 
 /**
  * The number of expired sessions that one sign-in deletes. They share its transaction, which Consul

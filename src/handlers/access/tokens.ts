@@ -4,7 +4,14 @@ import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { isTokenOf, loadToken, loadTokens, loadUser, toTokenMessage, userNotFoundError } from './people.ts';
+import {
+  isTokenOf,
+  loadToken,
+  loadTokens,
+  loadUser,
+  toTokenMessage,
+  userNotFoundError,
+} from './user-store.ts';
 
 /** About 100 years. The limit keeps the expiry within the range of a date. */
 const MAX_LIFETIME_SECONDS = 100 * 366 * 86_400;

@@ -31,7 +31,7 @@ import {
   toUnixMs,
   type UserEntry,
   userNotFoundError,
-} from './people.ts';
+} from './user-store.ts';
 
 type UserDeps = Pick<Deps, 'kv' | 'logger' | 'memory' | 'members'>;
 

@@ -11,8 +11,8 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { createLostMasterCheck } from '../nodes/lost-master.ts';
-import { surveyNode } from './look.ts';
-import { assertMasterAlive, assertMasterLost } from './targets.ts';
+import { assertMasterAlive, assertMasterLost } from './placement.ts';
+import { surveyNode } from './survey.ts';
 
 /**
  * Handles `Destroy`, which removes an app from the cluster. Snapshots of its volumes are retained.

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { maintenanceOperation, withOperation } from '../../app/history.ts';
 import { APP_PREFIX, MAINTENANCE_MARK, MAINTENANCE_PREFIX } from '../../app/keys.ts';
-import { maintenanceMarkAfterChange } from '../../app/maintained.ts';
+import { maintenanceMarkAfterChange } from '../../app/maintenance.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
 import type { MaintenanceReply } from '../../generated/covey/v1/MaintenanceReply.ts';

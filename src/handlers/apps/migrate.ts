@@ -16,10 +16,10 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { assertVolumesNotShared } from '../volumes/own-volumes.ts';
-import { surveyNode } from './look.ts';
+import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
 import { assertStoppable } from './on-master.ts';
-import { assertMasterAlive } from './targets.ts';
+import { assertMasterAlive } from './placement.ts';
+import { surveyNode } from './survey.ts';
 
 interface MigrationApps {
   source: ExistingRecord;

@@ -12,10 +12,10 @@ import type { VolumePlanInput } from '../../engine/planner/snapshot.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { ifAvailable } from '../status/happen.ts';
+import { ifAvailable } from '../status/cluster-events.ts';
 import { assertQuorumWithoutMaster } from '../status/services.ts';
-import { surveyNode } from './look.ts';
-import { assertMasterAlive } from './targets.ts';
+import { assertMasterAlive } from './placement.ts';
+import { surveyNode } from './survey.ts';
 
 /** The input for a plan on an app's master, all read under the app's lock. */
 export interface MasterPlanInput extends VolumePlanInput {

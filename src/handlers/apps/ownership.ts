@@ -3,7 +3,7 @@ import { findIdentity, type Identity, identify } from '../../app/identity.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
-import { quotaExceededError } from '../../app/tenant/takes.ts';
+import { quotaExceededError } from '../../app/tenant/resources.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
 import { appNameTakenError } from '../../engine/operations/ownership.ts';

@@ -13,7 +13,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { resolveAppIdentity } from './ownership.ts';
-import { liveMember, resolvePlacement } from './targets.ts';
+import { liveMember, resolvePlacement } from './placement.ts';
 
 type PushDeps = Pick<Deps, 'node' | 'kv' | 'members' | 'pushed' | 'logger'>;
 

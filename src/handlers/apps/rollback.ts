@@ -18,12 +18,12 @@ import {
   releaseInventoryRequest,
   releaseSnapshotChoices,
 } from '../releases/releases.ts';
-import { assertVolumesNotShared } from '../volumes/own-volumes.ts';
+import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
 import { deployRelease } from './deploy/deploy-release.ts';
 import type { LockedAppState, ReleaseSpec } from './deploy/stages.ts';
 import { skipCommit } from './follow.ts';
 import { type MasterPlanInput, operateOnMaster } from './on-master.ts';
-import { assertMasterAlive } from './targets.ts';
+import { assertMasterAlive } from './placement.ts';
 
 /** Handles `Rollback`, which returns an app to the code, the data or both of an earlier release. */
 export function rollbackHandler(deps: Deps): StreamHandler<RollbackRequest__Output, Progress> {

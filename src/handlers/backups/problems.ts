@@ -1,7 +1,7 @@
 import { backupIntervalMs } from '../../app/definition/backup.ts';
 import { msOutsideHours } from '../../app/hours.ts';
 import { parseDeployDate } from '../../app/record.ts';
-import type { BackupState, LastBackups } from '../../backups/last.ts';
+import type { BackupState, LastBackups } from '../../backups/backup-state.ts';
 import { CLUSTER_APP_NAME } from '../../backups/store.ts';
 import type { UpkeepState } from '../../backups/upkeep-state.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';

@@ -4,7 +4,7 @@ import {
   type VerificationPhase,
   type VerifyBackupCopy,
   verificationResultSchema,
-} from '../../backups/proofs.ts';
+} from '../../backups/verification-state.ts';
 import { STEP_IDLE_TIMEOUT_MS as idle, readStepResult } from '../../engine/operations/remote-steps.ts';
 import type { PeerClient } from '../../rpc/peer-client.ts';
 

@@ -18,9 +18,9 @@ import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
-import { assertMasterAlive } from '../apps/targets.ts';
+import { assertMasterAlive } from '../apps/placement.ts';
 import type { Deps } from '../deps.ts';
-import { fullSnapshotName, resolveReplaceableVolumes } from '../volumes/own-volumes.ts';
+import { fullSnapshotName, resolveReplaceableVolumes } from '../volumes/app-volumes.ts';
 import { restoreSnapshotsHandler } from '../volumes/restore.ts';
 import { remoteBackups } from './remote.ts';
 

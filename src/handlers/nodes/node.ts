@@ -1,5 +1,5 @@
 import type { BackupContents } from '../../backups/contents.ts';
-import type { VerifyBackupCopy } from '../../backups/proofs.ts';
+import type { VerifyBackupCopy } from '../../backups/verification-state.ts';
 import type { ServedRoutes } from '../../cluster/served.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -9,11 +9,11 @@ import type { GossipReplyMessage, GossipRequestMessage } from '../../gossip/goss
 import { encodeGossipReply, parseGossipRequest } from '../../gossip/wire.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { readVolumePath } from '../../volumes/look.ts';
 import type { Purger } from '../../volumes/purge.ts';
+import type { readVolumePath } from '../../volumes/read-path.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { Deps } from '../deps.ts';
-import type { SecretKeyDeps } from '../secrets/key.ts';
+import type { SecretKeyDeps } from '../secrets/key-handler.ts';
 import type { CheckLocalImages } from '../status/outdated.ts';
 import type { InspectProxyConfig } from '../status/render.ts';
 import type { LocalSiteTraffic, nodeTrafficHandler } from '../status/traffic.ts';

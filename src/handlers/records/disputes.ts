@@ -4,6 +4,7 @@ import { projectOf } from '../../app/identity.ts';
 import { lockKey } from '../../app/keys.ts';
 import { type ClusterView, type RecordConflict, readApp } from '../../cluster/view.ts';
 import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
+import { prepareInBackground } from '../../engine/operations/background-preparation.ts';
 import {
   acceptConsulRecord,
   recordChangedError,
@@ -11,7 +12,6 @@ import {
   tryReadRecord,
 } from '../../engine/operations/known-record.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
-import { prepareInBackground } from '../../engine/operations/prepare-by-itself.ts';
 import { formatVolumeList } from '../../engine/planner/snapshot-choice.ts';
 import type { DisputedRecord } from '../../generated/covey/v1/DisputedRecord.ts';
 import type { DisputedVolume } from '../../generated/covey/v1/DisputedVolume.ts';
@@ -19,7 +19,7 @@ import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { liveMember } from '../apps/targets.ts';
+import { liveMember } from '../apps/placement.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from '../status/reasons.ts';
 

@@ -1,7 +1,7 @@
 import { perNodeBtrfsVolumes } from '../../app/definition/schedules.ts';
 import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
-import { unreplicatedLocations } from '../../app/outside.ts';
+import { unreplicatedLocations } from '../../app/outside-resources.ts';
 import { siteUrls } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type AppRecords, appNotFoundError, recordsOf } from '../../cluster/records.ts';
@@ -18,8 +18,8 @@ import type { Deps } from '../deps.ts';
 import { listAppReleases } from '../releases/releases.ts';
 import { replicationProblems } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
+import { ifAvailable } from './cluster-events.ts';
 import { followProblems, toFollowingMessage } from './following.ts';
-import { ifAvailable } from './happen.ts';
 import { toPastOperationMessage } from './history.ts';
 import {
   appHealthState,

@@ -5,7 +5,7 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { shellQuote } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { redactText } from '../../lib/redact.ts';
-import { ifAvailable } from './happen.ts';
+import { ifAvailable } from './cluster-events.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';
 import { balancedRows, hasServiceFaults, runsOnMaster } from './services.ts';

@@ -1,4 +1,4 @@
-import type { BackupState } from '../../backups/last.ts';
+import type { BackupState } from '../../backups/backup-state.ts';
 import { CLUSTER_APP_NAME } from '../../backups/store.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';

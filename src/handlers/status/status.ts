@@ -9,7 +9,7 @@ import { formatDuration } from '../../lib/durations.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { verificationRows } from '../backups/backups.ts';
+import { verificationRows } from '../backups/list-backups.ts';
 import { backupProblems, verificationProblems } from '../backups/problems.ts';
 import type { Deps } from '../deps.ts';
 import { disputeProblems } from '../records/disputes.ts';
@@ -22,9 +22,10 @@ import {
   volumeProblems,
 } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
+import { ifAvailable } from './cluster-events.ts';
+import { failoverNotices, missingReleaseNotices } from './failover-readiness.ts';
 import { findingProblems } from './findings.ts';
 import { followNotices, followProblems } from './following.ts';
-import { ifAvailable } from './happen.ts';
 import {
   clusterHealth,
   consulProblems,
@@ -37,7 +38,6 @@ import { statusProblem } from './reasons.ts';
 import { balancedRows, containerProblems, quorumProblems, serviceProblems } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
 import { splitHostProblems } from './split-hosts.ts';
-import { failoverNotices, missingReleaseNotices } from './takeover-readiness.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 

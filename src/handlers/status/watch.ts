@@ -2,11 +2,11 @@ import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createEventBacklog } from '../../occurrences/backlog.ts';
-import { type ClusterEvent, matchesEventFilter, parseEventKinds } from '../../occurrences/occurrence.ts';
+import { type ClusterEvent, matchesEventFilter, parseEventKinds } from '../../occurrences/cluster-event.ts';
 import { diffFinishedOperations, diffStartedOperations } from '../../occurrences/operations.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 
-import { type ClusterEventDeps, watchClusterEvents } from './happen.ts';
+import { type ClusterEventDeps, watchClusterEvents } from './cluster-events.ts';
 
 /** The maximum number of cluster events that are queued for a slow client. */
 const MAX_BACKLOG_EVENTS = 1_000;

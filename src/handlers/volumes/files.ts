@@ -4,13 +4,13 @@ import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts
 import { liveMemberNames, recordOf } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { VolumeEntry } from '../../volumes/look.ts';
+import type { VolumeEntry } from '../../volumes/read-path.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { assertMasterAlive } from '../apps/targets.ts';
+import { assertMasterAlive } from '../apps/placement.ts';
 import { selectAppBackup } from '../backups/restore.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
-import { fullSnapshotName, resolveAppVolumes } from './own-volumes.ts';
+import { fullSnapshotName, resolveAppVolumes } from './app-volumes.ts';
 
 /**
  * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.

@@ -21,7 +21,7 @@ import {
   fullSnapshotName,
   resolveAppVolumes,
   resolveReplaceableVolumes,
-} from './own-volumes.ts';
+} from './app-volumes.ts';
 
 /**
  * Restores an app's volumes from snapshots on its master. With `to`, restores one snapshot into

@@ -9,9 +9,9 @@ import type { Logger } from '../../lib/logger.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import type { NodeProxies } from '../proxies/proxies.ts';
-import { certificateCopyJobs } from '../schedule/copies.ts';
-import type { JobKind } from '../schedule/schedule.ts';
-import { createCertificateClient, createCertificateFetcher } from './givers.ts';
+import { certificateCopyJobs } from '../schedule/certificate-copy-jobs.ts';
+import type { JobKind } from '../schedule/scheduler.ts';
+import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import { createCertificateReissuer } from './reissue.ts';
 import { readRootFingerprints, runInternalRootSync } from './root.ts';
 

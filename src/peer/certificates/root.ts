@@ -9,8 +9,8 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { poll } from '../../lib/retry.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { RootKeyPair } from '../../proxy/certificates/x509.ts';
-import { fetchFromAnyNode, PEER_POLL_TIMES_MS } from '../others.ts';
-import { assertCaddyStorageMounted, type CertificateClient } from './givers.ts';
+import { fetchFromAnyNode, PEER_POLL_TIMES_MS } from '../other-nodes.ts';
+import { assertCaddyStorageMounted, type CertificateClient } from './fetch.ts';
 
 export interface InternalRootDeps {
   node: string;

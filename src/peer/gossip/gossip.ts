@@ -18,7 +18,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import { createFactPublisher, type FactPublisher } from '../../observed/told.ts';
+import { createFactPublisher, type FactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
 import { connectionTo } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';

@@ -3,11 +3,11 @@ import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Memory } from '../../handlers/status/memory.ts';
 import { isContainerCompleted } from '../../handlers/status/services.ts';
-import type { LeaseObserver } from '../../lease/signs.ts';
+import type { LeaseObserver } from '../../lease/observer.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
-import { type PublishedFacts, publishedFactsOf } from '../../observed/told.ts';
+import { type PublishedFacts, publishedFactsOf } from '../../observed/node-facts.ts';
 import type { NodeGossip } from './gossip.ts';
 
 export function createClusterMemory(deps: {

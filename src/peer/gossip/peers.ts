@@ -1,6 +1,6 @@
 import type { Member } from '../../consul/members.ts';
 import type { NodeState } from '../../gossip/node-state.ts';
-import { publishedFactsOf } from '../../observed/told.ts';
+import { publishedFactsOf } from '../../observed/node-facts.ts';
 
 /** How long a node must be absent from Consul's members before it is treated as departed. */
 const DEPARTED_AFTER_MS = 60_000;

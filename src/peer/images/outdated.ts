@@ -4,15 +4,15 @@ import { deployDirectory } from '../../app/record.ts';
 import { loadReleases } from '../../cluster/releases.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import { declaredImagesOf } from '../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
-import { declaredImagesOf } from '../../docker/compose/sealed.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { isDigestReference, repositoryDigestsOf, retainedImageId } from '../../docker/images/image-name.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { CheckLocalImages } from '../../handlers/status/outdated.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { sleep } from '../../lib/sleep.ts';
-import type { GetNewestDigest } from './newest.ts';
+import type { GetNewestDigest } from './digest-cache.ts';
 import type { IsSameImage } from './same-image.ts';
 
 interface OutdatedDeps {

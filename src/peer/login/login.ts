@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
+import { notAUserError } from '../../access/authenticate.ts';
 import { accountFromClaims, describeGroups, type OidcClaims, userFromClaims } from '../../access/login.ts';
-import { notAUserError } from '../../access/recognise.ts';
 import type { Config } from '../../config/schema.ts';
 import type { LoginSessions } from '../../handlers/access/sessions.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { PublicUiHandlers } from '../../ui/answers.ts';
+import type { PublicUiHandlers } from '../../ui/request-handler.ts';
 import type { NodeAccess } from '../access.ts';
 import { createIdentityProvider, type IdentityProvider } from './provider.ts';
 

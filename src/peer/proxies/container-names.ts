@@ -3,7 +3,7 @@ import { lockKey } from '../../app/keys.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { canonicalContainerName, normalizeContainerNames } from '../../engine/actions/names.ts';
+import { canonicalContainerName, normalizeContainerNames } from '../../engine/actions/container-names.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';

@@ -26,8 +26,8 @@ import {
   queryStartPreconditions,
   type ReconcileInspectDeps,
   scanLocalResources,
-} from './look.ts';
-import type { StandbyReleases } from './releases.ts';
+} from './inspect.ts';
+import type { StandbyReleases } from './standby-releases.ts';
 
 type BringUpDeps = Parameters<typeof startRelease>[0];
 

@@ -3,7 +3,7 @@ import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { createLeaseKeeper, type LeaseKeeper, openLeaseFile, type RestartApp } from '../../lease/keeper.ts';
-import { createLeaseObserver, type LeaseObserver } from '../../lease/signs.ts';
+import { createLeaseObserver, type LeaseObserver } from '../../lease/observer.ts';
 import { createAppStopper } from '../../lease/stopping.ts';
 import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import type { WebhookFormat } from '../../config/kinds.ts';
+import type { WebhookFormat } from '../../config/setting-types.ts';
 
 /** A webhook message. Its `id` stays the same when it is retried. */
 export interface WebhookMessage {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
-import type { WebhookFormat } from '../../config/kinds.ts';
+import type { WebhookFormat } from '../../config/setting-types.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { backoffDelay } from '../../lib/retry.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Config } from '../../config/schema.ts';
-import { type ClusterEventDeps, watchClusterEvents } from '../../handlers/status/happen.ts';
+import { type ClusterEventDeps, watchClusterEvents } from '../../handlers/status/cluster-events.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import {
@@ -9,13 +9,13 @@ import {
   type ClusterEventFilter,
   matchesEventFilter,
   parseEventKinds,
-} from '../../occurrences/occurrence.ts';
+} from '../../occurrences/cluster-event.ts';
+import { isWebhookSender } from '../../occurrences/observation.ts';
 import {
   isReportedOperation,
   operationFinishedEvent,
   operationStartedEvent,
 } from '../../occurrences/operations.ts';
-import { isWebhookSender } from '../../occurrences/seen.ts';
 import type { WebhookMessage } from './formats.ts';
 import {
   createWebhookQueue,

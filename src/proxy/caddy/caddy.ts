@@ -2,9 +2,9 @@ import { dirname } from 'node:path';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { defaultCaddyPaths } from '../../render/caddy.ts';
 import { restoreBraces } from '../../render/caddyfile/braces.ts';
+import { awaitBoth } from '../await-both.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
-import { awaitBoth } from '../together.ts';
 import { type CaddyfileSections, createCaddyfileAdapter } from './adapter.ts';
 import { assertCaddyAccepted, callCaddyAdmin, parseCaddyError, rejectedByCaddy } from './admin.ts';
 import {

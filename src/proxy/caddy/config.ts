@@ -5,7 +5,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { memo } from '../memo.ts';
 import type { CaddyAdminResponse } from './admin.ts';
-import { type HoldRoutePaths, namedHoldRoutes, withDiversion } from './asides.ts';
+import { type HoldRoutePaths, namedHoldRoutes, withDiversion } from './hold-routes.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 

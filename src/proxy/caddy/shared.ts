@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
-import { isAppMarkerHandler, isDivertHandler } from './asides.ts';
+import { isAppMarkerHandler, isDivertHandler } from './hold-routes.ts';
 
 /** The Caddy variable with the upstream address of a shared proxy. */
 const UPSTREAM_VARIABLE = 'covey_upstream';

@@ -1,5 +1,5 @@
 import { sleep } from '../../lib/sleep.ts';
-import { createCaddyDirectories } from './folders.ts';
+import { createCaddyDirectories } from './directories.ts';
 import {
   CERTIFICATE_EXTENSIONS,
   certificateDirectoryOf,

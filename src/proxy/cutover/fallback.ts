@@ -1,7 +1,7 @@
 import type { ClusterView } from '../../cluster/view.ts';
 import type { HaproxyApp } from '../../render/haproxy/config.ts';
 import type { HoldGateState } from '../../render/haproxy/hold.ts';
-import type { PartOrError } from '../settle.ts';
+import type { PartOrError } from '../quarantine.ts';
 import { type HaproxyConfigPart, isSwarmPart } from '../swarm.ts';
 
 /**

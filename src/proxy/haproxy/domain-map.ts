@@ -2,7 +2,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { AWAY_BACKEND_PREFIX } from '../../render/haproxy/domains.ts';
-import { awaitBoth } from '../together.ts';
+import { awaitBoth } from '../await-both.ts';
 import type { HaproxyCommand } from './runtime.ts';
 
 /** Maps each host to the prefix of a backend name, as `renderDomainMap` returns it. */

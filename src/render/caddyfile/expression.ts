@@ -1,8 +1,8 @@
 import type { Directive } from './ast.ts';
-import type { CaddyValidationContext } from './constants.ts';
 import { caddyfileError } from './lexer.ts';
-import { checkNoNodeAccess } from './node.ts';
-import { checkFileAccess } from './places.ts';
+import { checkNoNodeAccess } from './node-access.ts';
+import { checkFileAccess } from './target-checks.ts';
+import type { CaddyValidationContext } from './validation-context.ts';
 
 /** The allowed functions: those of CEL, followed by Caddy's matchers. */
 const ALLOWED_FUNCTIONS = new Set(

@@ -1,11 +1,11 @@
 import { asCoveyError } from '../../lib/errors.ts';
 import { readCaddyfile } from './app.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
-import { validateCaddyfile } from './judge.ts';
 import { parseCaddyfile } from './parser.ts';
 import { checkCaddyfileRules } from './rules.ts';
 import { type CaddyfileSyntax, detectCaddyfileSyntax } from './syntax.ts';
 import { convertCaddy1File } from './v1/convert.ts';
+import { validateCaddyfile } from './validate.ts';
 
 /** Limits the report to a readable length, and guarantees that the search ends. */
 const MAX_PROBLEMS = 50;

@@ -3,7 +3,7 @@ import type { Caddyfile, Directive } from './ast.ts';
 import { hasBraceSubstitute } from './braces.ts';
 import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
 import { checkLoggers } from './loggers.ts';
-import { checkNoNodeAccess, checkNoPrivatePaths } from './node.ts';
+import { checkNoNodeAccess, checkNoPrivatePaths } from './node-access.ts';
 import { checkSnippetImports, withoutSnippets } from './snippets.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
 import { isHaproxyIdentifier } from './line.ts';
+import { nodeServerOptions } from './node-secret.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
-import { nodeServerOptions } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /** The input for balancing an app's sites across the nodes that run them. */

@@ -8,7 +8,6 @@ import {
   isHaproxyIdentifier,
   parseBindPorts,
 } from './line.ts';
-import { validateHaproxyPart } from './safe.ts';
 import {
   type HaproxyBackend,
   type HaproxyDefinition,
@@ -18,6 +17,7 @@ import {
   isBuiltInFrontend,
   type ServiceHaproxy,
 } from './sections.ts';
+import { validateHaproxyPart } from './validate.ts';
 
 const line = z.string().superRefine((text, context) => report(haproxyLineError(text), context));
 const text = z.string().superRefine((value, context) => report(haproxyTextError(value), context));

@@ -2,8 +2,8 @@ import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRule
 import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
 import { HOLD_RETRY_INTERVAL_MS, holdRetryCount } from './hold.ts';
+import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
-import { nodeServerOptions, requireNodeSecret } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { nodeServerOptions } from './node-secret.ts';
 import {
   ABORT_ON_CLOSE_OPTION,
   formatHaproxyHost,
@@ -7,7 +8,6 @@ import {
   type HaproxySection,
   type PortBackend,
 } from './parts.ts';
-import { nodeServerOptions } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { abortError, baseEnvironment, lastLines } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { createCompressionTuner } from './packing.ts';
+import { createCompressionTuner } from './compression.ts';
 import type { RateLimiter } from './rate-limiter.ts';
 
 // The data channel is a separate connection that carries a volume's data from `btrfs send` to

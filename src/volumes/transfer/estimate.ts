@@ -1,6 +1,6 @@
 import { asCoveyError } from '../../lib/errors.ts';
 import type { VolumeStore } from '../store.ts';
-import { startBtrfsFindNew } from './child.ts';
+import { startBtrfsFindNew } from './btrfs-process.ts';
 import {
   filterUnmodifiedSnapshots,
   listParentCandidates,

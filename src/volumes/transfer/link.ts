@@ -3,6 +3,7 @@ import { abortError } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
+import { decompressChunk } from './compression.ts';
 import { createFrameParser, messageFrame, pingFrame } from './frames.ts';
 import {
   fromTransferErrorMessage,
@@ -10,9 +11,8 @@ import {
   type TransferMessage,
   toTransferErrorMessage,
 } from './messages.ts';
-import { sendFrames } from './outlet.ts';
-import { decompressChunk } from './packing.ts';
 import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
+import { sendFrames } from './send-frames.ts';
 
 type MessageOf<K extends TransferMessage['kind']> = Extract<TransferMessage, { kind: K }>;
 

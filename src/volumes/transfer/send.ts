@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../store.ts';
-import { pipeBtrfsSend, startBtrfsSend } from './child.ts';
+import { pipeBtrfsSend, startBtrfsSend } from './btrfs-process.ts';
 import { usesCopyOnWrite } from './copy-on-write.ts';
 import { type DataChannelKeys, startSending } from './crossing.ts';
 import { type CutPoint, createCutFinder } from './cuts.ts';

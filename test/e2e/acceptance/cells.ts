@@ -15,7 +15,7 @@ import {
   requestVia,
 } from '../support.ts';
 import { clearConditions, injectCondition, type Roles } from './conditions.ts';
-import { type ExpectedState, expectEverywhere, hostOf } from './look.ts';
+import { type ExpectedState, expectEverywhere, hostOf } from './expected-state.ts';
 import { type Case, type Condition, type Project, TRANSITIONS, type Transition, titleOf } from './table.ts';
 
 /** An app's master and slave. */

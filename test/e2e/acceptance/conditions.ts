@@ -1,4 +1,4 @@
-import { cutOffGit, reconnectGit } from '../faulty.ts';
+import { cutOffGit, reconnectGit } from '../fault-injection.ts';
 import { must, NODES, type NodeName, type PublishedApp, runOn } from '../support.ts';
 import type { Condition } from './table.ts';
 

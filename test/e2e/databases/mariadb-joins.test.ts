@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { eventually, must, NODES, type NodeName, runOn } from '../support.ts';
-import { testHungLeader, useDatabaseCluster } from './losses.ts';
+import { testHungLeader, useDatabaseCluster } from './database-cluster.ts';
 import { mariadb } from './mariadb.ts';
 
 const LONG_TIMEOUT_MS = 600_000;

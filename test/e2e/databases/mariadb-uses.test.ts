@@ -17,7 +17,7 @@ import {
   type NodeName,
   runOn,
 } from '../support.ts';
-import { type DockerfileTransform, MASTER, useDatabaseCluster } from './losses.ts';
+import { type DockerfileTransform, MASTER, useDatabaseCluster } from './database-cluster.ts';
 import { mariadb } from './mariadb.ts';
 
 const LONG_TIMEOUT_MS = 600_000;

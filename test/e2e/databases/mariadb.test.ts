@@ -1,4 +1,4 @@
-import { testLeaderFaults, testRollingDeploy, useDatabaseCluster } from './losses.ts';
+import { testLeaderFaults, testRollingDeploy, useDatabaseCluster } from './database-cluster.ts';
 import { mariadb } from './mariadb.ts';
 
 const cluster = useDatabaseCluster(mariadb);

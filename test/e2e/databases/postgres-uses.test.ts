@@ -15,7 +15,13 @@ import {
   requestVia,
   runOn,
 } from '../support.ts';
-import { MASTER, onForky, testHungLeader, testRollingDeploy, useDatabaseCluster } from './losses.ts';
+import {
+  MASTER,
+  onForky,
+  testHungLeader,
+  testRollingDeploy,
+  useDatabaseCluster,
+} from './database-cluster.ts';
 import { postgres } from './postgres.ts';
 
 const LONG_TIMEOUT_MS = 600_000;

@@ -1,4 +1,4 @@
-import type { Database } from './losses.ts';
+import type { Database } from './database-cluster.ts';
 
 export const postgres: Database = {
   example: 'postgres-cluster',

@@ -1,5 +1,5 @@
+import { type Page, requestSite, type SiteRequest } from '../../../lab/http-client.ts';
 import * as lab from '../../../lab/lab.ts';
-import { type Page, requestSite, type SiteRequest } from '../../../lab/visitor.ts';
 import { NODES, type NodeName, rootCertificate } from '../../e2e/support.ts';
 
 /** An HTTPS client for one site that stores the site's cookies. */

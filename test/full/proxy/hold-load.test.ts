@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
+import { openDrillLanes } from '../../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../../src/drill/load.ts';
-import { openDrillLanes } from '../../../src/drill/look.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
-import { sustainableRate } from '../../integration/proxy/carried-rate.ts';
 import { HOST, type HoldNodes, names, startHoldNodes } from '../../integration/proxy/hold-nodes.ts';
+import { sustainableRate } from '../../integration/proxy/sustainable-rate.ts';
 
 /**
  * Requests per second across three nodes and all connection types, if the host can sustain them.

@@ -20,11 +20,11 @@ import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { until } from '../../support/consul.ts';
+import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 import { fakeMemory } from '../../support/memory.ts';
-import { consul, kv, useConsul } from '../../support/one-consul.ts';
 import { ownApp, records } from '../../support/tenants.ts';
 import { handlersWith, logger, startServer } from '../peer/support.ts';
-import { certificates, covey, peerArgs, useCertificates } from './runs.ts';
+import { certificates, covey, peerArgs, useCertificates } from './run-cli.ts';
 
 useCertificates();
 useConsul();

@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { clusterCaDir, createClusterCa, openClusterCa } from '../../../src/cli/cluster/authority.ts';
+import { clusterCaDir, createClusterCa, openClusterCa } from '../../../src/cli/cluster/cluster-ca.ts';
 import { archiveNodeFiles } from '../../../src/cli/cluster/files.ts';
 import {
   fetchClusterNodes,
@@ -17,9 +17,9 @@ import { listCandidateAddresses } from '../../../src/cli/cluster/set-up.ts';
 import { createSshMachine, resolveSshHost } from '../../../src/cli/cluster/ssh.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';
-import { unresponsivePort } from '../peer/silent-port.ts';
 import { createCleanup } from '../peer/support.ts';
-import { certificates, startFakePeer, useCertificates } from './runs.ts';
+import { unresponsivePort } from '../peer/unresponsive-port.ts';
+import { certificates, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { preferPeer, saveCluster } from '../../../src/cli/clusters.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
-import { certificates, covey, startFakePeer, useCertificates } from './runs.ts';
+import { certificates, covey, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

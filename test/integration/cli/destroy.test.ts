@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

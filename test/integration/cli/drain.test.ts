@@ -12,7 +12,7 @@ import {
   peerArgs,
   startFakePeer,
   useCertificates,
-} from './runs.ts';
+} from './run-cli.ts';
 
 useCertificates();
 

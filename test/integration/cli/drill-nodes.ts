@@ -9,7 +9,7 @@ import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { certificates, plan, startFakePeer } from './runs.ts';
+import { certificates, plan, startFakePeer } from './run-cli.ts';
 
 export const shop = (overrides: App = {}): App => ({
   name: 'shop',

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { failDeploy, shop, startCluster } from './drill-nodes.ts';
-import { certificates, cliPath, covey, peerArgs, useCertificates } from './runs.ts';
+import { certificates, cliPath, covey, peerArgs, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -3,7 +3,7 @@ import type { EventRequest__Output as EventRequest } from '../../../src/generate
 import type { FiredEvent } from '../../../src/generated/covey/v1/FiredEvent.ts';
 import { eventHandler } from '../../../src/handlers/nodes/event.ts';
 import { logger } from '../peer/support.ts';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

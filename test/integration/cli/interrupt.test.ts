@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PastOperation } from '../../../src/generated/covey/v1/PastOperation.ts';
-import { covey, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, plan, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

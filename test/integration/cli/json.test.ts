@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
-import { commandNames } from '../../../src/cli/verbs.ts';
+import { commandNames } from '../../../src/cli/commands.ts';
 import { programCommit } from '../../../src/lib/commit.ts';
 import { version } from '../../../src/lib/version.ts';
-import { certificates, covey, deployProgress, peerArgs, startFakePeer, useCertificates } from './runs.ts';
-import { commandCases, deployOutcome, expectErrorAsJson } from './verbs.ts';
+import { commandCases, deployOutcome, expectErrorAsJson } from './command-cases.ts';
+import { certificates, covey, deployProgress, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 const page = await cliPage();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -12,7 +12,7 @@ import {
   shopRepoAndBranch,
   startFakePeer,
   useCertificates,
-} from './runs.ts';
+} from './run-cli.ts';
 
 useCertificates();
 

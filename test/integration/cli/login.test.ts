@@ -8,7 +8,7 @@ import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { fakeMemory } from '../../support/memory.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 import { createTestUsers, type TestUsers } from '../rpc/tokens.ts';
-import { certificates, cliPath, useCertificates } from './runs.ts';
+import { certificates, cliPath, useCertificates } from './run-cli.ts';
 
 useCertificates();
 const cleanup = createCleanup();

@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { LogsEvent } from '../../../src/generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest__Output } from '../../../src/generated/covey/v1/LogsRequest.ts';
-import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { MigrateRequest__Output as MigrateRequest } from '../../../src/generated/covey/v1/MigrateRequest.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { covey, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, plan, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

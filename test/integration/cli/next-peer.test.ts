@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { loadCachedPeers } from '../../../src/cli/options.ts';
-import { unresponsivePort } from '../peer/silent-port.ts';
 import { createCleanup, startServer } from '../peer/support.ts';
-import { certificates, covey, useCertificates } from './runs.ts';
+import { unresponsivePort } from '../peer/unresponsive-port.ts';
+import { certificates, covey, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { DisputedRecord } from '../../../src/generated/covey/v1/DisputedRecord.ts';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

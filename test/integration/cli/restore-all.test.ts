@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { clusterCaDir, createClusterCa } from '../../../src/cli/cluster/authority.ts';
+import { clusterCaDir, createClusterCa } from '../../../src/cli/cluster/cluster-ca.ts';
 import { secureCluster } from '../../../src/cli/cluster/secure.ts';
 import { saveCluster } from '../../../src/cli/clusters.ts';
 import { asCoveyError } from '../../../src/lib/errors.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { RpcHandlers } from '../../../src/rpc/handler.ts';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 import { appParameters } from './short-name-cases.ts';
 
 useCertificates();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { freePort } from '../../support/free-port.ts';
-import { covey, useCertificates } from './runs.ts';
+import { covey, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

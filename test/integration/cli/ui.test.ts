@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { RpcHandlers } from '../../../src/rpc/handler.ts';
-import { covey, deployProgress, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
+import { covey, deployProgress, peerArgs, plan, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import type { Occurrence } from '../../../src/generated/covey/v1/Occurrence.ts';
 import type { WatchRequest__Output } from '../../../src/generated/covey/v1/WatchRequest.ts';
-import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -5,7 +5,7 @@ import { type ConsulClient, createConsulClient } from '../../../src/consul/clien
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { until } from '../../support/consul.ts';
-import { consul, kv as plain, useConsul } from '../../support/one-consul.ts';
+import { consul, kv as plain, useConsul } from '../../support/consul-fixture.ts';
 import { startStrictConsul } from '../../support/strict-consul.ts';
 
 useConsul();

@@ -6,7 +6,7 @@ import { createConsulEvents } from '../../../src/consul/events.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { createConsulMembers } from '../../../src/consul/members.ts';
-import { ensurePrefixToken } from '../../../src/consul/places.ts';
+import { ensurePrefixToken } from '../../../src/consul/prefix-tokens.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 /** Returns undefined during an election. */

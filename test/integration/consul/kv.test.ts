@@ -3,7 +3,7 @@ import { createConsulClient } from '../../../src/consul/client.ts';
 import { createKv, type KvEntry } from '../../../src/consul/kv.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { startConsul, until } from '../../support/consul.ts';
-import { consul, kv, useConsul } from '../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 
 useConsul();
 

@@ -10,7 +10,7 @@ import {
 import type { LockHolder } from '../../../src/consul/lock-holder.ts';
 import { destroySessions, openConsulSession } from '../../../src/consul/session.ts';
 import { until } from '../../support/consul.ts';
-import { consul, kv, useConsul } from '../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 
 useConsul();
 let locks: Locks;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { consul, kv, useConsul } from '../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 
 useConsul();
 

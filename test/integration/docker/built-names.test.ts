@@ -7,7 +7,7 @@ import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
-import { dir, dockerConfig, project, useCompose, write } from './one-compose.ts';
+import { dir, dockerConfig, project, useCompose, write } from './compose-fixture.ts';
 
 useCompose();
 

@@ -7,7 +7,7 @@ import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import type { CoveyError } from '../../../src/lib/errors.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
-import { engine, label, project, start, useProject } from './one-project.ts';
+import { engine, label, project, start, useProject } from './project-fixture.ts';
 
 useProject();
 

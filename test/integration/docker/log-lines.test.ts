@@ -4,7 +4,7 @@ import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { LogLine, LogOptions } from '../../../src/docker/log-lines.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
-import { engine, start, useProject } from './one-project.ts';
+import { engine, start, useProject } from './project-fixture.ts';
 import { relayToDocker } from './relay.ts';
 
 useProject();

@@ -4,7 +4,7 @@ import { retainedImageName } from '../../../src/docker/images/image-name.ts';
 import { startRelease } from '../../../src/engine/actions/containers.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
-import { compose, dir, project, service, useCompose, write } from './one-compose.ts';
+import { compose, dir, project, service, useCompose, write } from './compose-fixture.ts';
 
 useCompose();
 

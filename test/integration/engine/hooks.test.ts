@@ -7,7 +7,7 @@ import { stopContainers } from '../../../src/engine/actions/containers.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { aWarning } from '../../support/warnings.ts';
-import { compose, dir, project, useCompose, write } from '../docker/one-compose.ts';
+import { compose, dir, project, useCompose, write } from '../docker/compose-fixture.ts';
 
 useCompose();
 afterEach(() => compose.down(dir, project));

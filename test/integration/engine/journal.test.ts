@@ -3,7 +3,7 @@ import { JOURNAL_PREFIX } from '../../../src/app/keys.ts';
 import { createLocks, type Lock } from '../../../src/consul/lock.ts';
 import { newJournalEntry, openJournal, readJournal } from '../../../src/engine/journal.ts';
 import { type Action, type Plan, registerAction, type Step } from '../../../src/engine/plan.ts';
-import { consul, kv, useConsul } from '../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 
 const APP = 'foo_master.12345';
 const signal = new AbortController().signal;

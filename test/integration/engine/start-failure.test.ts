@@ -2,7 +2,7 @@ import { afterEach, expect, it } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { startRelease } from '../../../src/engine/actions/containers.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
-import { compose, dir, project, useCompose, write } from '../docker/one-compose.ts';
+import { compose, dir, project, useCompose, write } from '../docker/compose-fixture.ts';
 
 useCompose();
 afterEach(() => compose.down(dir, project));

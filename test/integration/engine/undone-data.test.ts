@@ -3,12 +3,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { undoRemarksOf } from '../../../src/engine/actions/given-up.ts';
+import { undoRemarksOf } from '../../../src/engine/actions/volume-undo.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { pathOutsideStore, store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
+import { pathOutsideStore, store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
 

@@ -11,10 +11,10 @@ import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { consul, kv, useConsul } from '../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 import { fakePeers } from '../../support/peers.ts';
 import { type App, identity, input, record } from '../../unit/engine/planner/cases.ts';
-import { mortalCoordinator } from './mortal.ts';
+import { mortalCoordinator } from './mortal-coordinator.ts';
 
 const APP = identity.name;
 const KEY = holdKey(APP);

@@ -12,7 +12,7 @@ import { CoveyError } from '../../../src/lib/errors.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import type { CallContext, RpcHandlers } from '../../../src/rpc/handler.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 import { logger, startServer } from '../peer/support.ts';
 
 const repo = 'https://git.example.com/shop';

@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest';
 import { readApp } from '../../../src/cluster/view.ts';
 import { createPeerMonitoring } from '../../../src/peer/monitoring.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 import { fakeMemory } from '../../support/memory.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
 import { createCleanup, logger } from '../peer/support.ts';
 
 const cleanup = createCleanup();

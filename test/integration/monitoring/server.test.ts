@@ -3,12 +3,12 @@ import { type RequestOptions, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { authenticateCaller, parseAccessData } from '../../../src/access/recognise.ts';
+import { authenticateCaller, parseAccessData } from '../../../src/access/authenticate.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { populatedState } from '../../unit/monitoring/pictures.ts';
+import { populatedState } from '../../unit/monitoring/scrape-states.ts';
 import { createCertificates, startServer } from '../peer/support.ts';
 import { cleanup, createRecordingLogger, startMetricsServer } from './servers.ts';
 

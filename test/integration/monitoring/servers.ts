@@ -1,11 +1,11 @@
 import type { Config } from '../../../src/config/schema.ts';
 import type { Logger } from '../../../src/lib/logger.ts';
 import { createMetrics } from '../../../src/monitoring/metrics.ts';
-import type { ScrapeState } from '../../../src/monitoring/node.ts';
+import type { ScrapeState } from '../../../src/monitoring/node-gauges.ts';
 import { serveMonitoring } from '../../../src/monitoring/server.ts';
 import type { AuthenticateCaller } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { populatedState } from '../../unit/monitoring/pictures.ts';
+import { populatedState } from '../../unit/monitoring/scrape-states.ts';
 import { createCleanup } from '../peer/support.ts';
 
 export const cleanup = createCleanup();

@@ -12,17 +12,16 @@ import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { WEBHOOK_PATH_PREFIX } from '../../../src/handlers/apps/follow.ts';
 import { evaluateReadiness, serveMonitoring } from '../../../src/monitoring/server.ts';
-import { createGitWebhookHandler } from '../../../src/peer/follow/hooks.ts';
-import { createWebUiServer } from '../../../src/peer/pages.ts';
-import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
-import { serveHoldSubrequests } from '../../../src/proxy/cutover/questions.ts';
+import { createGitWebhookHandler } from '../../../src/peer/follow/git-webhooks.ts';
+import { createWebUiServer } from '../../../src/peer/web-ui.ts';
+import { createDiversions } from '../../../src/proxy/cutover/diversions.ts';
+import { serveHoldSubrequests } from '../../../src/proxy/cutover/hold-server.ts';
 import { serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
 import { HOLD_RELEASED_STATUS } from '../../../src/render/haproxy/hold.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { acceptStreams, imageProtocol, releaseProtocol, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { frameHeader, frameType, messageFrame, pingFrame } from '../../../src/volumes/transfer/frames.ts';
 import { createTransferLink } from '../../../src/volumes/transfer/link.ts';
-import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
 import {
   badInputs,
   clientHello,
@@ -32,7 +31,8 @@ import {
   httpRequest,
   sendAll,
 } from '../../support/bad-input.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
+import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { createTestUsers } from '../rpc/tokens.ts';
 import {
   alice,

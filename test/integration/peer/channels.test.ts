@@ -6,8 +6,8 @@ import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { unresponsivePort } from './silent-port.ts';
 import { createCertificates, createCleanup, createStallingProxy, startServer } from './support.ts';
+import { unresponsivePort } from './unresponsive-port.ts';
 
 const times = { connect: 300, greeting: 300, keepalive: 200, keepaliveTimeout: 200 };
 const hello: RpcHandlers['Peer']['Hello'] = async () => ({ name: 'node1' });

@@ -2,10 +2,18 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { keyProblems } from '../../../src/app/definition/compose-keys.ts';
-import { checkAppDirectory, checkResultText } from '../../../src/cli/apps/check-folder.ts';
+import { checkAppDirectory, checkResultText } from '../../../src/cli/apps/check-directory.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { FILES, SERVICES, TOP_LEVEL } from '../docker/compose/model-cases.ts';
-import { compose, dir, dockerConfig, project, service, useCompose, write } from '../docker/one-compose.ts';
+import {
+  compose,
+  dir,
+  dockerConfig,
+  project,
+  service,
+  useCompose,
+  write,
+} from '../docker/compose-fixture.ts';
 
 useCompose();
 afterEach(() => vi.unstubAllEnvs());

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { commandNames } from '../../../src/cli/verbs.ts';
+import { commandNames } from '../../../src/cli/commands.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { version } from '../../../src/lib/version.ts';
@@ -14,7 +14,7 @@ import {
   shopRepoAndBranch,
   startFakePeer,
   useCertificates,
-} from '../cli/runs.ts';
+} from '../cli/run-cli.ts';
 
 useCertificates();
 

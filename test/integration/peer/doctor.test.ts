@@ -9,7 +9,7 @@ import { createCompose } from '../../../src/docker/compose/compose.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { Finding__Output as Finding } from '../../../src/generated/covey/v1/Finding.ts';
 import { doctorHandler, nodeDoctorHandler } from '../../../src/handlers/nodes/doctor.ts';
-import { createNodeCheckRunner } from '../../../src/peer/doctor/examiner.ts';
+import { createNodeCheckRunner } from '../../../src/peer/doctor/node-checks.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';

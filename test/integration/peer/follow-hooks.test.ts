@@ -9,11 +9,11 @@ import { type ClusterView, readApp } from '../../../src/cluster/view.ts';
 import { followHandler } from '../../../src/handlers/apps/follow.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createGitWebhookHandler } from '../../../src/peer/follow/hooks.ts';
-import { createWebUiServer } from '../../../src/peer/pages.ts';
+import { createGitWebhookHandler } from '../../../src/peer/follow/git-webhooks.ts';
+import { createWebUiServer } from '../../../src/peer/web-ui.ts';
 import { generateSecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 import { createTestUsers } from '../rpc/tokens.ts';
 import { cleanup, node1, start, useCertificates } from './server-clients.ts';
 

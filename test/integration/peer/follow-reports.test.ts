@@ -6,10 +6,10 @@ import { expect, it, onTestFinished } from 'vitest';
 import { parseFollow } from '../../../src/app/follow.ts';
 import { recordSchema } from '../../../src/app/record.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { type CommitStatusReport, createCommitStatusSender } from '../../../src/peer/follow/reports.ts';
+import { type CommitStatusReport, createCommitStatusSender } from '../../../src/peer/follow/status-sender.ts';
 import { generateSecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
 const app = 'shop_main.11111';

@@ -7,7 +7,7 @@ import { run } from '../../../lab/run.ts';
 import { root } from '../../../lab/settings.ts';
 import { version } from '../../../src/lib/version.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
-import { certificates, peerArgs, startFakePeer } from '../cli/runs.ts';
+import { certificates, peerArgs, startFakePeer } from '../cli/run-cli.ts';
 
 /** A directory outside the checkout, so that npm does not find the project's package.json. */
 export let folder: string;

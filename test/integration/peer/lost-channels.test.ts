@@ -5,8 +5,8 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { connectToPeer, type PeerConnection } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
-import { unresponsivePort } from './silent-port.ts';
 import { createCleanup } from './support.ts';
+import { unresponsivePort } from './unresponsive-port.ts';
 
 const times = { connect: 300, greeting: 300 };
 

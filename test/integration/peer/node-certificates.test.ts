@@ -10,7 +10,7 @@ import type { KvEntry } from '../../../src/consul/kv.ts';
 import type { Member } from '../../../src/consul/members.ts';
 import { runChecks } from '../../../src/doctor/check.ts';
 import { type CertificateRenewalDeps, syncNodeCertificates } from '../../../src/peer/certificates/renewal.ts';
-import { periodicNodeChecks } from '../../../src/peer/doctor/examiner.ts';
+import { periodicNodeChecks } from '../../../src/peer/doctor/node-checks.ts';
 import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { useCertificates } from '../cli/runs.ts';
+import { useCertificates } from '../cli/run-cli.ts';
 import { expectWorks, folder, install, installNode, pack, useInstallDirectory } from './installed.ts';
 
 useCertificates();

@@ -1,8 +1,8 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { kv } from '../../support/one-consul.ts';
-import { commit, folder, git, startPushCluster, usePushing } from './pushing.ts';
+import { kv } from '../../support/consul-fixture.ts';
+import { commit, folder, git, startPushCluster, usePushing } from './push-nodes.ts';
 
 usePushing();
 

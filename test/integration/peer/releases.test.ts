@@ -2,9 +2,9 @@ import { mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'no
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createTarStream } from '../../../src/docker/archive.ts';
-import { listReleaseDirs } from '../../../src/docker/folder.ts';
-import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/git/put-away.ts';
-import { releaseHandler } from '../../../src/handlers/releases/release.ts';
+import { listReleaseDirs } from '../../../src/docker/release-dirs.ts';
+import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/git/release-cleanup.ts';
+import { releaseHandler } from '../../../src/handlers/releases/send-release.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';

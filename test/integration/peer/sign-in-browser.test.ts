@@ -2,7 +2,7 @@ import type { Browser } from 'puppeteer-core';
 import { afterAll, expect, test } from 'vitest';
 import { removeTokenHandler, tokensHandler } from '../../../src/handlers/access/tokens.ts';
 import { launchChromium } from '../../support/chromium.ts';
-import { kv } from '../../support/one-consul.ts';
+import { kv } from '../../support/consul-fixture.ts';
 import { SITE, startNode, useIdentityProvider } from './login-node.ts';
 import { logger } from './support.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { kv } from '../../support/one-consul.ts';
+import { kv } from '../../support/consul-fixture.ts';
 import { company, startNode, useIdentityProvider } from './login-node.ts';
 
 useIdentityProvider();

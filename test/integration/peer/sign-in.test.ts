@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readToken } from '../../../src/access/token.ts';
-import { kv } from '../../support/one-consul.ts';
+import { kv } from '../../support/consul-fixture.ts';
 import { company, folder, SITE, startNode, useIdentityProvider } from './login-node.ts';
 import { startIdentityProvider } from './login-provider.ts';
 import { node1 } from './server-clients.ts';

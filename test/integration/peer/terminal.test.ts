@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Browser } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createUiSession, type UiSession } from '../../../src/ui/desk.ts';
 import { serveUi } from '../../../src/ui/server.ts';
+import { createUiSession, type UiSession } from '../../../src/ui/session.ts';
 import { launchChromium } from '../../support/chromium.ts';
 import { app, cleanup, startContainer, useNodes } from './app-nodes.ts';
 import { SLEEP_SCRIPT, startExecCluster } from './exec-nodes.ts';

@@ -7,7 +7,7 @@ import { watchHandler } from '../../../src/handlers/status/watch.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { mutableMemory, watchableKeys } from '../../support/living-memory.ts';
+import { mutableMemory, watchableKeys } from '../../support/mutable-memory.ts';
 import { createCertificates, createCleanup, startServer } from './support.ts';
 
 const APP = 'shop_master.ddb14';

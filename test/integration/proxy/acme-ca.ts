@@ -5,7 +5,7 @@ import { run, until } from '../../../lab/run.ts';
 import { images } from '../../../lab/settings.ts';
 import { type DnsLookup, serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
 import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
-import { visitTls } from './visitors.ts';
+import { visitTls } from './http-client.ts';
 
 /** A private CA with an ACME server, like one that an operator runs inside a company. */
 export interface AcmeCa {

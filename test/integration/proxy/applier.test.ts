@@ -14,7 +14,7 @@ import {
   siteBody,
   useApplier,
   view,
-} from './applier-node.ts';
+} from './applier-fixture.ts';
 
 useApplier();
 

@@ -13,7 +13,7 @@ import {
   httpRequest,
   sendAll,
 } from '../../support/bad-input.ts';
-import { NODE_SECRET } from '../../support/proof.ts';
+import { NODE_SECRET } from '../../support/node-secret.ts';
 import { type Node, startNode } from './support.ts';
 import { httpUpstream, type Upstream } from './upstream.ts';
 

@@ -1,6 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
+  bothResponding,
+  onlyResponding,
+  sampleResponders,
+  startClients,
+  untilBothRespond,
+} from './balance-clients.ts';
+import {
   apply,
   both,
   checkDelayMs,
@@ -9,13 +16,6 @@ import {
   requestViaHttp2,
   useBalance,
 } from './balance-nodes.ts';
-import {
-  bothResponding,
-  onlyResponding,
-  sampleResponders,
-  startClients,
-  untilBothRespond,
-} from './balance-visits.ts';
 
 useBalance();
 

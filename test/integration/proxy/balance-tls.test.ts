@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
+import { schemes, startClients } from './balance-clients.ts';
 import {
   apply,
   both,
@@ -12,7 +13,6 @@ import {
   requestVia,
   useBalance,
 } from './balance-nodes.ts';
-import { schemes, startClients } from './balance-visits.ts';
 
 // n1 has certificates. n2 waits for an unreachable CA, so like a real node other than the master it
 // cannot obtain any.

@@ -1,7 +1,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
-import { probeCheckSite } from '../../../src/proxy/ask-check.ts';
+import { probeCheckSite } from '../../../src/proxy/probe-check-site.ts';
+import {
+  onlyResponding,
+  sampleResponders,
+  schemes,
+  startClients,
+  untilBothRespond,
+} from './balance-clients.ts';
 import {
   apply,
   isUpOn,
@@ -13,13 +20,6 @@ import {
   useBalance,
   withDeadUpstream,
 } from './balance-nodes.ts';
-import {
-  onlyResponding,
-  sampleResponders,
-  schemes,
-  startClients,
-  untilBothRespond,
-} from './balance-visits.ts';
 
 useBalance();
 

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { DrillTarget } from '../../../src/drill/connections/asker.ts';
+import type { DrillTarget } from '../../../src/drill/connections/client.ts';
+import { type DrillLane, openDrillLanes } from '../../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../../src/drill/load.ts';
-import { type DrillLane, openDrillLanes } from '../../../src/drill/look.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
-import { caddyfileVersion, HOST, startStableNode } from './calm-site.ts';
-import { sustainableRate } from './carried-rate.ts';
+import { caddyfileVersion, HOST, startStableNode } from './stable-site.ts';
 import type { Node } from './support.ts';
+import { sustainableRate } from './sustainable-rate.ts';
 
 const LOADS = 10;
 /**

@@ -7,9 +7,9 @@ import { viewOf } from '../../../src/cluster/view.ts';
 import { type Container, createDockerEngine } from '../../../src/docker/engine.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { isHaproxyFailingToStart } from '../../../src/proxy/haproxy/haproxy.ts';
+import { get as request } from './http-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
-import { get as request } from './visitors.ts';
 
 const signal = AbortSignal.timeout(600_000);
 const POLL = { timeout: 60_000, interval: 200 };

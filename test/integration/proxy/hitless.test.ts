@@ -6,7 +6,7 @@ import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '../../../lab/run.ts';
-import { BODY, caddyfileVersion, HOST, startStableNode } from './calm-site.ts';
+import { BODY, caddyfileVersion, HOST, startStableNode } from './stable-site.ts';
 import type { Node } from './support.ts';
 
 const LOADS = 20;

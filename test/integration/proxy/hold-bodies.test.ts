@@ -6,7 +6,7 @@ import { request as requestHttps } from 'node:https';
 import { Readable } from 'node:stream';
 import { afterEach, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
-import { visitAt } from './direct-visitor.ts';
+import { visitAt } from './direct-client.ts';
 import { startDrain } from './held-drain.ts';
 import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
 import { openSlow } from './streams.ts';

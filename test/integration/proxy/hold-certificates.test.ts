@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
 import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
-import { type ClientCertificate, connectRawClient, type RawClient } from './raw-visitor.ts';
+import { type ClientCertificate, connectRawClient, type RawClient } from './raw-client.ts';
 
 let held: HoldNodes;
 const clients: RawClient[] = [];

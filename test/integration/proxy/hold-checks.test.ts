@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import { visitAt } from './direct-visitor.ts';
+import { visitAt } from './direct-client.ts';
 import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
 
 let held: HoldNodes;

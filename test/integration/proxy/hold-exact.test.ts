@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
-import type { Scheme } from './direct-visitor.ts';
+import type { Scheme } from './direct-client.ts';
 import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
-import { connectRawClient, type RawClient } from './raw-visitor.ts';
+import { connectRawClient, type RawClient } from './raw-client.ts';
 
 let held: HoldNodes;
 const clients: RawClient[] = [];

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
-import { connectRawClient } from './raw-visitor.ts';
+import { connectRawClient } from './raw-client.ts';
 
 let held: HoldNodes;
 afterEach(() => held.dispose());

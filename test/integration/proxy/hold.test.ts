@@ -3,7 +3,7 @@ import { Agent as HttpAgent, request as requestHttp } from 'node:http';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { Agent, request } from 'node:https';
 import { afterEach, describe, expect, it } from 'vitest';
-import { visitAt } from './direct-visitor.ts';
+import { visitAt } from './direct-client.ts';
 import { HOST, type HoldNodes, type Name, names, startHoldNodes } from './hold-nodes.ts';
 
 let held: HoldNodes;

@@ -10,7 +10,7 @@ import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import { sendTcp, visitAt } from './direct-visitor.ts';
+import { sendTcp, visitAt } from './direct-client.ts';
 import { echoUpstream } from './streams.ts';
 import { startNode } from './support.ts';
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
+import { createDiversions } from '../../../src/proxy/cutover/diversions.ts';
 import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
-import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
+import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import type { Node } from './support.ts';
 
 /**

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run, until } from '../../../lab/run.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
-import { type Scheme, visitAt } from './direct-visitor.ts';
+import { type Scheme, visitAt } from './direct-client.ts';
 import { openSlow, openWebsocket, streamUpstream } from './streams.ts';
 import { type Node, startNode } from './support.ts';
 import type { Upstream } from './upstream.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { MAINTENANCE_PREFIX } from '../../../src/app/keys.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { visitAt } from './direct-visitor.ts';
+import { visitAt } from './direct-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 

@@ -15,7 +15,7 @@ import { createHaproxy, type HaproxyControl } from '../../../src/proxy/haproxy/h
 import { createHaproxyCommand, type HaproxyCommand } from '../../../src/proxy/haproxy/runtime.ts';
 import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { composeDirectories, startProxyContainers } from '../../support/proxies.ts';
-import { get, type HttpResponse, openTls, type TlsResponse, visitTls } from './visitors.ts';
+import { get, type HttpResponse, openTls, type TlsResponse, visitTls } from './http-client.ts';
 
 const inside = composeDirectories;
 const engine = createDockerEngine();

@@ -8,7 +8,7 @@ import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import type { Scheme } from './direct-visitor.ts';
+import type { Scheme } from './direct-client.ts';
 import { type Node, startNode } from './support.ts';
 import { httpUpstream, type Upstream, type UpstreamRequest } from './upstream.ts';
 

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { expectRejected, type Row, useCheckout, webWithBuild, withTopLevel } from './one-checkout.ts';
+import { expectRejected, type Row, useCheckout, webWithBuild, withTopLevel } from './checkout-fixture.ts';
 
 useCheckout();
 

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { expectRejected, type Row, useCheckout, web, withTopLevel } from './one-checkout.ts';
+import { expectRejected, type Row, useCheckout, web, withTopLevel } from './checkout-fixture.ts';
 
 useCheckout();
 

@@ -4,7 +4,7 @@ import { releaseSchema } from '../../../src/app/release.ts';
 import { createCompose } from '../../../src/docker/compose/compose.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
-import { addFiles, dir, type Files, SECRET, useCheckout } from './one-checkout.ts';
+import { addFiles, dir, type Files, SECRET, useCheckout } from './checkout-fixture.ts';
 
 useCheckout();
 

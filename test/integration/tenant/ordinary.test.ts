@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { checkAsTenant, type Files, useCheckout } from './one-checkout.ts';
+import { checkAsTenant, type Files, useCheckout } from './checkout-fixture.ts';
 
 useCheckout();
 

@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { checkAsTenant, expectRejected, type Row, useCheckout, web, withTopLevel } from './one-checkout.ts';
+import {
+  checkAsTenant,
+  expectRejected,
+  type Row,
+  useCheckout,
+  web,
+  withTopLevel,
+} from './checkout-fixture.ts';
 
 useCheckout();
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { serveUi } from '../../../src/ui/server.ts';
 import { launchChromium } from '../../support/chromium.ts';
-import { fakeCluster, fakeDesk } from '../../support/made-up-desk.ts';
+import { fakeCluster, fakeDesk } from '../../support/fake-cluster.ts';
 
 const KEY = 'k'.repeat(32);
 const WEB_DIRECTORY = new URL('../../../dist/web/', import.meta.url);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fakeOperation } from '../../support/made-up-desk.ts';
+import { fakeOperation } from '../../support/fake-cluster.ts';
 import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();

@@ -2,9 +2,9 @@ import { afterEach, expect, test, vi } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { type DrillLoadSeries, runDrillOperation } from '../../../src/workflows/drill.ts';
-import { fakeOperation } from '../../support/made-up-desk.ts';
+import { fakeOperation } from '../../support/fake-cluster.ts';
 import { shop, startCluster } from '../cli/drill-nodes.ts';
-import { useCertificates } from '../cli/runs.ts';
+import { useCertificates } from '../cli/run-cli.ts';
 import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useCertificates();

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { watchVolumeStore } from '../../../src/volumes/store.ts';
-import { store, useStore } from '../../support/one-store.ts';
+import { store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
 

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { clearStep } from '../../../src/engine/actions/clear.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
+import { store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
 

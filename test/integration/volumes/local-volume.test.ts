@@ -6,8 +6,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { clearStep } from '../../../src/engine/actions/clear.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
+import { store, useStore } from '../../support/store-fixture.ts';
 import { warningTexts } from '../../support/warnings.ts';
 
 useStore();

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { clearStep } from '../../../src/engine/actions/clear.ts';
 import { surveyStep } from '../../../src/engine/actions/survey.ts';
-import { reopenStore, store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
+import { reopenStore, store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
 

@@ -12,7 +12,7 @@ import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts
 import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { openSnapshotPins, type SnapshotPins } from '../../../src/volumes/transfer/pins.ts';
 import { snapshotIfChanged } from '../../../src/volumes/unchanged.ts';
-import { disk, useDisk } from '../../support/one-disk.ts';
+import { disk, useDisk } from '../../support/disk-fixture.ts';
 import { createCleanup } from '../peer/support.ts';
 
 const DAY = 86_400_000;

@@ -13,7 +13,7 @@ import {
 } from '../../../src/volumes/btrfs.ts';
 import { formatSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import { openVolumeStore } from '../../../src/volumes/store.ts';
-import { pathOutsideStore, reopenStore, store, useStore } from '../../support/one-store.ts';
+import { pathOutsideStore, reopenStore, store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
 

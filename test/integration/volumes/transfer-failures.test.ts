@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/lib/command.ts';
 import { openPeerStream, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { createSubvolume, showSubvolume } from '../../../src/volumes/btrfs.ts';
-import { startBtrfsSend } from '../../../src/volumes/transfer/child.ts';
+import { startBtrfsSend } from '../../../src/volumes/transfer/btrfs-process.ts';
 import { createTransferLink, type TransferLink } from '../../../src/volumes/transfer/link.ts';
 import type { TransferHello } from '../../../src/volumes/transfer/messages.ts';
 import { makeBtrfs } from '../../support/btrfs.ts';

@@ -2,7 +2,7 @@ import { open, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Engine } from '../../../src/docker/engine.ts';
-import { removeAddedVolumes } from '../../../src/engine/actions/given-up.ts';
+import { removeAddedVolumes } from '../../../src/engine/actions/volume-undo.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import {
   createSubvolume,
@@ -18,7 +18,7 @@ import {
   readVolumeOrigins,
   snapshotIfOnlyCopy,
 } from '../../../src/volumes/unchanged.ts';
-import { store, useStore } from '../../support/one-store.ts';
+import { store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
 

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BACKUP_STORE_KEY } from '../../../src/app/keys.ts';
-import { parseBackupState, recordBackupOutcome } from '../../../src/backups/last.ts';
-import { assertBackupStoreUrl } from '../../../src/backups/place.ts';
+import { parseBackupState, recordBackupOutcome } from '../../../src/backups/backup-state.ts';
+import { assertBackupStoreUrl } from '../../../src/backups/repository.ts';
 import type { Repository, Restic, ResticSnapshot } from '../../../src/backups/restic.ts';
 import { type BackupStoreChange, createBackupStore } from '../../../src/backups/store.ts';
 import { generateSecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
 const CHANGE: BackupStoreChange = {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { parseBackupState } from '../../../src/backups/last.ts';
+import { parseBackupState } from '../../../src/backups/backup-state.ts';
 import { recordUpkeep } from '../../../src/backups/upkeep-state.ts';
 import { backupProblems } from '../../../src/handlers/backups/problems.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 
 const DAY_MS = 86_400_000;
 

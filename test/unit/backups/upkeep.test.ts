@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import type { BackupState, LastBackups } from '../../../src/backups/last.ts';
+import type { BackupState, LastBackups } from '../../../src/backups/backup-state.ts';
 import { createUpkeep, upkeepDue } from '../../../src/backups/upkeep.ts';
 import type { UpkeepTask } from '../../../src/backups/upkeep-state.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
-import { backupUpkeepJobs } from '../../../src/peer/schedule/backups.ts';
+import { backupUpkeepJobs } from '../../../src/peer/schedule/backup-jobs.ts';
 import { startSchedule } from '../../support/schedule.ts';
 
 const HOUR_MS = 3_600_000;

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { formatLastKnown } from '../../../src/app/known.ts';
+import { formatLastKnown } from '../../../src/app/last-known.ts';
 import { createRecordGate, withLastKnownRecords } from '../../../src/cluster/gate.ts';
 import type { ViewSources } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 
 const logger = createLogger({ level: 'silent' });
 const { signal } = new AbortController();

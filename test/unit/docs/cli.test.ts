@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
 import { root } from '../../../docs/generate/root.ts';
+import { commandNames } from '../../../src/cli/commands.ts';
 import { exitStatusesByCommand } from '../../../src/cli/exit.ts';
-import { commandNames } from '../../../src/cli/verbs.ts';
 
 test('docs/reference/cli.md is up to date', async () => {
   const hasPage = readFileSync(`${root}docs/reference/cli.md`, 'utf8') === (await cliPage());

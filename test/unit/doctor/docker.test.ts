@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { findAmbiguousServiceNames } from '../../../src/docker/own-names.ts';
+import { findAmbiguousServiceNames } from '../../../src/docker/scoped-names.ts';
 import { runChecks } from '../../../src/doctor/check.ts';
 import {
   checkAddressPools,

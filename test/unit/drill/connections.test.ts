@@ -1,6 +1,6 @@
 import type { Http2ServerResponse } from 'node:http2';
 import { describe, expect, test } from 'vitest';
-import type { DrillClient } from '../../../src/drill/connections/asker.ts';
+import type { DrillClient } from '../../../src/drill/connections/client.ts';
 import { createKeepAliveClient, createOneShotClient } from '../../../src/drill/connections/http1.ts';
 import { createHttp2Client, supportsHttp2 } from '../../../src/drill/connections/http2.ts';
 import { PAGE, respondWith, startClosingServer, startSite, useServers } from './servers.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
+import { openDrillLanes } from '../../../src/drill/lanes.ts';
 import { type DrillLoadOptions, startDrillLoad } from '../../../src/drill/load.ts';
-import { openDrillLanes } from '../../../src/drill/look.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
 import { faults, PAGE, respondWith, startSite, useServers } from './servers.ts';
 

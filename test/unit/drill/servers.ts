@@ -6,7 +6,7 @@ import { type AddressInfo, createServer as createTcpServer, type Server, type So
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import type { DrillTarget } from '../../../src/drill/connections/asker.ts';
+import type { DrillTarget } from '../../../src/drill/connections/client.ts';
 import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
 
 type Behaviour = (

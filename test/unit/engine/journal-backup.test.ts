@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { newJournalEntry, openJournal, readJournal } from '../../../src/engine/journal.ts';
 import type { Step } from '../../../src/engine/plan.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 
 const LOCK = 'lock/app/shop';
 const deployment = { folder: '/deploy/x', project: 'x' };

@@ -9,7 +9,7 @@ import type { StepRequest__Output } from '../../../src/generated/covey/v1/StepRe
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
 import { maintenanceHandler } from '../../../src/handlers/apps/maintenance.ts';
-import { liveMember, resolvePlacement } from '../../../src/handlers/apps/targets.ts';
+import { liveMember, resolvePlacement } from '../../../src/handlers/apps/placement.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { runStepHandler, type StepDeps } from '../../../src/handlers/operations/run-step.ts';
 import { volumesHandler } from '../../../src/handlers/volumes/volumes.ts';

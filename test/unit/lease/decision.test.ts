@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MIN_FAILOVER_DELAY_MS } from '../../../src/app/definition/takeover.ts';
+import { decideFailover, type FailoverSituation, failoverObstacle } from '../../../src/lease/decision.ts';
 import {
   LEASE_KILL_AFTER_MS,
   LEASE_RENEW_INTERVAL_MS,
@@ -7,8 +8,7 @@ import {
   LEASE_STOP_AFTER_MS,
   LEASE_UNGUARDED_AFTER_MS,
   stopGraceSeconds,
-} from '../../../src/lease/bounds.ts';
-import { decideFailover, type FailoverSituation, failoverObstacle } from '../../../src/lease/decision.ts';
+} from '../../../src/lease/timing.ts';
 
 const lease = { covers: true, guarded: true, silentFor: 10_000, hasChanged: true, seenAfter: 500 };
 const lost: FailoverSituation = {

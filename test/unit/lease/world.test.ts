@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../support/gossip-simulation.ts';
-import { type SimulatedFault, simulateTakeover } from '../../support/takeover-world.ts';
+import { type SimulatedFault, simulateTakeover } from '../../support/takeover-simulation.ts';
 
 const RUNS = Number(process.env.COVEY_TAKEOVER_RUNS ?? 500);
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createMetrics } from '../../../src/monitoring/metrics.ts';
-import type { ScrapeState } from '../../../src/monitoring/node.ts';
-import { emptyState, populatedState } from './pictures.ts';
+import type { ScrapeState } from '../../../src/monitoring/node-gauges.ts';
+import { emptyState, populatedState } from './scrape-states.ts';
 
 /** Returns the samples whose names have this prefix, in the Prometheus text format. */
 async function scrape(metrics: ReturnType<typeof createMetrics>, prefix: string): Promise<string[]> {

@@ -5,8 +5,8 @@ import {
   type ClusterEventKind,
   matchesEventFilter,
   parseEventKinds,
-} from '../../../src/occurrences/occurrence.ts';
-import { APP, NOW } from './pictures.ts';
+} from '../../../src/occurrences/cluster-event.ts';
+import { APP, NOW } from './observations.ts';
 
 const event = (text: string, more: object = {}) =>
   ({ kind: 'app.gone', at: NOW, app: APP, text, details: {}, ...more }) as ClusterEvent;

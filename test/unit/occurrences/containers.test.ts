@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ContainerStatus } from '../../../src/generated/covey/v1/ContainerStatus.ts';
 import { diffObservations } from '../../../src/occurrences/diff.ts';
-import { fillFromPrevious } from '../../../src/occurrences/seen.ts';
-import { APP, container, node, observation } from './pictures.ts';
+import { fillFromPrevious } from '../../../src/occurrences/observation.ts';
+import { APP, container, node, observation } from './observations.ts';
 
 const on2 = (...containers: ContainerStatus[]) =>
   observation({ nodes: [node('node1'), node('node2', { containers })] });

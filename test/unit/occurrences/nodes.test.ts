@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diffObservations } from '../../../src/occurrences/diff.ts';
-import { isWebhookSender } from '../../../src/occurrences/seen.ts';
-import { eventsBetween, member, NOW, node, observation, reachOf } from './pictures.ts';
+import { isWebhookSender } from '../../../src/occurrences/observation.ts';
+import { eventsBetween, member, NOW, node, observation, reachOf } from './observations.ts';
 
 const [node1, node2, node3] = [node('node1'), node('node2'), node('node3')];
 const unreachable = (more = {}) => node('node3', { reachable: false, error: 'no answer', ...more });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { formatOperations, type PastOperation } from '../../../src/app/history.ts';
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../../src/app/keys.ts';
 import { diffFinishedOperations, diffStartedOperations } from '../../../src/occurrences/operations.ts';
-import { APP, NOW } from './pictures.ts';
+import { APP, NOW } from './observations.ts';
 
 const draft = { operation: 'deploy', by: 'alice', begun: NOW - 9_000 };
 const journal = (more: object = {}, app = APP) => ({

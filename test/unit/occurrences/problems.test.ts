@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { statusProblem } from '../../../src/handlers/status/reasons.ts';
 import { diffObservations } from '../../../src/occurrences/diff.ts';
-import { observation } from './pictures.ts';
+import { observation } from './observations.ts';
 
 const late = (message: string) =>
   statusProblem('replica-late', { app: 'shop', node: 'n2', volume: 'db', message, fix: 'Check n2.' });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diffObservations } from '../../../src/occurrences/diff.ts';
-import { fillFromPrevious, type ObservedReplica } from '../../../src/occurrences/seen.ts';
-import { APP, eventsBetween, member, node, observation, record, viewOf } from './pictures.ts';
+import { fillFromPrevious, type ObservedReplica } from '../../../src/occurrences/observation.ts';
+import { APP, eventsBetween, member, node, observation, record, viewOf } from './observations.ts';
 
 const shop = (index: number, more: object = {}) => ({ view: viewOf({ [APP]: [record(more), index] }) });
 

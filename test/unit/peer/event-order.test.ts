@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { deploy, event, startBridge } from './bridge.ts';
+import { deploy, event, startBridge } from './event-bridge-fixture.ts';
 
 describe('the events of one app', () => {
   it('run in Lamport time order, regardless of the form of the repository URL', async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { limitsSchema } from '../../../src/access/people.ts';
-import { checkDiskQuota, createTenantDisks } from '../../../src/peer/tenants/disk.ts';
+import { checkDiskQuota, createTenantDisks } from '../../../src/peer/tenants/disk-quota.ts';
 import { createTenantNetworks, findConflictingAliases } from '../../../src/peer/tenants/networks.ts';
 
 const GIB = 1024 ** 3;

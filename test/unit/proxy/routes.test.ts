@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { SourcesCache } from '../../../src/cluster/follow.ts';
 import { createServedRoutes, type QuarantinedPart } from '../../../src/cluster/served.ts';
+import type { SourcesCache } from '../../../src/cluster/sources.ts';
 import type { ClusterView, ViewSources } from '../../../src/cluster/view.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';

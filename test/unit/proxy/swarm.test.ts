@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
-import type { PartOrError } from '../../../src/proxy/settle.ts';
+import type { PartOrError } from '../../../src/proxy/quarantine.ts';
 import {
   type HaproxyConfigPart,
   resolveSwarmKeys,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { generateSecretKey, type SecretId, type SecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault, MAX_SECRET_BYTES, type SecretKeys } from '../../../src/secrets/vault.ts';
-import { fakeKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
 const secretId: SecretId = { app: 'shop_master.ddb14', name: 'db-password' };

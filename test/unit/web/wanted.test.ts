@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { buildActionCall, initialFields, type UiAction } from '../../../web/wanted.ts';
+import { buildActionCall, initialFields, type UiAction } from '../../../web/actions.ts';
 
 const app = {
   name: 'shop_main.11111',

@@ -8,7 +8,7 @@ import {
   parseRoute,
   safeSiteUrl,
   shellQuote,
-} from '../../../web/words.ts';
+} from '../../../web/format.ts';
 
 test("links only to HTTP and HTTPS URLs from an app's record", () => {
   expect(safeSiteUrl('https://shop.example.com/a?b#c')).toBe('https://shop.example.com/a?b#c');

@@ -7,10 +7,10 @@ import {
   loadSwarmClaims,
   proxyClaimsOf,
   tryProxyClaimsOf,
-} from '../../../engine/claims/clashes.ts';
+} from '../../../engine/claims/conflicts.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
 import { checkOwnerQuotas } from '../ownership.ts';
-import { assertReplicas } from '../targets.ts';
+import { assertReplicas } from '../placement.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
 import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, SurveyedDeploy } from './stages.ts';

@@ -1,4 +1,4 @@
-import { mayHaveNewClaims } from '../../../engine/claims/clashes.ts';
+import { mayHaveNewClaims } from '../../../engine/claims/conflicts.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { ActionKind } from '../../../engine/plan.ts';
 import { knownUnnamedVolumes } from '../../../engine/planner/deploy.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { deployDirectory } from '../../../app/record.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
-import { redactError, tenantViewOf } from '../../../cluster/tenant-sight.ts';
+import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';

@@ -1,7 +1,7 @@
 import type { Tenant } from '../../../access/people.ts';
 import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity } from '../../../app/identity.ts';
-import { describePreview, type PreviewSettings } from '../../../app/trial.ts';
+import { describePreview, type PreviewSettings } from '../../../app/preview.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import {
   type AppRecords,
@@ -25,9 +25,9 @@ import type { StreamHandler } from '../../../rpc/handler.ts';
 import type { Deps } from '../../deps.ts';
 import { createLostMasterCheck } from '../../nodes/lost-master.ts';
 import { resolveAppIdentity } from '../ownership.ts';
-import { assertMaster, liveMember, resolvePlacement } from '../targets.ts';
+import { assertMaster, liveMember, resolvePlacement } from '../placement.ts';
 import { deployRelease } from './deploy-release.ts';
-import { finishIfUpToDate } from './newest.ts';
+import { finishIfUpToDate } from './up-to-date.ts';
 
 /**
  * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can

@@ -5,7 +5,7 @@ import { loadHistory } from '../../../engine/operations/log.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { MoveEstimate } from '../../../engine/plan.ts';
 import type { Deps } from '../../deps.ts';
-import { surveyNode } from '../look.ts';
+import { surveyNode } from '../survey.ts';
 
 /** Estimates the bytes that a move sends and how long it holds requests, for a dry run. */
 export async function estimateMove(

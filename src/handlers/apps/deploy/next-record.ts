@@ -3,7 +3,7 @@ import { schedulesOf } from '../../../app/definition/schedules.ts';
 import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
-import { resourceTotalsAcrossNodes } from '../../../app/tenant/takes.ts';
+import { resourceTotalsAcrossNodes } from '../../../app/tenant/resources.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
 

@@ -1,4 +1,4 @@
-import { mapMessageStrings, type TenantView } from '../../../access/sight.ts';
+import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.ts';
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
 import type { PastRelease } from '../../../app/releases.ts';
@@ -7,8 +7,8 @@ import type { Plan } from '../../../engine/plan.ts';
 import { type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { locateImages } from '../../releases/releases.ts';
-import { secretWarnings } from '../../secrets/unreceived.ts';
-import { surveyAdditionalNodes } from '../look.ts';
+import { secretWarnings } from '../../secrets/secret-warnings.ts';
+import { surveyAdditionalNodes } from '../survey.ts';
 import { withArchitecture } from './architectures.ts';
 import { estimateMove } from './move-estimate.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';

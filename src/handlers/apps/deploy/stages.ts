@@ -1,11 +1,11 @@
 import type { OperationCourse } from '../../../app/claims.ts';
 import type { Identity } from '../../../app/identity.ts';
+import type { PreviewSettings } from '../../../app/preview.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import type { PastRelease } from '../../../app/releases.ts';
-import type { PreviewSettings } from '../../../app/trial.ts';
 import type { AppRecords, ExistingRecord } from '../../../cluster/records.ts';
-import type { TenantViewer } from '../../../cluster/tenant-sight.ts';
+import type { TenantViewer } from '../../../cluster/tenant-view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';

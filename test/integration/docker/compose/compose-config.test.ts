@@ -3,7 +3,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { compose, dir, project, service, useCompose, write } from '../one-compose.ts';
+import { compose, dir, project, service, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
 

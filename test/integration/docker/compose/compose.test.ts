@@ -5,7 +5,7 @@ import { runReleaseScript } from '../../../../src/docker/compose/script-outside.
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { compose, dir, dockerConfig, project, service, useCompose, write } from '../one-compose.ts';
+import { compose, dir, dockerConfig, project, service, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
 

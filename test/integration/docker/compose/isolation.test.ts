@@ -8,11 +8,11 @@ import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
 import { tenantNetworkOf } from '../../../../src/access/people.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
-import { COPY_PROJECT, createIsolatedCopy } from '../../../../src/docker/compose/copy.ts';
-import { markAsPreview } from '../../../../src/docker/compose/trial.ts';
+import { COPY_PROJECT, createIsolatedCopy } from '../../../../src/docker/compose/isolated-copy.ts';
+import { markAsPreview } from '../../../../src/docker/compose/preview.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
-import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
+import { compose, dir, dockerConfig, project, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { unpinRelease } from '../../../../src/docker/compose/release-files.ts';
-import { compose, dir, project, service, useCompose, write } from '../one-compose.ts';
+import { compose, dir, project, service, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
 

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
+import { compose, dir, dockerConfig, project, useCompose, write } from '../compose-fixture.ts';
 import { FILES, SERVICES, TOP_LEVEL } from './model-cases.ts';
 
 useCompose();

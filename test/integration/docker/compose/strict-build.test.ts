@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
 import { buildx, linkTenantPlugins } from '../../../support/docker-tools.ts';
 import { startTestEngine } from '../../../support/engines.ts';
-import { dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
+import { dir, dockerConfig, project, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
 

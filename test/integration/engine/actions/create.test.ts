@@ -8,9 +8,9 @@ import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { store, useStore } from '../../../support/one-store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
+import { store, useStore } from '../../../support/store-fixture.ts';
 
 useStore();
 

@@ -7,10 +7,10 @@ import { surveyResult } from '../../../../src/engine/actions/survey.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { store, useStore } from '../../../support/one-store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { engine, label, project, useProject } from '../../docker/one-project.ts';
+import { store, useStore } from '../../../support/store-fixture.ts';
+import { engine, label, project, useProject } from '../../docker/project-fixture.ts';
 
 useStore();
 useProject();

@@ -11,9 +11,9 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
-import { consul, kv, useConsul } from '../../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { mortalCoordinator } from '../../handlers/mortal.ts';
+import { mortalCoordinator } from '../../handlers/mortal-coordinator.ts';
 
 const APP = 'foo_master.12345';
 const COMMIT = '0123456789012345678901234567890123456789';

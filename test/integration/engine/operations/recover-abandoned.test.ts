@@ -6,7 +6,7 @@ import { recoverAbandonedOperations } from '../../../../src/engine/operations/re
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { until } from '../../../support/consul.ts';
-import { consul, kv, useConsul } from '../../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
 
 const APP = 'foo_master.12345';
 const KEY = `${JOURNAL_PREFIX}${APP}`;

@@ -9,7 +9,7 @@ import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { consul, kv, useConsul } from '../../../support/one-consul.ts';
+import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'foo_master.12345';

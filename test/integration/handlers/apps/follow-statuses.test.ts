@@ -1,8 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
 import { changeFollow } from '../../../../src/handlers/apps/follow.ts';
-import { kv, useConsul } from '../../../support/one-consul.ts';
-import { useStore } from '../../../support/one-store.ts';
-import { followedApp } from './following.ts';
+import { kv, useConsul } from '../../../support/consul-fixture.ts';
+import { useStore } from '../../../support/store-fixture.ts';
+import { followedApp } from './followed-app.ts';
 import { call, name } from './rollback-cluster.ts';
 
 useConsul();

@@ -5,10 +5,10 @@ import { requestBranchCheck } from '../../../../src/handlers/apps/follow.ts';
 import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { runScheduler } from '../../../../src/peer/schedule/schedule.ts';
-import { kv, useConsul } from '../../../support/one-consul.ts';
-import { useStore } from '../../../support/one-store.ts';
-import { followedApp, web } from './following.ts';
+import { runScheduler } from '../../../../src/peer/schedule/scheduler.ts';
+import { kv, useConsul } from '../../../support/consul-fixture.ts';
+import { useStore } from '../../../support/store-fixture.ts';
+import { followedApp, web } from './followed-app.ts';
 import { call, name } from './rollback-cluster.ts';
 
 useConsul();

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { projectOf } from '../../../../src/app/identity.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
@@ -18,7 +18,7 @@ import type { TestConsul } from '../../../support/consul.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { mortalCoordinator } from '../mortal.ts';
+import { mortalCoordinator } from '../mortal-coordinator.ts';
 
 export const PROD = 'shop_prod.ddb14';
 export const QUALIF = 'shop_qualif.ddb14';

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createLocks } from '../../../../src/consul/lock.ts';
 import type { MigrateRequest__Output } from '../../../../src/generated/covey/v1/MigrateRequest.ts';
-import { consul, kv, useConsul } from '../../../support/one-consul.ts';
-import { disk, useDisk } from '../../../support/one-disk.ts';
+import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
+import { disk, useDisk } from '../../../support/disk-fixture.ts';
 import { cluster, data, MAINTENANCE, name, PROD, QUALIF, row, stage } from './migrate-cluster.ts';
 
 useConsul();

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { consul, kv, useConsul } from '../../../support/one-consul.ts';
-import { disk, useDisk } from '../../../support/one-disk.ts';
+import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
+import { disk, useDisk } from '../../../support/disk-fixture.ts';
 import {
   after,
   before,

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { useConsul } from '../../../support/one-consul.ts';
-import { useStore } from '../../../support/one-store.ts';
-import { followedApp } from './following.ts';
+import { useConsul } from '../../../support/consul-fixture.ts';
+import { useStore } from '../../../support/store-fixture.ts';
+import { followedApp } from './followed-app.ts';
 import { call, REPO } from './rollback-cluster.ts';
 
 useConsul();

@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { disk, useDisk } from '../../../support/disk-fixture.ts';
 import { seededRandom } from '../../../support/gossip-simulation.ts';
-import { disk, useDisk } from '../../../support/one-disk.ts';
-import { type InjectedFault, NODES, simulateMoves } from './moving-world.ts';
+import { type InjectedFault, NODES, simulateMoves } from './move-simulation.ts';
 
 /** `npm test` has time for only a few rounds. Set `COVEY_MOVES` for a longer run. */
 const ROUNDS = Number(process.env.COVEY_MOVES ?? 10);

@@ -8,8 +8,8 @@ import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
-import { kv, useConsul } from '../../../support/one-consul.ts';
-import { store, useStore } from '../../../support/one-store.ts';
+import { kv, useConsul } from '../../../support/consul-fixture.ts';
+import { store, useStore } from '../../../support/store-fixture.ts';
 import { call, cluster, name, REPO } from './rollback-cluster.ts';
 
 export let app: ReturnType<typeof cluster>;

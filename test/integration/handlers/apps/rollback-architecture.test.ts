@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
-import { kv } from '../../../support/one-consul.ts';
+import { kv } from '../../../support/consul-fixture.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { app, redeploy, releasesOf, rollBack, useReleases } from './rollback-app.ts';
 import { name } from './rollback-cluster.ts';

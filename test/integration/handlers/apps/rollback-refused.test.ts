@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
 import { destroyHandler } from '../../../../src/handlers/apps/destroy.ts';
-import { kv } from '../../../support/one-consul.ts';
+import { kv } from '../../../support/consul-fixture.ts';
 import { app, journal, redeploy, releasesOf, rollBack, servedState, useReleases } from './rollback-app.ts';
 import { call, name, REPO } from './rollback-cluster.ts';
 

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { OPERATIONS_PREFIX, RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import { listReleaseDirs } from '../../../../src/docker/folder.ts';
+import { listReleaseDirs } from '../../../../src/docker/release-dirs.ts';
 import { runOperation } from '../../../../src/engine/operations/operation.ts';
-import { listArchivedReleases } from '../../../../src/git/put-away.ts';
+import { listArchivedReleases } from '../../../../src/git/release-cleanup.ts';
 import { releasesHandler } from '../../../../src/handlers/releases/releases.ts';
-import { kv } from '../../../support/one-consul.ts';
-import { store } from '../../../support/one-store.ts';
+import { kv } from '../../../support/consul-fixture.ts';
+import { store } from '../../../support/store-fixture.ts';
 import {
   app,
   journal,

@@ -20,13 +20,13 @@ import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createTenantNetworks } from '../../../../src/peer/tenants/networks.ts';
-import { createNodeTenants } from '../../../../src/peer/tenants/tenants.ts';
+import { createNodeTenants } from '../../../../src/peer/tenants/node-tenants.ts';
 import { buildx, dockerTools, linkTenantPlugins, TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { pathOutsideStore, store, useStore } from '../../../support/one-store.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
+import { pathOutsideStore, store, useStore } from '../../../support/store-fixture.ts';
 
 useStore();
 // The test builds images and starts and stops containers, possibly on a busy two-core machine.

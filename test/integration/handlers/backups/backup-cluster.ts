@@ -12,8 +12,8 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { backupHandler } from '../../../../src/handlers/backups/backup.ts';
-import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/here.ts';
+import { backupHandler } from '../../../../src/handlers/backups/create-backup.ts';
+import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/node-handlers.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
@@ -21,11 +21,11 @@ import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { generateSecretKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
-import { disk } from '../../../support/one-disk.ts';
+import { disk } from '../../../support/disk-fixture.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
 import { installRestic } from '../../../support/restic.ts';
-import { type Machine, openMachine } from '../apps/moving-node.ts';
+import { type Machine, openMachine } from '../apps/fake-machine.ts';
 
 const REPO = 'https://git.example.com/hosting/shop';
 const { name, project } = identify(REPO, 'master');

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { afterAll, expect, it } from 'vitest';
 import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
-import { useDisk } from '../../../support/one-disk.ts';
+import { useDisk } from '../../../support/disk-fixture.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { APP, createBackupCluster, MEMORY } from './backup-cluster.ts';
 

@@ -2,13 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { glob, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, it } from 'vitest';
-import { parseBackupState } from '../../../../src/backups/last.ts';
+import { parseBackupState } from '../../../../src/backups/backup-state.ts';
 import { createBackupRetention } from '../../../../src/backups/retention.ts';
 import { createUpkeep } from '../../../../src/backups/upkeep.ts';
 import type { UpkeepTask } from '../../../../src/backups/upkeep-state.ts';
 import { backupProblems } from '../../../../src/handlers/backups/problems.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
-import { useDisk } from '../../../support/one-disk.ts';
+import { useDisk } from '../../../support/disk-fixture.ts';
 import { fillUp, mountSmallDisk, signal } from '../../backups/stores.ts';
 import { APP, createBackupCluster, MEMORY } from './backup-cluster.ts';
 

@@ -9,8 +9,8 @@ import type { Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { consul, kv } from '../../../support/one-consul.ts';
-import { mortalCoordinator } from '../mortal.ts';
+import { consul, kv } from '../../../support/consul-fixture.ts';
+import { mortalCoordinator } from '../mortal-coordinator.ts';
 import {
   APP,
   KEY,
@@ -21,7 +21,7 @@ import {
   signal,
   storeAppOnN1,
   useHistory,
-} from './one-history.ts';
+} from './history-fixture.ts';
 
 useHistory();
 

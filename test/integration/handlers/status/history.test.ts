@@ -6,7 +6,7 @@ import { removeOldHistories, updateHistory } from '../../../../src/engine/operat
 import { maintenanceHandler } from '../../../../src/handlers/apps/maintenance.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { historyHandler } from '../../../../src/handlers/status/history.ts';
-import { consul, kv } from '../../../support/one-consul.ts';
+import { consul, kv } from '../../../support/consul-fixture.ts';
 import {
   APP,
   finishedDeploy,
@@ -16,7 +16,7 @@ import {
   signal,
   storeAppOnN1,
   useHistory,
-} from './one-history.ts';
+} from './history-fixture.ts';
 
 useHistory();
 

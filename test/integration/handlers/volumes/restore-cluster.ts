@@ -19,12 +19,12 @@ import {
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { consul, kv, useConsul } from '../../../support/one-consul.ts';
-import { store, useStore } from '../../../support/one-store.ts';
+import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { mortalCoordinator } from '../mortal.ts';
+import { store, useStore } from '../../../support/store-fixture.ts';
+import { mortalCoordinator } from '../mortal-coordinator.ts';
 
 export const APP = 'shop_master.ddb14';
 export const DB = 'shopmasterddb14_db';

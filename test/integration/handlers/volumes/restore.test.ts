@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
-import { kv } from '../../../support/one-consul.ts';
-import { store } from '../../../support/one-store.ts';
+import { kv } from '../../../support/consul-fixture.ts';
+import { store } from '../../../support/store-fixture.ts';
 import {
   APP,
   cluster,

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { store } from '../../../support/one-store.ts';
+import { store } from '../../../support/store-fixture.ts';
 import {
   cluster,
   DB,

@@ -7,7 +7,7 @@ import { createLogger } from '../../../../src/lib/logger.ts';
 import {
   createCertificateClient,
   createCertificateFetcher,
-} from '../../../../src/peer/certificates/givers.ts';
+} from '../../../../src/peer/certificates/fetch.ts';
 import type { SiteCertificate } from '../../../../src/proxy/certificates/names.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';

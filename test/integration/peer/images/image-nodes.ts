@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import { startImageTransfers } from '../../../../src/peer/images/images.ts';
+import { startImageTransfers } from '../../../../src/peer/images/image-transfers.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { startTestEngine, type TestEngine } from '../../../support/engines.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../support.ts';

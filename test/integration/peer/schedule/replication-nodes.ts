@@ -10,9 +10,12 @@ import { createLocks, type Locks } from '../../../../src/consul/lock.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { replicationJobs } from '../../../../src/peer/schedule/replication.ts';
-import { runScheduler } from '../../../../src/peer/schedule/schedule.ts';
-import { startVolumeTransfers, type VolumeTransfers } from '../../../../src/peer/transfers/transfers.ts';
+import { replicationJobs } from '../../../../src/peer/schedule/replication-jobs.ts';
+import { runScheduler } from '../../../../src/peer/schedule/scheduler.ts';
+import {
+  startVolumeTransfers,
+  type VolumeTransfers,
+} from '../../../../src/peer/transfers/volume-transfers.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { openReplicationStates, type ReplicationStates } from '../../../../src/volumes/replicas.ts';
 import { openVolumeStore, type VolumeStore } from '../../../../src/volumes/store.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { VolumeTransfers } from '../../../../src/peer/transfers/transfers.ts';
+import type { VolumeTransfers } from '../../../../src/peer/transfers/volume-transfers.ts';
 import { createPurger } from '../../../../src/volumes/purge.ts';
 import type { ReplicationStates } from '../../../../src/volumes/replicas.ts';
 import type { VolumeStore } from '../../../../src/volumes/store.ts';

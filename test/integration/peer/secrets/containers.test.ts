@@ -7,8 +7,8 @@ import type { ClusterView } from '../../../../src/cluster/view.ts';
 import { type Compose, createCompose } from '../../../../src/docker/compose/compose.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { kv } from '../../../support/consul-fixture.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { kv } from '../../../support/one-consul.ts';
 import { cleanup, logLines, startNode, useNodes } from './secret-nodes.ts';
 
 useNodes();
@@ -148,7 +148,7 @@ it('a container reads its secrets, and their values appear in no state file, log
 
 it('refuses to write decrypted secrets to a directory on disk', async () => {
   const node = await startNode('node2');
-  const { createSecretFiles } = await import('../../../../src/peer/secrets/files.ts');
+  const { createSecretFiles } = await import('../../../../src/peer/secrets/secret-files.ts');
   const onDisk = await mkdtemp(join(tmpdir(), 'covey-run-'));
   cleanup.add(() => Promise.all([onDisk, `${onDisk}-secrets`].map((each) => rm(each, { recursive: true }))));
   const files = createSecretFiles({

@@ -5,13 +5,13 @@ import { afterAll, beforeAll } from 'vitest';
 import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { secretKeyHandler } from '../../../../src/handlers/secrets/key.ts';
+import { secretKeyHandler } from '../../../../src/handlers/secrets/key-handler.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createNodeSecrets, type NodeSecrets } from '../../../../src/peer/secrets/secrets.ts';
+import { createNodeSecrets, type NodeSecrets } from '../../../../src/peer/secrets/node-secrets.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
-import { kv, useConsul } from '../../../support/one-consul.ts';
+import { kv, useConsul } from '../../../support/consul-fixture.ts';
 import { createCertificates, createCleanup, startServer } from '../support.ts';
 
 export let certificates: Awaited<ReturnType<typeof createCertificates>>;

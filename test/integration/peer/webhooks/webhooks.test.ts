@@ -8,7 +8,7 @@ import { signWebhookBody } from '../../../../src/peer/webhooks/formats.ts';
 import { WEBHOOK_DELIVERY_LIMITS, type WebhookDeliveryLimits } from '../../../../src/peer/webhooks/queue.ts';
 import { createWebhooks, loadWebhooks } from '../../../../src/peer/webhooks/webhooks.ts';
 import { initCa, issueCertificate } from '../../../../src/rpc/ca.ts';
-import { mutableMemory } from '../../../support/living-memory.ts';
+import { mutableMemory } from '../../../support/mutable-memory.ts';
 import { createCleanup } from '../support.ts';
 import { startReceiver } from './receivers.ts';
 

@@ -14,7 +14,7 @@ import {
   siteDir,
   visitAll,
 } from './corpus.ts';
-import { startUpstreams } from './surroundings.ts';
+import { startUpstreams } from './upstreams.ts';
 
 /**
  * Runs the cases against Caddy 1 and returns its responses.

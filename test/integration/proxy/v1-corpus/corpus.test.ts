@@ -21,7 +21,7 @@ import {
   visitAll,
 } from './corpus.ts';
 import { differences } from './differences.ts';
-import { startUpstreams } from './surroundings.ts';
+import { startUpstreams } from './upstreams.ts';
 
 const signal = AbortSignal.timeout(900_000);
 const cases = await readCorpus();

@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { load } from 'js-yaml';
 import { z } from 'zod';
-import { get, type HttpResponse } from '../visitors.ts';
+import { get, type HttpResponse } from '../http-client.ts';
 
 const casesDir = join(import.meta.dirname, 'cases');
 

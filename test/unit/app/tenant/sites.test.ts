@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
-import { checkTenantPolicy } from '../../../../src/app/tenant/judge.ts';
+import { checkTenantPolicy } from '../../../../src/app/tenant/policy.ts';
 
 const project = 'shopmaster11111';
 const scope = {

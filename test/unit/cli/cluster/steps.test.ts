@@ -1,5 +1,5 @@
 import { expect, it, test } from 'vitest';
-import type { ClusterCa } from '../../../../src/cli/cluster/authority.ts';
+import type { ClusterCa } from '../../../../src/cli/cluster/cluster-ca.ts';
 import { parseMachineFacts } from '../../../../src/cli/cluster/facts.ts';
 import { findClusterConflicts, unreachableApiProblem } from '../../../../src/cli/cluster/set-up.ts';
 import { type NodeSetup, planNodeSetup } from '../../../../src/cli/cluster/steps.ts';

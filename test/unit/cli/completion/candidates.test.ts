@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { commandNames } from '../../../../src/cli/commands.ts';
 import { findCompletions } from '../../../../src/cli/completion/complete.ts';
 import { loadProgram } from '../../../../src/cli/program.ts';
-import { commandNames } from '../../../../src/cli/verbs.ts';
 
 const program = await loadProgram();
 

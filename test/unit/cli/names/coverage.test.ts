@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { loadCommands } from '../../../../src/cli/verbs.ts';
+import { loadCommands } from '../../../../src/cli/commands.ts';
 import { appParameters } from '../../../integration/cli/short-name-cases.ts';
 
 /** Returns "COMMAND PARAMETER" for each parameter whose placeholder or description names an app. */

@@ -4,7 +4,7 @@ import {
   PRE_STOP_LABEL,
   pinModel,
   unpinModel,
-} from '../../../../src/docker/compose/sealed.ts';
+} from '../../../../src/docker/compose/pinned.ts';
 
 const declared = { name: 'shop', services: { web: { image: 'nginx' } } };
 const pinOptions: PinOptions = { images: {}, logLimits: undefined, tenant: { name: 'agency' } };

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { tenantComposeKeys } from '../../../../src/app/tenant/judge.ts';
-import { pinModel, unpinModel } from '../../../../src/docker/compose/sealed.ts';
-import { markAsPreview, toPreviewModel } from '../../../../src/docker/compose/trial.ts';
+import { tenantComposeKeys } from '../../../../src/app/tenant/policy.ts';
+import { pinModel, unpinModel } from '../../../../src/docker/compose/pinned.ts';
+import { markAsPreview, toPreviewModel } from '../../../../src/docker/compose/preview.ts';
 import { previewModelSchema } from '../../../../src/docker/preview/model.ts';
 import {
   previewNetworkOwner,

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { findScriptService } from '../../../../src/docker/compose/script-inside.ts';
 import {
   type PinOptions,
   pinModel,
   tenantOfPinnedModel,
   unpinModel,
-} from '../../../../src/docker/compose/sealed.ts';
+} from '../../../../src/docker/compose/pinned.ts';
+import { findScriptService } from '../../../../src/docker/compose/script-inside.ts';
 
 const logLimits = { maxSize: '10m', maxFile: 3 };
 const project = 'shopmasterddb14';

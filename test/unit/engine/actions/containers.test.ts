@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { startRelease, stopInDependencyOrder } from '../../../../src/engine/actions/containers.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

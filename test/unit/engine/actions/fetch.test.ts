@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
-import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { pathExists } from '../../../../src/lib/files.ts';
 import type { StepFakes } from '../../../support/steps.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { stepKindOf } from '../../../../src/engine/actions/table.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
-import { createFakeNode, retainedName } from './images-node.ts';
+import { createFakeNode, retainedName } from './images-fixture.ts';
 
 const [FOREIGN, WEB, DB] = ['sha256:1', 'sha256:2', 'sha256:3'] as const;
 const release = { declared: { web: null }, built: { web: WEB } };

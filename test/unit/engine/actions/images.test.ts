@@ -1,14 +1,14 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import { buildStep } from '../../../../src/engine/actions/images.ts';
 import { stepKindOf } from '../../../../src/engine/actions/table.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { planDestroy } from '../../../../src/engine/planner/destroy.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { type App, actionOf, identity, ids, input, record } from '../planner/cases.ts';
-import { createFakeNode, type FakeNodeOptions, OTHER_APP_IMAGE, retainedName } from './images-node.ts';
+import { createFakeNode, type FakeNodeOptions, OTHER_APP_IMAGE, retainedName } from './images-fixture.ts';
 
 const [OLD, BEFORE, WEB, DB] = ['sha256:0', 'sha256:1', 'sha256:2', 'sha256:3'] as const;
 const declared = { web: null, db: 'db:7' };

@@ -2,8 +2,8 @@ import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { pinModel } from '../../../../src/docker/compose/pinned.ts';
 import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
-import { pinModel } from '../../../../src/docker/compose/sealed.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 

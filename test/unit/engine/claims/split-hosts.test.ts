@@ -4,7 +4,7 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import { checkSplitHosts } from '../../../../src/engine/claims/split-hosts.ts';
 import { splitHostProblems } from '../../../../src/handlers/status/split-hosts.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const HOST = 'shop.example.com';

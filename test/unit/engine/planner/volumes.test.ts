@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unreplicatedDataWarnings } from '../../../../src/app/outside.ts';
+import { unreplicatedDataWarnings } from '../../../../src/app/outside-resources.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { warningFields } from '../../../../src/lib/warnings.ts';
 import { aWarning } from '../../../support/warnings.ts';

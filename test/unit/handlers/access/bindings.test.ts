@@ -6,9 +6,9 @@ import { createLoginSessions } from '../../../../src/handlers/access/sessions.ts
 import { removeUserHandler, setUserHandler } from '../../../../src/handlers/access/users.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { createCaCertificate } from '../../../support/ca-certificate.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
-import { createCaCertificate } from '../../../support/people.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
 
 const pem = await createCaCertificate();
 const { signal } = new AbortController();

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { parseAccessData } from '../../../../src/access/recognise.ts';
+import { parseAccessData } from '../../../../src/access/authenticate.ts';
 import { ACCESS_RULES } from '../../../../src/access/rules.ts';
 import { makeToken } from '../../../../src/access/token.ts';
 import { guardClusterHandlers } from '../../../../src/handlers/access/guard.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
+import { createCaCertificate } from '../../../support/ca-certificate.ts';
 import { clusterService, requestForApp } from '../../../support/messages.ts';
-import { createCaCertificate } from '../../../support/people.ts';
 import { callAs, foreignApps, guardedCluster, ownApp, records } from '../../../support/tenants.ts';
 
 const calls = clusterService.methodsArray.map(({ name }) => name);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { createTenantView } from '../../../../src/access/sight.ts';
-import { redactForTenant } from '../../../../src/handlers/access/seen.ts';
+import { createTenantView } from '../../../../src/access/tenant-view.ts';
+import { redactForTenant } from '../../../../src/handlers/access/tenant-redaction.ts';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
 import { problemText, statusTexts } from '../../../../src/lib/problem.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';

@@ -15,8 +15,8 @@ import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const call: CallContext = {

@@ -10,8 +10,8 @@ import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
 
 const limits = limitsSchema.parse({
   repositories: ['git.example.com/*'],

@@ -9,7 +9,7 @@ import { pushHandler } from '../../../../src/handlers/apps/push.ts';
 import type { Deps, PushedHere } from '../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 
 const { name: APP, project } = identify('covey:shop', 'master');
 const [old, tip] = ['a'.repeat(40), 'b'.repeat(40)];

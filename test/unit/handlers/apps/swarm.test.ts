@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Kv } from '../../../../src/consul/kv.ts';
-import { assertNoSwarmConflicts, loadSwarmClaims } from '../../../../src/engine/claims/clashes.ts';
-import type { ProxyClaimant } from '../../../../src/render/haproxy/clashes.ts';
+import { assertNoSwarmConflicts, loadSwarmClaims } from '../../../../src/engine/claims/conflicts.ts';
+import type { ProxyClaimant } from '../../../../src/render/haproxy/conflicts.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 
 const tcp = (port: number) => ({

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { LastBackups } from '../../../../src/backups/last.ts';
-import type { VerificationState } from '../../../../src/backups/proofs.ts';
+import type { LastBackups } from '../../../../src/backups/backup-state.ts';
+import type { VerificationState } from '../../../../src/backups/verification-state.ts';
 import { backupProblems, verificationProblems } from '../../../../src/handlers/backups/problems.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 

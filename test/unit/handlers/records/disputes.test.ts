@@ -14,7 +14,7 @@ import { recordsHandler, settleRecordsHandler } from '../../../../src/handlers/r
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const logger = createLogger({ level: 'silent' });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
 import { volumeInventory } from '../../../../src/handlers/status/inventory.ts';
+import type { VolumeLeftover } from '../../../../src/volumes/leftover.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
 import type { VolumeSnapshot } from '../../../../src/volumes/store.ts';
-import type { VolumeLeftover } from '../../../../src/volumes/tell.ts';
-import { app, HOUR } from '../volume-pictures.ts';
+import { app, HOUR } from '../volume-fixtures.ts';
 
 describe('the volume inventory', () => {
   const at = (hour: number) => Date.UTC(2026, 0, 1, hour) * 1000;

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { filterStatusForTenant } from '../../../../src/access/cuts.ts';
-import { createTenantView } from '../../../../src/access/sight.ts';
-import { toTenantViewApp } from '../../../../src/cluster/tenant-sight.ts';
+import { filterStatusForTenant } from '../../../../src/access/response-filters.ts';
+import { createTenantView } from '../../../../src/access/tenant-view.ts';
+import { toTenantViewApp } from '../../../../src/cluster/tenant-view.ts';
 import { runChecks } from '../../../../src/doctor/check.ts';
 import type { Finding } from '../../../../src/generated/covey/v1/Finding.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { cronJobs } from '../../../../src/peer/schedule/commands.ts';
+import { cronJobs } from '../../../../src/peer/schedule/cron-jobs.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
-import { fakeKv } from '../../../support/plain-kv.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const { signal } = new AbortController();

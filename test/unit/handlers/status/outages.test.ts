@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { filterStatusForTenant } from '../../../../src/access/cuts.ts';
-import { createTenantView } from '../../../../src/access/sight.ts';
-import { toTenantViewApp } from '../../../../src/cluster/tenant-sight.ts';
+import { filterStatusForTenant } from '../../../../src/access/response-filters.ts';
+import { createTenantView } from '../../../../src/access/tenant-view.ts';
+import { toTenantViewApp } from '../../../../src/cluster/tenant-view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import { appsHandler } from '../../../../src/handlers/status/apps.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';

@@ -6,7 +6,7 @@ import type { FilesRequest__Output as FilesRequest } from '../../../../src/gener
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { filesHandler, volumeFilesHandler } from '../../../../src/handlers/volumes/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { readVolumePath } from '../../../../src/volumes/look.ts';
+import { readVolumePath } from '../../../../src/volumes/read-path.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/handlers/volumes/problems.ts';
 import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
 import { identities } from '../../../support/status.ts';
-import { app, both, HOUR, NOW, node, onMaster, onSlave } from '../volume-pictures.ts';
+import { app, both, HOUR, NOW, node, onMaster, onSlave } from '../volume-fixtures.ts';
 
 describe('a volume row', () => {
   const base = {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { volumesHandler } from '../../../../src/handlers/volumes/volumes.ts';
 import { fakeMemory } from '../../../support/memory.ts';
-import { node, onMaster, record } from '../volume-pictures.ts';
+import { node, onMaster, record } from '../volume-fixtures.ts';
 
 describe('the Volumes call', () => {
   const memory = fakeMemory({

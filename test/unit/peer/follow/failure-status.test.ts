@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { failedDeployStatus } from '../../../../src/peer/follow/statuses.ts';
+import { failedDeployStatus } from '../../../../src/peer/follow/commit-statuses.ts';
 
 it.each([
   ['web exited with 3.\n    password=secret\nThe step "start" failed on n1.', 'web exited with 3.'],

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { NodeState } from '../../../../src/gossip/node-state.ts';
-import { createLeaseObserver } from '../../../../src/lease/signs.ts';
+import { createLeaseObserver } from '../../../../src/lease/observer.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import type { Fact, FactKind } from '../../../../src/observed/facts.ts';
 import type { NodeContact } from '../../../../src/peer/gossip/contacts.ts';

@@ -4,7 +4,7 @@ import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { CoveyError, type ErrorCode } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { runPasses } from './boot-node.ts';
+import { runPasses } from './loop-fixture.ts';
 
 const view = (more: object = {}, rest: Partial<ClusterView> = {}): ClusterView => ({
   apps: [

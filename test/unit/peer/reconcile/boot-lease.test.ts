@@ -4,7 +4,7 @@ import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createReconcileLoop } from '../../../../src/peer/reconcile/loop.ts';
-import { loopDeps, view } from './boot-node.ts';
+import { loopDeps, view } from './loop-fixture.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object = {}) =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../../../src/cluster/view.ts';
-import { app, bootNode, broken, container, journal, type NodeState, view } from './boot-node.ts';
+import { app, bootNode, broken, container, journal, type NodeState, view } from './loop-fixture.ts';
 
 describe('a booting node', () => {
   it.each<[string, ClusterView, NodeState, string[]]>([

@@ -5,7 +5,7 @@ import {
   type ReconcileSituation,
   type UncommittedSituation,
 } from '../../../../src/peer/reconcile/decide.ts';
-import { app, broken, container } from './boot-node.ts';
+import { app, broken, container } from './loop-fixture.ts';
 
 const BOOT = new Date('2026-01-02T00:00:00Z');
 const AFTER_BOOT = new Date('2026-01-02T00:01:00Z');

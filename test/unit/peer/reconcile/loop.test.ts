@@ -5,7 +5,7 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createReconcileLoop } from '../../../../src/peer/reconcile/loop.ts';
-import { app, container, loopDeps, view } from './boot-node.ts';
+import { app, container, loopDeps, view } from './loop-fixture.ts';
 
 const release = { commit: 'c' };
 

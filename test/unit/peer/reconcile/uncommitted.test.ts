@@ -5,7 +5,7 @@ import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createUncommittedGuard, type UncommittedGuard } from '../../../../src/peer/reconcile/uncommitted.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
-import { app, journal, view } from './boot-node.ts';
+import { app, journal, view } from './loop-fixture.ts';
 
 const APP = 'shop_m.1';
 const target = { folder: '/deploy/shop', project: 'shopm1', newVolumes: [] };

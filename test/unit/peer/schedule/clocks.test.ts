@@ -4,11 +4,11 @@ import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { certificateCopyJobs } from '../../../../src/peer/schedule/copies.ts';
-import { purgeJobs } from '../../../../src/peer/schedule/purges.ts';
-import { replicationJobs } from '../../../../src/peer/schedule/replication.ts';
-import type { JobKind } from '../../../../src/peer/schedule/schedule.ts';
-import { snapshotJobs } from '../../../../src/peer/schedule/snapshots.ts';
+import { certificateCopyJobs } from '../../../../src/peer/schedule/certificate-copy-jobs.ts';
+import { purgeJobs } from '../../../../src/peer/schedule/purge-jobs.ts';
+import { replicationJobs } from '../../../../src/peer/schedule/replication-jobs.ts';
+import type { JobKind } from '../../../../src/peer/schedule/scheduler.ts';
+import { snapshotJobs } from '../../../../src/peer/schedule/snapshot-jobs.ts';
 import { openPurgeTimes } from '../../../../src/volumes/purge.ts';
 import { openReplicationStates } from '../../../../src/volumes/replicas.ts';
 

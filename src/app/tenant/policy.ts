@@ -1,0 +1,265 @@
+import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { type ComposeService, serviceReplicas } from '../definition/compose.ts';
+import { maxRetainedSnapshots } from '../definition/schedules.ts';
+import { buildRule, filesOfBuild, inRepositoryRule } from './build-rules.ts';
+import type { ComposeSourceFile } from './compose-files.ts';
+import { projectNameRule, tenantHostNameFault } from './names.ts';
+import {
+  allowAny,
+  allowOneOf,
+  allRules,
+  eachItemRule,
+  forbid,
+  formatSettingValue,
+  ignoreInvalid,
+  isUnsetValue,
+  mappingRule,
+  type PolicyFault,
+  type PolicyRule,
+  type PolicyRules,
+  type PolicyScope,
+  ruleForKeys,
+} from './rule.ts';
+import { labelsRule, tenantServiceRules } from './service-rules.ts';
+import type { PolicyViolation } from './violation.ts';
+import { type YamlNode, yamlContains, yamlPairsOf } from './yaml-nodes.ts';
+
+const NAME_HINT = 'Remove `name`, so that compose generates one.';
+
+const service = mappingRule({ ...tenantServiceRules, build: buildRule });
+
+const services: PolicyRule = (value, path, scope) =>
+  Object.entries((value ?? {}) as Record<string, Record<string, unknown>>).flatMap(([name, declared]) => {
+    const at = [...path, name];
+    const fault = tenantHostNameFault(name, name, scope);
+    const isTagged = !isUnsetValue(declared?.build) && !isUnsetValue(declared?.image);
+    const tagged: PolicyFault = {
+      path: [...at, 'image'],
+      what: `${formatSettingValue(declared?.image)} would tag the built image for all apps on the node`,
+      instead: 'Remove `image`, so that compose generates the name.',
+    };
+    return [
+      ...(fault ? [{ ...fault, path: at }] : []),
+      ...(isTagged ? [tagged] : []),
+      ...service(declared, at, scope),
+    ];
+  });
+
+const network: PolicyRule = (value, path, scope) => {
+  const { external, name } = (value ?? {}) as Record<string, unknown>;
+  // In a tenant's release, the tenant's own network replaces the cluster network.
+  if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
+  const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
+  return mappingRule({
+    attachable: allowAny,
+    enable_ipv4: allowAny,
+    enable_ipv6: allowAny,
+    internal: allowAny,
+    labels: labelsRule,
+    name: external ? allowAny : projectNameRule(NAME_HINT),
+    external: forbid(
+      instead,
+      `network ${formatSettingValue(name ?? path.at(-1))} does not belong to this app`,
+    ),
+    driver: allowOneOf(['bridge', 'default']),
+    driver_opts: forbid('Remove it.'),
+    ipam: forbid('Remove it. Docker assigns free addresses.'),
+  })(value, path, scope);
+};
+
+/** More snapshots slow down every write to the volume store, for all apps. */
+const MAX_SNAPSHOTS = 500;
+
+const schedule: PolicyRule = (value, path) => {
+  const count = ignoreInvalid(() => [maxRetainedSnapshots((value ?? {}) as Record<string, string>)])[0] ?? 0;
+  if (count <= MAX_SNAPSHOTS) return [];
+  const what = `the schedule would retain more than ${MAX_SNAPSHOTS} snapshots`;
+  const instead =
+    'Use fewer or shorter ages in `covey.retention`, such as "1h:1d:1w", or longer intervals in `covey.replicate` and `covey.snapshot`.';
+  return [{ path, what, instead }];
+};
+
+const volume: PolicyRule = (value, path, scope) => {
+  const { driver = 'local', external } = (value ?? {}) as Record<string, unknown>;
+  return mappingRule({
+    labels: allRules(labelsRule, schedule),
+    name: external ? allowAny : projectNameRule(NAME_HINT),
+    external: forbid('Remove it. An app can use only its own volumes.'),
+    driver: allowOneOf(['local', scope.driver]),
+    driver_opts:
+      driver === scope.driver
+        ? mappingRule({ copyonwrite: allowAny })
+        : forbid('Remove it. A volume must be a directory that Docker creates.'),
+  })(value, path, scope);
+};
+
+const IN_REPOSITORY = forbid('Use `file` with a file in the repository.');
+
+const file = {
+  name: allowAny,
+  content: allowAny,
+  labels: labelsRule,
+  file: inRepositoryRule,
+  ...ruleForKeys('driver driver_opts environment external template_driver', IN_REPOSITORY),
+};
+
+const topRules: PolicyRules = {
+  name: allowAny,
+  services,
+  networks: eachItemRule(network),
+  volumes: eachItemRule(volume),
+  configs: eachItemRule(mappingRule(file)),
+  // External secrets are safe, because covey stores them separately for each app.
+  secrets: eachItemRule(mappingRule({ ...file, external: allowAny })),
+};
+
+/** The keys that a compose file may have before compose reads it. Others have unknown effects. */
+export const tenantComposeKeys = {
+  top: new Set([...Object.keys(topRules), 'include', 'version']),
+  service: new Set([...Object.keys(tenantServiceRules), 'build']),
+};
+
+/** The limit exists because the line of each violation is searched for separately. */
+const MAX_REPORTED_VIOLATIONS = 100;
+
+/**
+ * Returns all violations of the tenant policy in a compose model.
+ * @param config the compose model, including the services of all profiles
+ * @param sources the compose files as written, which provide file names and line numbers
+ */
+export function checkTenantPolicy(
+  config: unknown,
+  scope: Omit<PolicyScope, 'services' | 'proxiedServices' | 'upstreamServices' | 'fileSecrets'>,
+  sources: readonly ComposeSourceFile[],
+): PolicyViolation[] {
+  const {
+    services: declared = {},
+    networks,
+    secrets,
+  } = (config ?? {}) as {
+    services?: Record<string, ComposeService & { networks?: object; profiles?: readonly string[] }>;
+    networks?: Record<string, { name?: string }>;
+    secrets?: Record<string, { file?: string } | null>;
+  };
+  const isClusterNetwork = (network: string) => (networks?.[network]?.name ?? network) === CLUSTER_NETWORK;
+  const proxied = Object.entries(declared).filter(([, each]) =>
+    Object.keys(each.networks ?? {}).some(isClusterNetwork),
+  );
+  const faults = mappingRule(topRules)(config, [], {
+    ...scope,
+    services: Object.keys(declared),
+    fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) => (each?.file ? [name] : [])),
+    proxiedServices: proxied.map(([name]) => name.toLowerCase()),
+    upstreamServices: proxied.flatMap(([name, each]) =>
+      serviceReplicas(each) > 0 && !each.profiles?.length ? [name] : [],
+    ),
+  });
+  // These keys would make covey treat the release as one that it has already pinned.
+  const reserved = Object.keys(config ?? {}).filter((key) => /^x-covey-/.test(key));
+  faults.push(
+    ...reserved.map((key) => ({
+      path: [key],
+      what: 'this key is reserved for covey',
+      instead: 'Remove it.',
+    })),
+  );
+  const reported = faults.slice(0, MAX_REPORTED_VIOLATIONS).map((fault) => toViolation(fault, sources));
+  const [last] = reported.slice(-1);
+  if (last === undefined || faults.length <= MAX_REPORTED_VIOLATIONS) return reported;
+  const what = `${faults.length - MAX_REPORTED_VIOLATIONS} more settings are not allowed for tenants`;
+  return [...reported, { file: last.file, what, instead: 'Correct the settings above first.' }];
+}
+
+/**
+ * Returns the host paths that a release refers to. A symbolic link in any of them could lead out of
+ * the release directory.
+ */
+export function referencedHostPaths(config: unknown): string[] {
+  const { services = {}, configs, secrets } = (config ?? {}) as Record<string, Record<string, unknown>>;
+  const files = [configs, secrets].flatMap((all) => Object.values(all ?? {}) as { file?: unknown }[]);
+  const all = (
+    Object.values(services) as { build?: unknown; volumes?: { type?: string; source?: unknown }[] }[]
+  ).flatMap(({ build, volumes }) => [
+    ...filesOfBuild(build),
+    ...(volumes ?? []).flatMap(({ type, source }) => (type === 'bind' ? [source] : [])),
+  ]);
+  return [...all, ...files.map((each) => each?.file)].filter((path) => typeof path === 'string');
+}
+
+/** Returns the absolute paths of the Dockerfiles. */
+export function dockerfilesOf(config: unknown): string[] {
+  const { services = {} } = (config ?? {}) as { services?: Record<string, { build?: unknown }> };
+  return [...new Set(Object.values(services).flatMap(({ build }) => filesOfBuild(build)[1] ?? []))];
+}
+
+function toViolation(
+  { path, what, instead, needle }: PolicyFault,
+  sources: readonly ComposeSourceFile[],
+): PolicyViolation {
+  const [top = '', name, ...rest] = path;
+  const kind = top.replace(/s$/, '');
+  const owner = name === undefined ? top : `${kind} ${name}`;
+  return {
+    ...locate(path, needle, sources),
+    what: `${owner}: ${rest.join('.')}${rest.length > 0 ? ': ' : ''}${what}`,
+    instead,
+  };
+}
+
+/** Returns the file and line that best match a path in the compose model. */
+function locate(
+  path: readonly string[],
+  needle: string | undefined,
+  sources: readonly ComposeSourceFile[],
+): Pick<PolicyViolation, 'file' | 'line'> {
+  let best = { depth: 0, file: sources[0]?.file ?? 'compose.yaml', line: undefined as number | undefined };
+  for (const each of [path, ...extendedPaths(path, sources)]) {
+    for (const { file, documents } of sources) {
+      for (const document of documents) {
+        const found = descend(document, each, needle);
+        // As in compose, the later of two files takes precedence.
+        if (found.depth > best.depth || (found.depth === best.depth && each === path && found.depth > 0))
+          best = { file, ...found };
+      }
+    }
+  }
+  return { file: best.file, line: best.line };
+}
+
+function descend(document: YamlNode, path: readonly string[], needle = '') {
+  let [node, depth, line]: [YamlNode, number, number | undefined] = [document, 0, undefined];
+  /** If the current node is a list, moves to the item that contains the needle. */
+  const selectItem = () => {
+    const items = node.kind === 'list' && needle !== '' ? node.items : [];
+    const item = items.find((each) => yamlContains(each, needle));
+    if (item) [node, line] = [item, item.line];
+  };
+  for (const key of path) {
+    selectItem();
+    const [pair] = yamlPairsOf(node, key);
+    if (pair === undefined) break;
+    [node, depth, line] = [pair.value, depth + 1, pair.line];
+  }
+  selectItem();
+  // Find the line within a multi-line string, such as a CADDYFILE.
+  const [above = '', ...more] = node.kind === 'text' && needle !== '' ? node.text.split(needle) : [];
+  if (more.length > 0 && node.line !== line) line = node.line + above.split('\n').length - 1;
+  return { depth, line };
+}
+
+/** Returns the same path in each service that the service extends. */
+function extendedPaths(path: readonly string[], sources: readonly ComposeSourceFile[]): string[][] {
+  const [top, name, ...rest] = path;
+  if (top !== 'services' || name === undefined) return [];
+  const names = [name];
+  for (const each of names) {
+    for (const document of sources.flatMap(({ documents }) => documents)) {
+      const found = yamlPairsOf(yamlPairsOf(document, top)[0]?.value, each)[0]?.value;
+      for (const { value } of yamlPairsOf(found, 'extends')) {
+        const base = value.kind === 'text' ? value : yamlPairsOf(value, 'service')[0]?.value;
+        if (base?.kind === 'text' && !names.includes(base.text)) names.push(base.text);
+      }
+    }
+  }
+  return names.slice(1).map((other) => [top, other, ...rest]);
+}

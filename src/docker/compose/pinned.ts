@@ -1,0 +1,282 @@
+import { z } from 'zod';
+import { CoveyError } from '../../lib/errors.ts';
+import { builtImageName } from '../images/image-name.ts';
+import {
+  emptyNetworkAttachments,
+  serviceNamesSchema,
+  withoutScopedNames,
+  withScopedNames,
+} from '../scoped-names.ts';
+import { type MemberPlacement, memberServiceSchema, withMembers, withoutMembers } from './members.ts';
+import { unescapeDollars } from './model.ts';
+import { type TenantRunSettings, tenancySourceSchema, withoutTenancy, withTenancy } from './tenancy.ts';
+
+/**
+ * The pinned compose file, which defines how a release starts. It contains the repository's compose
+ * files as compose resolves them, with each image referenced by its ID. Both covey and a manual
+ * `docker compose` read only this file.
+ */
+export const PINNED_FILE = 'covey.compose.yml';
+
+/**
+ * The key in the pinned file that records, by service, the declared values that pinning replaced.
+ */
+const SOURCE = 'x-covey-source';
+
+/** Container label with the image name that the repository declares. */
+export const IMAGE_LABEL = 'covey.image';
+
+/**
+ * Container label with the service's `pre_stop` hooks as JSON. covey stops containers through
+ * Docker's API, so it runs the hooks itself. A container can outlive its release's directory.
+ */
+export const PRE_STOP_LABEL = 'covey.pre-stop';
+
+/** Size limits of a container's log. Both are options of Docker's `json-file` driver. */
+export interface ContainerLogLimits {
+  /** The size at which the log is rotated, such as `10m`. */
+  maxSize: string;
+  maxFile: number;
+}
+
+export interface PinOptions {
+  /** Service -> the tag that its image has on every node. Other services keep their image. */
+  images: Readonly<Record<string, string>>;
+  /** Applies to services that set no `logging`. If undefined, Docker's defaults apply. */
+  logLimits: ContainerLogLimits | undefined;
+  /** Absent for an operator's app, which runs as its compose file specifies. */
+  tenant?: TenantRunSettings | undefined;
+  /** Absent if the app has no services whose members must reach each other. */
+  members?: MemberPlacement | undefined;
+  /** A preview gets the lowest priority, so that it does not slow down the node's apps. */
+  isPreview?: boolean;
+}
+
+/** Service settings that give all other containers priority if CPU or memory is short. */
+export const LOWEST_PRIORITY = { cpu_shares: 64, oom_score_adj: 1_000 };
+
+const replaced = z.object({
+  image: z.string().optional(),
+  pull_policy: z.string().optional(),
+  /** Whether the service had a `build` section, which the pinned file omits. */
+  built: z.boolean().optional(),
+});
+
+// Compose prints null for an empty list.
+const names = z
+  .array(z.string())
+  .nullish()
+  .transform((all) => all ?? []);
+
+const config = z.looseObject({
+  services: z
+    .record(
+      z.string(),
+      serviceNamesSchema.extend({
+        ...memberServiceSchema.shape,
+        image: z.string().optional(),
+        pull_policy: z.string().optional(),
+        build: z.unknown().optional(),
+        logging: z.unknown().optional(),
+        platform: z.string().optional(),
+        pre_stop: z.array(z.unknown()).nullish(),
+        labels: z.record(z.string(), z.string()).optional(),
+        profiles: z.array(z.string()).nullish(),
+        volumes: z
+          .array(
+            z.looseObject({
+              type: z.string(),
+              source: z.string().optional(),
+              read_only: z.boolean().optional(),
+            }),
+          )
+          .nullish(),
+      }),
+    )
+    .default({}),
+  [SOURCE]: z
+    .object({
+      images: z
+        .record(z.string(), replaced)
+        .nullable()
+        .transform((all) => all ?? {}),
+      logging: names,
+      empty: names,
+      /** The services that reach their other members by name. */
+      members: names,
+      tenant: tenancySourceSchema.optional(),
+      trial: z.literal(true).optional(),
+    })
+    .optional(),
+});
+
+/**
+ * Converts a compose model into the pinned model, which starts without a pull or a build.
+ * Errors: as `withTenancy`.
+ */
+export function pinModel(
+  model: unknown,
+  { images, logLimits, tenant, members, isPreview = false }: PinOptions,
+): unknown {
+  // With this key, the release would have been validated as a different model than the one that
+  // runs.
+  if (tenant && SOURCE in Object(model))
+    throw new CoveyError('refused', `The compose file contains \`${SOURCE}\`, which is reserved for covey.`, {
+      hint: 'Remove the key.',
+    });
+  const confined = tenant && withTenancy(model, tenant);
+  const { services, ...rest } = config.parse(confined ? confined.config : model);
+  const logging = logLimits && {
+    driver: 'json-file',
+    options: { 'max-size': logLimits.maxSize, 'max-file': String(logLimits.maxFile) },
+  };
+  const withoutLogging = logging ? Object.keys(services).filter((name) => !services[name]?.logging) : [];
+  const replacedImages: Record<string, z.output<typeof replaced>> = {};
+  const pinnedServices = Object.entries(services).map(([name, declared]) => {
+    const hooked = withPreStopLabel(declared, tenant !== undefined);
+    const placed = members?.services.includes(name) ? withMembers(hooked, members) : hooked;
+    const limited = {
+      ...placed,
+      ...(withoutLogging.includes(name) && { logging }),
+      ...(isPreview && LOWEST_PRIORITY),
+    };
+    const image = images[name];
+    if (image === undefined) return [name, limited];
+    const { build, image: declaredImage, pull_policy: policy, labels, ...others } = limited;
+    const label = { [IMAGE_LABEL]: declaredImage ?? builtImageName(`${rest.name}`, name) };
+    replacedImages[name] = {
+      ...(declaredImage && { image: declaredImage }),
+      ...(policy && { pull_policy: policy }),
+      ...(build !== undefined && { built: true }),
+    };
+    return [name, { ...others, image, pull_policy: 'never', labels: { ...labels, ...label } }];
+  });
+  const inactive = Object.keys(services).filter(
+    (name) => services[name]?.profiles?.length && !(name in images),
+  );
+  return {
+    ...rest,
+    services: withScopedNames(Object.fromEntries(pinnedServices), `${rest.name}`, inactive),
+    [SOURCE]: {
+      images: replacedImages,
+      logging: withoutLogging,
+      empty: emptyNetworkAttachments(services),
+      ...(members && { members: members.services }),
+      ...(confined && { tenant: confined.before }),
+      ...(isPreview && { trial: true }),
+    },
+  };
+}
+
+/**
+ * Reverses `pinModel`, and returns the model that the repository declares, except that `build`
+ * sections are empty. A model that is not pinned is returned unchanged.
+ */
+export function unpinModel(model: unknown): unknown {
+  const { data } = config.safeParse(model);
+  if (data?.[SOURCE] === undefined) return model;
+  const { services, [SOURCE]: source, ...rest } = data;
+  const declaredServices = Object.entries(services).map(([name, service]) => {
+    const nameOptions = { project: `${rest.name}`, empty: source.empty };
+    const { logging, ...withoutNames } = withoutScopedNames(name, withoutPreStopLabel(service), nameOptions);
+    const withoutPlacement = source.members.includes(name) ? withoutMembers(withoutNames) : withoutNames;
+    const withoutPriority = source.trial ? withoutLowestPriority(withoutPlacement) : withoutPlacement;
+    const restored = {
+      ...withoutPriority,
+      ...(logging !== undefined && !source.logging.includes(name) && { logging }),
+    };
+    const original = source.images[name];
+    if (original === undefined) return [name, restored];
+    const { image: _, pull_policy: __, labels: { [IMAGE_LABEL]: ___, ...labels } = {}, ...others } = restored;
+    const { built, ...declaredKeys } = original;
+    const labelled = Object.keys(labels).length > 0 && { labels };
+    return [name, { ...others, ...declaredKeys, ...labelled, ...(built && { build: {} }) }];
+  });
+  const declared = { ...rest, services: Object.fromEntries(declaredServices) };
+  return source.tenant ? withoutTenancy(declared, source.tenant) : declared;
+}
+
+type Service = z.output<typeof config>['services'][string];
+
+/**
+ * A tenant's service has the label even without hooks. Otherwise its container would inherit the
+ * label from the image, where it could request a privileged command.
+ */
+function withPreStopLabel(service: Service, isTenant: boolean): Service {
+  if (!service.pre_stop?.length && !isTenant) return service;
+  const hooks = JSON.stringify(unescapeDollars(service.pre_stop ?? [])).replaceAll('$', () => '$$');
+  return { ...service, labels: { ...service.labels, [PRE_STOP_LABEL]: hooks } };
+}
+
+function withoutPreStopLabel(service: Service): Service {
+  if (service.labels?.[PRE_STOP_LABEL] === undefined) return service;
+  const { labels: { [PRE_STOP_LABEL]: _, ...labels } = {}, ...rest } = service;
+  return Object.keys(labels).length > 0 ? { ...rest, labels } : rest;
+}
+
+const withoutLowestPriority = <T extends object>(service: T): T =>
+  Object.fromEntries(Object.entries(service).filter(([key]) => !(key in LOWEST_PRIORITY))) as T;
+
+/** Returns the tenant who owns a pinned release, or undefined for an operator's app. */
+export function tenantOfPinnedModel(model: unknown): string | undefined {
+  return config.safeParse(model).data?.[SOURCE]?.tenant?.name;
+}
+
+export interface DeclaredImage {
+  /**
+   * The name in the compose files or, if they specify none, the name that compose gives the build.
+   */
+  name: string;
+  /** Whether the repository specifies the name. */
+  isNamed: boolean;
+  isBuilt: boolean;
+  /** The image's tag in the pinned file. Undefined if the image is not pinned. */
+  pinned: string | undefined;
+  /** The service's `platform`, such as `linux/amd64`. */
+  platform?: string | undefined;
+}
+
+export function declaredImagesOf(model: unknown, project: string): Record<string, DeclaredImage> {
+  const { services, [SOURCE]: source } = config.parse(model);
+  const declared = Object.entries(config.parse(unpinModel(model)).services);
+  return Object.fromEntries(
+    declared.map(([service, { image, build, platform }]) => {
+      const pinned = source && service in source.images ? services[service]?.image : undefined;
+      const name = image ?? builtImageName(project, service);
+      return [
+        service,
+        { name, isNamed: image !== undefined, isBuilt: Boolean(build), sealed: pinned, platform },
+      ];
+    }),
+  );
+}
+
+/**
+ * Returns the image tags of a pinned release. Returns undefined if the model is not pinned, or if a
+ * service without a profile has no pinned image.
+ */
+export function pinnedImagesOf(model: unknown): string[] | undefined {
+  const { data } = config.safeParse(model);
+  const images = data?.[SOURCE]?.images;
+  if (data === undefined || images === undefined) return undefined;
+  const entries = Object.entries(data.services);
+  if (entries.some(([name, { profiles }]) => !(name in images) && !profiles?.length)) return undefined;
+  return entries.flatMap(([name, { image }]) => (name in images && image !== undefined ? [image] : []));
+}
+
+/** Returns the services without a profile, or an empty list if the release is not pinned. */
+export function servicesWithoutProfile(model: unknown): string[] {
+  const { data } = config.safeParse(model);
+  if (data?.[SOURCE] === undefined) return [];
+  return Object.entries(data.services).flatMap(([name, { profiles }]) => (profiles?.length ? [] : [name]));
+}
+
+/** Returns the host paths that a pinned release can write to, or undefined if it is not pinned. */
+export function writableMounts(model: unknown): string[] | undefined {
+  const { data } = config.safeParse(model);
+  if (data?.[SOURCE] === undefined) return undefined;
+  const mounts = Object.values(data.services).flatMap(({ volumes }) => volumes ?? []);
+  return mounts.flatMap(({ type, source, read_only: readOnly }) =>
+    type === 'bind' && source !== undefined && !readOnly ? [source] : [],
+  );
+}

@@ -1,0 +1,178 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  findMoveObstacle,
+  findNameConflicts,
+  isExistingClaim,
+  type NameConflict,
+  type OperationCourse,
+  ownedVolumes,
+  sharedVolumeWarning,
+} from '../../app/claims.ts';
+import { projectOf } from '../../app/identity.ts';
+import { SWARM_PREFIX } from '../../app/keys.ts';
+import { type AppRecord, siteUrls } from '../../app/record.ts';
+import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
+import type { Kv } from '../../consul/kv.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/conflicts.ts';
+import { readHaproxy } from '../../render/haproxy/definition.ts';
+import { hostsOfDomains } from '../../render/haproxy/domains.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+
+interface App {
+  name: string;
+  record: AppRecord;
+}
+
+/**
+ * Checks that no other app has any of this app's exclusive claims: site addresses, frontends,
+ * backends, bind ports, and the names of volumes, containers and networks. Returns warnings about
+ * volumes that two apps share already and may keep sharing.
+ * @param seen the current users of those names on the app's new master, according to Docker
+ * @throws CoveyError `conflict` listing each claim and its owner; `refused` if two apps that share
+ * a volume would be separated
+ */
+export function checkClaimConflicts(
+  app: App,
+  others: readonly App[],
+  seen: NodeSurvey['others'] = [],
+  course: OperationCourse = { before: undefined, isTakeover: false },
+): Problem[] {
+  const claims = others.flatMap((other) => tryProxyClaimsOf(other) ?? []);
+  const proxyConflicts = describeProxyConflicts(proxyClaimsOf(app), claims);
+  const recorded = findNameConflicts(app, others, course.before);
+  const isAlreadyShared = ({ kind, value }: NameConflict) =>
+    kind === 'volume' && isExistingClaim(app, course, value);
+  const fresh = recorded.filter((each) => !isAlreadyShared(each));
+  const names = describeNameConflicts(app, others, { fresh, seen, course });
+  const conflicts = [...proxyConflicts, ...names];
+  if (conflicts.length === 0) return checkSharedVolumes(app, recorded.filter(isAlreadyShared), course);
+  const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
+  const sharingHint =
+    'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
+  const hint =
+    names.length > 0
+      ? `Remove or change the name in the compose file. ${sharingHint}`
+      : 'Change CADDYFILE or HAPROXY in one of the apps. If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.';
+  throw new CoveyError('conflict', message, { hint });
+}
+
+/** Returns whether a record may claim anything that the previous record does not. */
+export function mayHaveNewClaims(record: AppRecord, old: AppRecord | undefined): boolean {
+  const claims = ({ master, balanced, domains, urls, haproxy, ct, volumes, outside }: AppRecord) =>
+    [master, balanced?.nodes, domains, urls, haproxy, ct, volumes, outside].map((each) => each ?? null);
+  return old === undefined || !isDeepStrictEqual(claims(record), claims(old));
+}
+
+/**
+ * Returns warnings about volumes that the app already shares with other apps.
+ * @throws CoveyError `refused` if the apps cannot keep sharing them
+ */
+function checkSharedVolumes(app: App, shared: readonly NameConflict[], course: OperationCourse): Problem[] {
+  const obstacles = shared.flatMap(({ value, other }) => findMoveObstacle(app, other, value, course) ?? []);
+  if (obstacles.length === 0) return shared.flatMap((conflict) => sharedVolumeWarning(app, conflict, course));
+  const message = `${app.name} cannot run on ${app.record.master}: ${obstacles.map(({ what }) => what).join('; ')}.`;
+  throw new CoveyError('refused', message, {
+    hint: [...new Set(obstacles.map(({ cure }) => cure))].join(' '),
+  });
+}
+
+/**
+ * Describes each name that is in use and its owner. Docker's state is checked too, because a record
+ * of version 0.1.0 does not list all names.
+ */
+function describeNameConflicts(
+  app: App,
+  others: readonly App[],
+  options: {
+    fresh: readonly NameConflict[];
+    seen: NonNullable<NodeSurvey['others']>;
+    course: OperationCourse;
+  },
+): string[] {
+  const { fresh, seen, course } = options;
+  const recorded = fresh.map(({ kind, value, other }) => `${kind} ${value} belongs to ${other.name}`);
+  // An app's own volume moves with it, and would replace the volume of that name on the new node.
+  const isAlreadyShared = (volume: string) =>
+    isExistingClaim(app, course, volume) &&
+    (course.before?.master === app.record.master || !ownedVolumes(app).includes(volume));
+  const found = seen.flatMap(({ kind, value, project }) => {
+    const other = others.find(({ name }) => projectOf(name) === project);
+    // A user's manual container is not an app, and a newer record lists its shared volumes itself.
+    if (kind === 'volume' && (!other || other.record.outside || isAlreadyShared(value))) return [];
+    const foreignOwner = project ? `the compose project ${project}` : 'a container that was created manually';
+    return [`${kind} ${value} belongs to ${other?.name ?? foreignOwner}`];
+  });
+  return [...new Set([...recorded, ...found])];
+}
+
+/**
+ * Returns the proxy claims of a record.
+ * @throws CoveyError `invalid` if its HAPROXY or domains are unreadable
+ */
+export function proxyClaimsOf({ name, record }: App): ProxyClaimant {
+  return {
+    name,
+    hosts: hostsOfDomains(name, record.domains),
+    urls: siteUrls(record),
+    haproxy: readHaproxy(record.haproxy),
+  };
+}
+
+/**
+ * Returns undefined for a broken record, which that app's status reports and which must not block
+ * other apps.
+ */
+export function tryProxyClaimsOf(app: App): ProxyClaimant | undefined {
+  try {
+    return proxyClaimsOf(app);
+  } catch (thrown) {
+    if (thrown instanceof CoveyError && thrown.code === 'invalid') return undefined;
+    throw thrown;
+  }
+}
+
+/** Returns the claims of the swarm keys. Skips unreadable keys, which `covey status` reports. */
+export async function loadSwarmClaims(kv: Kv, signal: AbortSignal): Promise<ProxyClaimant[]> {
+  const entries = await kv.list(SWARM_PREFIX, { signal, consistent: true });
+  return entries.flatMap(({ key: path, value }) => {
+    const key = swarmKeyOf(path);
+    if (key === undefined) return [];
+    try {
+      const { domains, haproxy } = parseSwarm(key, value);
+      return [{ name: path, urls: [], hosts: hostsOfDomains(path, domains), haproxy, swarm: true }];
+    } catch (thrown) {
+      if (asCoveyError(thrown).code === 'invalid') return [];
+      throw thrown;
+    }
+  });
+}
+
+/**
+ * Checks that no swarm key has any of the app's new claims. A conflict with a claim that the app
+ * had before is the swarm key's fault, and must not block a redeploy.
+ * @throws CoveyError `conflict` listing each claim and the key that has it
+ */
+export function assertNoSwarmConflicts(
+  app: ProxyClaimant,
+  before: ProxyClaimant | undefined,
+  swarm: readonly ProxyClaimant[],
+): void {
+  const existing = new Set(before ? describeProxyConflicts(before, swarm) : []);
+  const conflicts = describeProxyConflicts(app, swarm).filter((conflict) => !existing.has(conflict));
+  if (conflicts.length === 0) return;
+  throw new CoveyError('conflict', `${app.name} conflicts with a swarm key: ${conflicts.join('; ')}.`, {
+    hint: "Change the app's CADDYFILE or HAPROXY, or change the swarm key in Consul.",
+  });
+}
+
+/** Describes each of the app's proxy claims that others have too, and names the owners. */
+function describeProxyConflicts(app: ProxyClaimant, others: readonly ProxyClaimant[]): string[] {
+  return findProxyConflicts([app, ...others])
+    .filter(({ apps }) => apps.includes(app.name))
+    .map(({ kind, value, apps }) => {
+      const owners = apps.filter((name) => name !== app.name);
+      return `${kind} ${value} belongs to ${owners.join(', ')}`;
+    });
+}

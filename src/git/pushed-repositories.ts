@@ -1,0 +1,256 @@
+import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
+import path from 'node:path';
+import type { SimpleGit } from 'simple-git';
+import { removeDirAtomically } from '../docker/release-dirs.ts';
+import { type CommandResult, feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { pathExists, syncDirectory } from '../lib/files.ts';
+import { gitConfigEnv } from '../lib/git-config.ts';
+import { withOutput } from '../lib/output-block.ts';
+import { runLocalGit } from './local.ts';
+import { assertCommit } from './names.ts';
+
+/** The directory in the releases root that has a bare repository for each pushed app. */
+const PUSHED_DIRECTORY = '.pushed';
+
+/** The limit for the total size of one repository's packs. */
+export const MAX_PUSHED_BYTES = 1_000_000_000;
+
+/** The name prefix of the directories that contain packs until they are validated. */
+const INCOMING_PREFIX = 'incoming-';
+
+/** The timeout is long because git checks every received object. */
+const GIT_TIMEOUT_MS = 10 * 60_000;
+
+/** The update of a pushed branch. */
+interface BranchUpdate {
+  commit: string;
+  /** The previous commit, which must be an ancestor. If undefined, the history may be replaced. */
+  after?: string | undefined;
+}
+
+/** This node's repositories of pushed branches. Changes to one app's must not run concurrently. */
+export interface PushedRepositories {
+  /** Returns the path of the app's repository. */
+  pathOf(app: string): string;
+  /** Whether the repository has the commit with its complete history. */
+  has(app: string, commit: string, signal: AbortSignal): Promise<boolean>;
+  /** Returns the latest commit, or undefined if there is none. */
+  latestCommit(app: string, signal: AbortSignal): Promise<string | undefined>;
+  /**
+   * Adds a git pack that completes the commit. The pack is not read if the commit already exists.
+   * After an error, the repository is unchanged.
+   * Errors: `refused` if the pack is too large or the history lacks `after`, `invalid` if objects
+   * are missing.
+   */
+  receivePack(
+    app: string,
+    pack: AsyncIterable<Uint8Array>,
+    update: BranchUpdate,
+    signal: AbortSignal,
+  ): Promise<void>;
+  /**
+   * Streams the pack that a receiver with the commit `base` needs to complete `commit`. An empty
+   * `base` means that the receiver has nothing. Errors: `not-found`.
+   */
+  sendPack(app: string, commit: string, base: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  remove(app: string): Promise<void>;
+}
+
+/** Ignores the git configuration of the user who runs the peer, and disables all transports. */
+const ISOLATED_ENV = {
+  GIT_CONFIG_GLOBAL: '/dev/null',
+  GIT_CONFIG_NOSYSTEM: '1',
+  GIT_ALLOW_PROTOCOL: 'none',
+  ...gitConfigEnv({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
+};
+
+export function createPushedRepositories(
+  root: string,
+  { maxBytes = MAX_PUSHED_BYTES }: { maxBytes?: number } = {},
+): PushedRepositories {
+  function pathOf(app: string): string {
+    if (/^[a-z0-9][\w.+-]*$/i.test(app)) return path.join(root, PUSHED_DIRECTORY, app);
+    throw new CoveyError('invalid', `${JSON.stringify(app)} is not a valid name for a pushed app.`);
+  }
+
+  const git = (
+    app: string,
+    args: readonly string[],
+    { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
+  ): Promise<CommandResult> => {
+    const label = `git ${args[0]}`;
+    return runCommand('git', args, {
+      cwd: pathOf(app),
+      env: { ...ISOLATED_ENV, ...env },
+      signal,
+      accept,
+      label,
+      timeoutMs: GIT_TIMEOUT_MS,
+    });
+  };
+
+  const localGit = (
+    app: string,
+    label: string,
+    command: (git: SimpleGit) => Promise<string>,
+    { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
+  ) =>
+    runLocalGit(label, command, {
+      cwd: pathOf(app),
+      env: { ...ISOLATED_ENV, ...env },
+      signal,
+      accept,
+      timeoutMs: GIT_TIMEOUT_MS,
+    });
+
+  /** Also returns false if either commit is missing. */
+  async function isAncestor(
+    app: string,
+    [earlier, later]: readonly [string, string],
+    options: { signal: AbortSignal; env?: Environment },
+  ): Promise<boolean> {
+    const { exitCode } = await localGit(
+      app,
+      'git merge-base',
+      (git) => git.raw(['merge-base', '--is-ancestor', earlier, later]),
+      { ...options, accept: [0, 1, 128] },
+    );
+    return exitCode === 0;
+  }
+
+  async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
+    assertCommit(commit);
+    return (await pathExists(pathOf(app))) && (await isAncestor(app, [commit, 'HEAD'], { signal }));
+  }
+
+  async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
+    if (!(await pathExists(pathOf(app)))) return undefined;
+    const { stdout } = await localGit(
+      app,
+      'git rev-parse',
+      (git) => git.revparse(['--quiet', '--verify', 'HEAD']),
+      { signal, accept: [0, 1, 128] },
+    );
+    return stdout || undefined;
+  }
+
+  async function* limitSize(app: string, pack: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let size = await sizeOf(path.join(pathOf(app), 'objects', 'pack'));
+    for await (const chunk of pack) {
+      size += chunk.length;
+      if (size > maxBytes) throw tooLarge(maxBytes);
+      yield chunk;
+    }
+  }
+
+  return {
+    pathOf,
+    has,
+    latestCommit,
+    receivePack: async (app, pack, { commit, after }, signal) => {
+      const dir = pathOf(app);
+      if (await has(app, commit, signal)) {
+        if (after !== undefined && !(await isAncestor(app, [after, commit], { signal })))
+          throw notContained(after);
+        return;
+      }
+      await mkdir(dir, { recursive: true });
+      const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
+      const init = ['init', '--quiet', '--bare', '--template=', format, '--initial-branch=pushed'];
+      await git(app, init, { signal });
+      const previous = await latestCommit(app, signal);
+      // Remove the leftovers of a crash.
+      for (const name of await readdir(dir))
+        if (name.startsWith(INCOMING_PREFIX)) await rm(path.join(dir, name), { recursive: true });
+      // Quarantine the objects until they are validated, as git itself does.
+      const incoming = await mkdtemp(path.join(dir, INCOMING_PREFIX));
+      const env = {
+        GIT_OBJECT_DIRECTORY: incoming,
+        GIT_ALTERNATE_OBJECT_DIRECTORIES: path.join(dir, 'objects'),
+      };
+      try {
+        await mkdir(path.join(incoming, 'pack'));
+        const feedOptions = {
+          signal,
+          label: 'git index-pack',
+          cwd: dir,
+          env: { ...ISOLATED_ENV, ...env },
+          knowsEnd: true,
+        };
+        await feedCommand('git', ['index-pack', '--stdin', '--fix-thin'], limitSize(app, pack), feedOptions);
+        const listObjects = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];
+        const { exitCode, stderr } = await git(app, listObjects, { signal, env, accept: [0, 1, 128] });
+        if (exitCode !== 0)
+          throw new CoveyError(
+            'invalid',
+            withOutput(`The received pack is missing objects of commit ${commit}.`, stderr),
+            {
+              hint: 'If your clone is shallow, run `git fetch --unshallow` and push again.',
+            },
+          );
+        if (after !== undefined && !(await isAncestor(app, [after, commit], { signal, env })))
+          throw notContained(after);
+        await movePacks(path.join(incoming, 'pack'), path.join(dir, 'objects', 'pack'));
+      } finally {
+        await rm(incoming, { recursive: true, force: true });
+      }
+      await localGit(app, 'git update-ref', (git) => git.raw(['update-ref', 'HEAD', commit]), { signal });
+      const isReplaced = previous !== undefined && !(await isAncestor(app, [previous, commit], { signal }));
+      // After a forced push, unreachable objects would count toward the size limit forever.
+      await git(app, ['gc', '--quiet', ...(isReplaced ? [] : ['--auto'])], { signal });
+    },
+    sendPack: async function* (app, commit, base, signal) {
+      if (!(await has(app, commit, signal)))
+        throw new CoveyError('not-found', `This node does not have commit ${commit} of ${app}.`);
+      const hasBase = base !== '' && (await has(app, base, signal));
+      yield* packOf(commit, hasBase ? base : '', { cwd: pathOf(app), env: ISOLATED_ENV, signal });
+    },
+    remove: (app) => removeDirAtomically(root, pathOf(app)),
+  };
+}
+
+type Environment = Readonly<Record<string, string>>;
+
+const packOf = (
+  commit: string,
+  base: string,
+  options: { cwd: string; env: Environment; signal: AbortSignal },
+) =>
+  streamCommandOutput(
+    'git',
+    ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'],
+    {
+      ...options,
+      label: 'git pack-objects',
+      input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
+    },
+  );
+
+const tooLarge = (maxBytes: number) =>
+  new CoveyError(
+    'refused',
+    `The pushed branch and its history exceed the limit of ${maxBytes / 1_000_000} MB.`,
+    {
+      hint: 'Store large files in a volume, or deploy from a git server with `covey deploy URL BRANCH`.',
+    },
+  );
+
+const notContained = (commit: string) =>
+  new CoveyError('refused', `The branch does not contain the previously pushed commit ${commit}.`, {
+    hint: 'Merge that commit first, or run `covey push --force` to overwrite the previously pushed commits.',
+  });
+
+/** Moves pack files. Git uses a pack as soon as its index exists, so the index is moved last. */
+async function movePacks(from: string, to: string): Promise<void> {
+  await mkdir(to, { recursive: true });
+  const names = await readdir(from);
+  for (const name of names.toSorted((a, b) => Number(a.endsWith('.idx')) - Number(b.endsWith('.idx'))))
+    await rename(path.join(from, name), path.join(to, name));
+  await syncDirectory(to);
+}
+
+async function sizeOf(dir: string): Promise<number> {
+  const sizes = (await readdir(dir)).map(async (name) => (await stat(path.join(dir, name))).size);
+  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
+}

@@ -1,0 +1,134 @@
+import { mkdir, readdir, realpath, rename, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { writableMounts } from '../docker/compose/pinned.ts';
+import { ENV_FILE, readPinnedModel, removeCoveyFiles } from '../docker/compose/release-files.ts';
+import {
+  assertReleaseDir,
+  listReleaseDirs,
+  removeDirAtomically,
+  removeReleaseDir,
+} from '../docker/release-dirs.ts';
+import { hasCode, ifExists, mountPoints, pathExists } from '../lib/files.ts';
+import { removeCommittedFiles } from './committed-files.ts';
+
+/** The directory below the releases root that stores the `.git` of earlier releases. */
+const ARCHIVE_DIRECTORY = '.past';
+
+/** The directory for files that apps wrote into removed releases. covey never deletes them. */
+const WRITTEN_DIRECTORY = '.written';
+
+/** The remains of a release directory, kept because they may be the only copy. */
+export interface ReleaseLeftovers {
+  place: string;
+  /** Mount points inside the directory. If there are any, nothing was removed. */
+  mounted?: string[];
+}
+
+/**
+ * Removes all release directories of an app except `keep`. Archives the `.git` of those listed in
+ * `past` (all if null), and deletes the other archives. Returns where files written by the app are.
+ */
+export async function removeOldReleaseDirs(
+  root: string,
+  name: string,
+  { keep, past }: { keep: string; past: readonly string[] | null },
+  signal: AbortSignal,
+): Promise<ReleaseLeftovers[]> {
+  const leftovers: ReleaseLeftovers[] = [];
+  const isPast = (dir: string) => past?.includes(path.basename(dir)) ?? true;
+  for (const dir of await listReleaseDirs(root, name)) {
+    if (dir === keep) continue;
+    const leftover = await cleanUpRelease(root, dir, isPast(dir), signal);
+    if (leftover) leftovers.push(leftover);
+  }
+  for (const dir of await listArchivedReleases(root, name)) {
+    if (!isPast(dir)) await rm(dir, { recursive: true, force: true });
+  }
+  return leftovers;
+}
+
+/** Removes the directory of an abandoned release, if it exists, as `removeOldReleaseDirs` does. */
+export async function removeAbandonedRelease(
+  root: string,
+  dir: string,
+  signal: AbortSignal,
+): Promise<ReleaseLeftovers | undefined> {
+  assertReleaseDir(root, dir);
+  return (await pathExists(dir)) ? cleanUpRelease(root, dir, false, signal) : undefined;
+}
+
+/** Returns the full paths of an app's archives, which are named like their releases. */
+export async function listArchivedReleases(root: string, name: string): Promise<string[]> {
+  return listReleaseDirs(path.join(root, ARCHIVE_DIRECTORY), name);
+}
+
+/**
+ * Removes the files that can be recreated, and moves the rest to `.written`. It is safe to run
+ * again after an interruption at any point.
+ */
+async function cleanUpRelease(
+  root: string,
+  dir: string,
+  isPast: boolean,
+  signal: AbortSignal,
+): Promise<ReleaseLeftovers | undefined> {
+  const mounted = await mountPoints(dir);
+  if (mounted.length > 0) return { place: dir, mounted };
+  const writable = await writableIn(dir);
+  await removeCoveyFiles(dir);
+  if (await removeCommittedFiles(dir, { rewritten: ENV_FILE, writable, signal })) {
+    const git = path.join(dir, '.git');
+    await (isPast ? archiveGitDir(root, git) : removeDirAtomically(root, git));
+  }
+  if (await containsFiles(dir)) return { place: await moveToWritten(root, dir) };
+  await removeReleaseDir(root, dir);
+  return undefined;
+}
+
+/** Returns the paths that the release's containers could write to, or undefined if any path. */
+async function writableIn(dir: string): Promise<string[] | undefined> {
+  const mounts = writableMounts(await readPinnedModel(dir));
+  if (mounts === undefined) return undefined;
+  const real = await realpath(dir);
+  const targets: string[] = [];
+  for (const mount of mounts) {
+    const target = (await ifExists(realpath(mount))) ?? mount;
+    if (`${real}/`.startsWith(target === '/' ? '/' : `${target}/`)) return undefined;
+    targets.push(target);
+  }
+  return targets;
+}
+
+/** Archives the `.git` of a release directory under that directory's name. */
+export async function archiveGitDir(root: string, git: string): Promise<void> {
+  const destination = path.join(root, ARCHIVE_DIRECTORY, path.basename(path.dirname(git)));
+  await rm(destination, { recursive: true, force: true });
+  await mkdir(destination, { recursive: true });
+  await rename(git, path.join(destination, '.git'));
+}
+
+/** Moves a directory to `.written`, unless that is on another file system. Returns its path. */
+async function moveToWritten(root: string, dir: string): Promise<string> {
+  const destination = path.join(root, WRITTEN_DIRECTORY, path.basename(dir));
+  await mkdir(path.dirname(destination), { recursive: true });
+  for (let count = 1; ; count++) {
+    const to = count === 1 ? destination : `${destination}.${count}`;
+    if (await pathExists(to)) continue;
+    try {
+      await rename(dir, to);
+      return to;
+    } catch (thrown) {
+      if (hasCode(thrown, 'EXDEV')) return dir;
+      throw thrown;
+    }
+  }
+}
+
+/** Whether the tree contains anything other than directories, sockets and FIFOs. */
+async function containsFiles(dir: string): Promise<boolean> {
+  for (const entry of await readdir(dir, { withFileTypes: true })) {
+    if (entry.isSocket() || entry.isFIFO()) continue;
+    if (!entry.isDirectory() || (await containsFiles(path.join(dir, entry.name)))) return true;
+  }
+  return false;
+}

@@ -1,0 +1,278 @@
+import { isDeepStrictEqual } from 'node:util';
+import { parseToken, parseUser } from '../../access/people.ts';
+import { type Follow, formatFollow, parseFollow } from '../../app/follow.ts';
+import { formatHours } from '../../app/hours.ts';
+import {
+  APP_PREFIX,
+  BACKUP_STORE_KEY,
+  FOLLOW_PREFIX,
+  FORMER_OWNER_PREFIX,
+  LOGIN_PREFIX,
+  MAINTENANCE_PREFIX,
+  SWARM_PREFIX,
+  TOKEN_PREFIX,
+  USER_PREFIX,
+} from '../../app/keys.ts';
+import { backupsUntil } from '../../backups/backup.ts';
+import { recordBackupOutcome } from '../../backups/backup-state.ts';
+import type { ClusterBackup, ClusterData } from '../../backups/cluster-data.ts';
+import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from '../../backups/store.ts';
+import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { Deps } from '../deps.ts';
+
+type ClusterDeps = Pick<Deps, 'backups' | 'kv' | 'vault' | 'logger'>;
+
+export function backupClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['BackupCluster'] {
+  return async (_, { signal }) => {
+    const { id, at, warnings } = await backUpCluster(deps, signal);
+    return { id, at, warnings };
+  };
+}
+
+/** Backs up the data that exists only in Consul, and records the outcome for `covey status`. */
+export async function backUpCluster(
+  { backups, kv }: Pick<ClusterDeps, 'backups' | 'kv'>,
+  signal: AbortSignal,
+): ReturnType<Deps['backups']['own']['save']> {
+  try {
+    const saved = await backups.own.save(signal);
+    await recordBackupOutcome(kv, CLUSTER_APP_NAME, saved);
+    return saved;
+  } catch (thrown) {
+    if (!signal.aborted)
+      await recordBackupOutcome(kv, CLUSTER_APP_NAME, { error: asCoveyError(thrown).message }).catch(
+        () => undefined, // the original error is thrown instead
+      );
+    throw thrown;
+  }
+}
+
+/** One item of a backup, such as a user or a secret, with the function that restores it. */
+interface RestorablePart extends ClusterPart {
+  kind: string;
+  name: string;
+  /** Returns false if the item has changed in the cluster since it was compared. */
+  restore(signal: AbortSignal): Promise<boolean>;
+}
+
+/**
+ * Handles `RestoreCluster`, which restores the items that are missing from the cluster and, with
+ * `overwrite`, those that differ. Each item is restored atomically, so repeating an interrupted
+ * restore resumes it.
+ */
+export function restoreClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['RestoreCluster'] {
+  return async ({ at, id, overwrite, planOnly }, { signal, caller }) => {
+    const backup = await selectClusterBackup(deps, { at, id }, signal);
+    const data = await deps.backups.own.load(backup.id, signal);
+    const parts = [
+      ...(await keyParts(deps, data, signal)),
+      ...(await secretParts(deps, data, caller.name, signal)),
+      ...(await scheduleParts(deps, data, caller.name, signal)),
+    ];
+    const warnings: string[] = [];
+    for (const { kind, name, differs, restore } of planOnly ? [] : parts) {
+      if (differs && !overwrite) continue;
+      try {
+        if (!(await restore(signal)))
+          warnings.push(`Skipped ${kind} ${name}: it was changed during the restore.`);
+      } catch (thrown) {
+        const { code, message } = asCoveyError(thrown);
+        if (signal.aborted || code === 'unavailable') throw thrown;
+        warnings.push(`Cannot restore ${kind} ${name}: ${message}`);
+      }
+    }
+    if (!planOnly)
+      deps.logger.info({ by: caller.name, of: backup.at }, "Restored Consul's data from a backup");
+    const reported = parts.map(({ restore: _, ...part }) => part);
+    return { ...backup, parts: [...reported, ...(await missingAppParts(deps, data, signal))], warnings };
+  };
+}
+
+/** Returns the backup with the given ID, or else the newest one up to `at`. Errors: `not-found`. */
+async function selectClusterBackup(
+  { backups }: Pick<Deps, 'backups'>,
+  { at, id }: { at: string; id: string },
+  signal: AbortSignal,
+): Promise<ClusterBackup> {
+  const all = await backups.own.list(signal);
+  const found = id === '' ? backupsUntil(all, at).at(-1) : all.find((each) => each.id === id);
+  if (found) return found;
+  const [first] = all;
+  throw new CoveyError('not-found', "There is no such backup of Consul's data.", {
+    hint: first
+      ? `The oldest backup is from ${new Date(first.at).toISOString()}.`
+      : 'Run `covey backup --consul` to create one, or schedule backups with `covey backup-store --every 1d`.',
+  });
+}
+
+/** The keys that are restored verbatim. `describe` returns the text that the plan shows for one. */
+const RESTORED_KEY_KINDS: readonly (readonly [
+  kind: string,
+  prefix: string,
+  describe?: (name: string, value: string) => string,
+])[] = [
+  // Before the users: a restored name without its binding could be claimed by any account.
+  ['login', LOGIN_PREFIX],
+  ['user', USER_PREFIX, (name, value) => describeUser(parseUser(name, value))],
+  ['token', TOKEN_PREFIX, (name, value) => describeToken(parseToken(name, value))],
+  ['follow', FOLLOW_PREFIX],
+  ['maintenance', MAINTENANCE_PREFIX],
+  ['name', FORMER_OWNER_PREFIX, (_, value) => value || 'the operators'],
+  ['swarm', SWARM_PREFIX],
+];
+
+const describeUser = ({ role, blocked, removed }: ReturnType<typeof parseUser>): string =>
+  removed ? 'removed' : `${role}${blocked ? ', blocked' : ''}`;
+
+const describeToken = ({ user, note }: ReturnType<typeof parseToken>): string =>
+  `${user}${note && `, ${note}`}`;
+
+async function keyParts(
+  { kv, vault }: ClusterDeps,
+  data: ClusterData,
+  signal: AbortSignal,
+): Promise<RestorablePart[]> {
+  const parts: RestorablePart[] = [];
+  for (const [kind, prefix, describe] of RESTORED_KEY_KINDS) {
+    const existing = await kv.list(prefix, { signal, consistent: true });
+    for (const entry of data.entries.filter(({ key }) => key.startsWith(prefix))) {
+      const { key } = entry;
+      const name = key.slice(prefix.length);
+      const current = existing.find((each) => each.key === key);
+      if (current && isSame(current.value, entry.value)) continue;
+      if (kind === 'token' && isTokenExpired(name, entry.value)) continue;
+      const restore = async () => {
+        const value =
+          kind === 'follow' ? await withoutUnusableWebhook(vault, name, entry.value, signal) : entry.value;
+        return (await kv.cas(key, value, current?.modifyIndex ?? 0, signal)) !== undefined;
+      };
+      const description = describe && tryRead(() => describe(name, entry.value));
+      parts.push({ kind, name, differs: current !== undefined, about: description ?? '', restore });
+    }
+  }
+  return parts;
+}
+
+function isSame(one: string, other: string): boolean {
+  try {
+    return one === other || isDeepStrictEqual(JSON.parse(one), JSON.parse(other));
+  } catch {
+    return false; // plain text or invalid JSON, and the strings differ
+  }
+}
+
+const isTokenExpired = (id: string, value: string): boolean => {
+  const until = tryRead(() => parseToken(id, value).until ?? '') ?? '';
+  return until !== '' && Date.parse(until) <= Date.now();
+};
+
+/**
+ * Returns undefined if `read` throws. An unreadable value is restored as it is, and the peers then
+ * report it.
+ */
+function tryRead<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined; // see the function's comment
+  }
+}
+
+/**
+ * Returns an app's follow state, without its webhook if this cluster lacks the key from which the
+ * webhook's secret is derived. A new cluster never has that key.
+ */
+async function withoutUnusableWebhook(
+  vault: Pick<Deps['vault'], 'derive'>,
+  app: string,
+  value: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const { webhook, ...follow } = tryRead(() => parseFollow(app, value)) ?? {};
+  if (webhook === undefined) return value;
+  try {
+    await vault.derive('', webhook.key, signal);
+    return value;
+  } catch (thrown) {
+    if (signal.aborted) throw thrown;
+    return formatFollow(follow as Follow);
+  }
+}
+
+async function secretParts(
+  { vault }: ClusterDeps,
+  { secrets }: ClusterData,
+  by: string,
+  signal: AbortSignal,
+): Promise<RestorablePart[]> {
+  const parts: RestorablePart[] = [];
+  for (const { place, value } of secrets) {
+    const stored = await vault.find(place, signal);
+    // A secret whose encryption key is lost is treated as a different value.
+    const current = stored && (await vault.open(place, stored, signal).catch(() => signal.throwIfAborted()));
+    if (current?.equals(value)) continue;
+    const { app, owner, name } = place;
+    const restore = async () => {
+      const latest = await vault.find(place, signal);
+      if (latest?.changed !== stored?.changed) return false;
+      await vault.set(place, value, `${by}: restore`, signal);
+      return true;
+    };
+    const about = owner ? `owned by the tenant ${owner}` : '';
+    parts.push({
+      kind: 'secret',
+      name: `${app} ${name}`,
+      differs: stored !== undefined,
+      about,
+      restore,
+    });
+  }
+  return parts;
+}
+
+/** Returns the item for the backup schedule and retention. The store's location is not restored. */
+async function scheduleParts(
+  { backups }: ClusterDeps,
+  { entries }: ClusterData,
+  by: string,
+  signal: AbortSignal,
+): Promise<RestorablePart[]> {
+  const entry = entries.find(({ key }) => key === BACKUP_STORE_KEY);
+  const current = await backups.find(signal);
+  if (entry === undefined || current === undefined) return [];
+  const backedUp = parseBackupStoreSettings(entry.value);
+  const scheduleOf = ({ every, prove, keep, limit, hours }: BackupStoreSettings) => ({
+    every,
+    prove,
+    keep,
+    limit,
+    hours: hours ?? null,
+  });
+  if (isDeepStrictEqual(scheduleOf(current), scheduleOf(backedUp))) return [];
+  const restore = async () => {
+    const unchanged = { url: '', password: '', credentials: {}, adopt: false };
+    await backups.set({ ...unchanged, ...scheduleOf(backedUp) }, by, signal);
+    return true;
+  };
+  const hours = backedUp.hours ? ` in ${formatHours(backedUp.hours)}` : '';
+  const about = `every ${backedUp.every}${hours}, keep ${backedUp.keep}`;
+  // A schedule that is still `off` is treated as missing, not as different.
+  return [{ kind: 'backups', name: 'schedule', differs: current.every !== 'off', about, restore }];
+}
+
+/**
+ * Lists the apps that are missing from the cluster. Their records are not restored here, because
+ * that would create apps without their data.
+ */
+async function missingAppParts(
+  { kv }: Pick<Deps, 'kv'>,
+  { entries }: ClusterData,
+  signal: AbortSignal,
+): Promise<ClusterPart[]> {
+  const existing = new Set((await kv.list(APP_PREFIX, { signal, consistent: true })).map(({ key }) => key));
+  const lost = entries.filter(({ key }) => key.startsWith(APP_PREFIX) && !existing.has(key));
+  const about = 'restore it with `covey restore --all --from-backup`';
+  return lost.map(({ key }) => ({ kind: 'app', name: key.slice(APP_PREFIX.length), differs: false, about }));
+}

@@ -1,0 +1,168 @@
+import { randomUUID } from 'node:crypto';
+import { volumesBackedUp } from '../../app/definition/backup.ts';
+import { projectOf } from '../../app/identity.ts';
+import { releaseImageIds } from '../../app/releases.ts';
+import { recordBackupOutcome, recordUploadStart } from '../../backups/backup-state.ts';
+import type { BackupContents, SavedBackup } from '../../backups/contents.ts';
+import { noBackupStore } from '../../backups/store.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { type EmitProgress, streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields, type OperationRequest } from '../../engine/operations/request.ts';
+import { planSnapshot } from '../../engine/planner/snapshot.ts';
+import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
+import { planOnMaster } from '../apps/on-master.ts';
+import { assertMasterAlive } from '../apps/placement.ts';
+import type { Deps } from '../deps.ts';
+import { remoteBackups } from './remote.ts';
+
+type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
+
+/** Handles `Backup`, which uploads a backup of an app now. */
+export function backupHandler(deps: Deps): RpcHandlers['Cluster']['Backup'] {
+  return ({ app, wait }, call) =>
+    streamMessages(async (emit) => {
+      const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
+      await backUpApp(deps, name, commonRequestFields(call, { wait, planOnly: false }, emit));
+    });
+}
+
+/**
+ * Snapshots all volumes of an app at the same moment and replicates the snapshots to the slave,
+ * which uploads them. This keeps the load off the master and its network link. Only the snapshot
+ * phase holds the app's lock. The outcome is recorded for `covey status`.
+ * Errors: those of a snapshot and of the backup store.
+ */
+export async function backUpApp(deps: Deps, app: string, options: BackupOptions): Promise<SavedBackup> {
+  const { signal, emit } = options;
+  if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
+  try {
+    const { node, at, outcome } = await createSnapshots(deps, app, options);
+    const pulled = await pulledImages(deps, app, signal);
+    await recordUploadStart(deps.kv, app);
+    const saved = await upload(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, options);
+    for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
+    await recordBackupOutcome(deps.kv, app, saved);
+    emit({ outcome });
+    return saved;
+  } catch (thrown) {
+    const { code, message } = asCoveyError(thrown);
+    // A cancellation or a held lock is not a failure of the backup.
+    if (code !== 'locked' && !signal.aborted)
+      await recordBackupOutcome(deps.kv, app, { error: message }).catch(
+        () => undefined, // the original error is thrown instead
+      );
+    throw thrown;
+  }
+}
+
+interface BackupSnapshots {
+  /** The node that has the snapshots and uploads them. */
+  node: string;
+  /** The time of the snapshots, in Unix milliseconds. */
+  at: number;
+  outcome: Outcome;
+}
+
+/**
+ * Creates the snapshots and sends them to the slave. If that is not possible, the master uploads.
+ */
+async function createSnapshots(deps: Deps, app: string, options: BackupOptions): Promise<BackupSnapshots> {
+  const existing = findApp(await loadRecords(deps.kv, options.signal), app);
+  const { master, slave, deploy_id: deployId = '' } = existing.record;
+  const volumes = volumesBackedUp(existing.record);
+  const live = liveMemberNames(await deps.members());
+  assertMasterAlive(existing, live);
+  const usableSlave = slave !== null && live.includes(slave) && !deps.insecure ? slave : undefined;
+  if (volumes.length === 0)
+    return { node: usableSlave ?? master, at: Date.now(), outcome: { app, deployId } };
+  if (usableSlave !== undefined) {
+    try {
+      return await runSnapshot(deps, app, { ...options, node: usableSlave, to: usableSlave });
+    } catch (thrown) {
+      const { code, message } = asCoveyError(thrown);
+      if (code === 'locked' || options.signal.aborted) throw thrown;
+      const text = joinSentences([
+        `${master} uploads the backup, because ${usableSlave} did not receive the snapshots: ${message}`,
+      ]);
+      options.emit(
+        warningProgress(app, createWarning('backup-sent-by-master', { node: usableSlave, message: text })),
+      );
+    }
+  }
+  return runSnapshot(deps, app, { ...options, requestId: randomUUID(), node: master });
+}
+
+async function runSnapshot(
+  deps: Deps,
+  app: string,
+  { node, to, ...options }: BackupOptions & { node: string; to?: string },
+): Promise<BackupSnapshots> {
+  let outcome: Outcome = {};
+  // Withhold the snapshot's outcome and extend its plan, because the upload still follows.
+  const emit: EmitProgress = ({ outcome: reported, plan, ...progress }) => {
+    if (reported) outcome = reported;
+    else if (plan) options.emit({ plan: { ...plan, steps: [...(plan.steps ?? []), uploadStep(node)] } });
+    else options.emit(progress);
+  };
+  await runOperation(deps, { ...options, emit, app, kind: 'snapshot' }, (operation) =>
+    planOnMaster(deps, operation, (input) => {
+      const { record } = input.existing;
+      const snapshotOptions = { volumes: volumesBackedUp(record), around: record.backup, stop: false, to };
+      return planSnapshot({ ...input, ...snapshotOptions });
+    }),
+  );
+  const [first = ''] = outcome.snapshots ?? [];
+  return { node, at: (parseSnapshotName(first)?.at ?? 0) / 1_000, outcome };
+}
+
+/**
+ * Returns the images that the master has pulled. Only the master can report this, because other
+ * nodes get their images from it.
+ */
+async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promise<Record<string, string>> {
+  const { record } = findApp(await loadRecords(deps.kv, signal), app);
+  const releases = await loadReleasesOrEmpty(deps.kv, app, { signal, warn: () => undefined });
+  const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
+  if (images === undefined) return {};
+  const query = { project: projectOf(app), volumes: [], images: releaseImageIds(images), origins: true };
+  return (await deps.peer(record.master).Snapshots(query, { signal })).pulled ?? {};
+}
+
+/**
+ * The upload as a step for display. It cannot be part of the real plan, because it holds no lock.
+ */
+const uploadStep = (node: string) => ({
+  id: `backup@${node}`,
+  node,
+  title: 'upload the backup',
+  afterCommit: true,
+});
+
+async function upload(
+  deps: Deps,
+  { node, ...contents }: { node: string } & Parameters<BackupContents['save']>[0],
+  { signal, emit }: BackupOptions,
+): Promise<SavedBackup> {
+  const startedAt = Date.now();
+  const { afterCommit: _, ...step } = uploadStep(node);
+  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', percent: number, detail: string) =>
+    emit({ step: { ...step, state, percent, detail, elapsedMs: Date.now() - startedAt } });
+  emitStep('RUNNING', -1, '');
+  try {
+    const report = (percent: number, detail: string) => emitStep('RUNNING', percent, detail);
+    const saved = await remoteBackups(deps.peer(node)).save(contents, { signal, report });
+    emitStep('DONE', 100, '');
+    return saved;
+  } catch (thrown) {
+    emitStep('FAILED', -1, asCoveyError(thrown).message);
+    throw thrown;
+  }
+}

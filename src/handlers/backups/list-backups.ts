@@ -1,0 +1,34 @@
+import { backupsUntil } from '../../backups/backup.ts';
+import type { BackupState } from '../../backups/backup-state.ts';
+import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { Deps } from '../deps.ts';
+
+/**
+ * Handles `Backups`, which lists the backups of one app or the newest backup of each app, with the
+ * results of their verification.
+ */
+export function backupsHandler({
+  backups: store,
+  memory,
+}: Pick<Deps, 'backups'> & { memory: Pick<Deps['memory'], 'backups'> }): RpcHandlers['Cluster']['Backups'] {
+  return async ({ app, at }, { signal }) => {
+    const all = backupsUntil(await store.list(app, signal), at);
+    const newest = [...Map.groupBy(all, (each) => each.app).values()].flatMap((ofApp) => ofApp.slice(-1));
+    const shown = app === '' ? newest.toSorted((a, b) => (a.app < b.app ? -1 : 1)) : all;
+    return {
+      backups: shown.map((each) => ({ ...each, bytes: each.bytes ?? 0 })),
+      proofs: verificationRows(memory.backups()).filter((proof) => app === '' || proof.app === app),
+    };
+  };
+}
+
+/** Returns each app's verification result, sorted by app name. */
+export function verificationRows(state: BackupState | undefined): BackupProof[] {
+  const all = [...(state?.proofs ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return all.map(([app, { good, failed }]) => ({
+    app,
+    ...(good && { at: good.at, when: good.when, tookMs: good.took, node: good.node, found: good.found }),
+    ...(failed && { error: failed.error, failed: failed.when }),
+  }));
+}

@@ -1,0 +1,51 @@
+import type { BackupContents } from '../../backups/contents.ts';
+import type { VerifyBackupCopy } from '../../backups/verification-state.ts';
+import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
+import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+
+type Peer = RpcHandlers['Peer'];
+type Report = (percent: number, detail: string) => void;
+
+/** Handles the Peer call `SaveBackup`, which uploads a backup from this node. */
+export function saveBackupHandler(contents: BackupContents): Peer['SaveBackup'] {
+  return ({ app, snapshots, at, pulled }, { signal }) =>
+    streamProgress((report) => contents.save({ app, snapshots, at, pulled }, { signal, report }));
+}
+
+/** Handles the Peer call `LoadBackup`, which downloads a backup to this node. */
+export function loadBackupHandler(contents: BackupContents): Peer['LoadBackup'] {
+  return ({ app, id, volumes, whole, images }, { signal }) =>
+    streamProgress((report) => contents.load({ app, id, volumes, whole, images }, { signal, report }));
+}
+
+/** Handles the Peer call `VerifyBackupCopy`, which verifies a backup with a test restore on this node. */
+export function tryBackupHandler(verify: VerifyBackupCopy): Peer['TryBackup'] {
+  return ({ app, id }, { signal }) =>
+    streamEvents((send) =>
+      verify({ app, id }, { signal, report: (part, detail) => send({ percent: -1, part, detail }) }),
+    );
+}
+
+/** Like `streamEvents`, for work that has a single phase. */
+const streamProgress = (work: (report: Report) => Promise<unknown>): AsyncGenerator<StepEvent> =>
+  streamEvents((send) => work((percent, detail) => send({ percent, detail })));
+
+/** Streams the progress events of `work`, and then its result. */
+const streamEvents = (
+  work: (send: (event: StepEvent) => void) => Promise<unknown>,
+): AsyncGenerator<StepEvent> =>
+  streamMessages(async (emit) => {
+    // The heartbeat needs a text, because events with an empty detail are not forwarded.
+    let last: StepEvent = { percent: -1, detail: 'still in progress' };
+    const result = await withHeartbeat(
+      () => emit(last),
+      (resetHeartbeat) =>
+        work((event) => {
+          last = event;
+          resetHeartbeat();
+          emit(last);
+        }),
+    );
+    emit({ percent: 100, result: JSON.stringify(result) });
+  });

@@ -1,0 +1,204 @@
+import { uptime } from 'node:os';
+import { volumeWritersOn } from '../../app/claims.ts';
+import { composeSchema, volumeNames } from '../../app/definition/compose.ts';
+import { projectOf } from '../../app/identity.ts';
+import { APP_PREFIX, lockKey } from '../../app/keys.ts';
+import { type AppRecord, assertNoVolumeLost, deployDirectory, parseRecord } from '../../app/record.ts';
+import { appIn, type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import type { Kv } from '../../consul/kv.ts';
+import type { Locks } from '../../consul/lock.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
+import { nodesThatStartedApp, readJournal, startedStepsOf } from '../../engine/journal.ts';
+import type { LeaseKeeper } from '../../lease/keeper.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import type { ReconcilePreconditions, ReconcileSituation } from './decide.ts';
+import type { StandbyReleases } from './standby-releases.ts';
+
+export interface ReconcileInspectDeps {
+  node: string;
+  deployRoot: string;
+  engine: Pick<Engine, 'containers'>;
+  compose: Pick<Compose, 'config'>;
+  store: Pick<VolumeStore, 'list' | 'provisional'>;
+  locks: Pick<Locks, 'holder'>;
+  kv: Pick<Kv, 'get'>;
+  /** Scans the deploy directory once. The result returns the full paths of an app's releases. */
+  deployments(): Promise<(app: string) => string[]>;
+  lease: Pick<LeaseKeeper, 'forbids' | 'covers'>;
+  releases: Pick<StandbyReleases, 'isHere'>;
+  /** The view that this node stored when it last ran. */
+  remembered: ClusterView | undefined;
+}
+
+/** The apps' resources on this node. They are indexed, because there may be thousands of apps. */
+export interface LocalAppResources {
+  /** The containers by Compose project. */
+  containers: ReadonlyMap<string, readonly Container[]>;
+  volumes: ReadonlySet<string>;
+  /** For each volume, the apps that own it or write to it on this node. */
+  writers: ReadonlyMap<string, readonly string[]>;
+  folders: (app: string) => string[];
+  /** When the machine booted, in Unix milliseconds. */
+  bootedAt: number;
+}
+
+/** The part of an app's situation that the loop tracks itself. */
+export type ReconcileLoopState = Pick<ReconcileSituation, 'isBoot' | 'isCurrent' | 'isDue' | 'inBackOff'>;
+
+export async function scanLocalResources(
+  { node, engine, store, deployments }: ReconcileInspectDeps,
+  { view, signal, project }: { view: ClusterView; signal: AbortSignal; project?: string },
+): Promise<LocalAppResources> {
+  const containers = await engine.containers({ signal, ...(project === undefined ? {} : { project }) });
+  return {
+    containers: Map.groupBy(containers, (container) => container.project),
+    volumes: new Set(await store.list()),
+    writers: volumeWritersOn(node, recordedAppsIn(view)),
+    folders: await deployments(),
+    bootedAt: Date.now() - uptime() * 1000,
+  };
+}
+
+/**
+ * Returns the names of the recorded apps, followed by the local Compose projects without a record.
+ */
+export function appNamesToReconcile({ apps }: ClusterView, { containers }: LocalAppResources): string[] {
+  const projects = new Set(apps.map(({ name }) => projectOf(name)));
+  const unrecorded = [...containers.keys()].filter((name) => name !== '' && !projects.has(name));
+  return [...apps.map(({ name }) => name), ...unrecorded];
+}
+
+export async function buildReconcileSituation(
+  deps: ReconcileInspectDeps,
+  { view, local, name }: { view: ClusterView; local: LocalAppResources; name: string },
+  loopState: ReconcileLoopState,
+): Promise<ReconcileSituation> {
+  const { node, deployRoot, lease, remembered } = deps;
+  const app = appIn(view, name);
+  const recorded = app && 'record' in app ? app : undefined;
+  const project = projectOf(name);
+  // For another master's app, only the volumes that `leave` would remove are relevant. It spares
+  // those that another app also uses.
+  const isRelevant = (volume: string) =>
+    recorded?.record.master === node || !local.writers.get(volume)?.some((other) => other !== name);
+  return {
+    node,
+    deployRoot,
+    app,
+    ...loopState,
+    isDestroyed:
+      app === undefined &&
+      view.apps.length > 0 &&
+      (remembered?.apps.some((previous) => projectOf(previous.name) === project) ?? false),
+    bootedAt: local.bootedAt,
+    containers: local.containers.get(project) ?? [],
+    volumes: (recorded?.record.volumes ?? []).filter(
+      (volume) => local.volumes.has(volume) && isRelevant(volume),
+    ),
+    folders: local.folders(name),
+    isOut: 'out' in (view.balance?.get(name) ?? {}),
+    hasRelease: !loopState.isCurrent || !recorded || (await deps.releases.isHere(recorded)),
+    isForbidden: lease.forbids(name),
+  };
+}
+
+/**
+ * Returns true if an operation holds the app's lock. If Consul is unavailable, returns false,
+ * because no operation can run. For an app with automatic failover it throws instead, because a
+ * failover may be running on the other side of a partition.
+ */
+export async function isAppLocked(
+  { locks, lease }: ReconcileInspectDeps,
+  app: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    return (await locks.holder(lockKey(app), signal)) !== undefined;
+  } catch (thrown) {
+    if (asCoveyError(thrown).code === 'unavailable' && !lease.covers(app)) return false;
+    throw thrown;
+  }
+}
+
+/** Queries the preconditions for starting an app as its master. Stops at the first that fails. */
+export async function queryStartPreconditions(
+  deps: ReconcileInspectDeps,
+  { name, record }: { name: string; record: AppRecord },
+  signal: AbortSignal,
+): Promise<ReconcilePreconditions> {
+  const preconditions: ReconcilePreconditions = {
+    isLocked: await isAppLocked(deps, name, signal),
+    isToBeUndone: false,
+  };
+  if (preconditions.isLocked) return preconditions;
+  preconditions.isToBeUndone = await hasPendingUndo(deps, name, record, signal);
+  if (preconditions.isToBeUndone) return preconditions;
+  // An app without automatic failover needs no such query, so it also starts without Consul.
+  if (deps.lease.covers(name)) {
+    preconditions.master = await readCurrentMaster(deps, name, signal);
+    if (preconditions.master !== deps.node) return preconditions;
+  }
+  preconditions.lost = await describeLostVolumes(deps, name, record, signal);
+  return preconditions;
+}
+
+/**
+ * Returns true if an uncommitted operation has to be undone before the app starts. An undo on this
+ * node may restore a volume, which must not be mounted then. And a slave that was lost before it
+ * committed its failover may still be running the app.
+ */
+async function hasPendingUndo(
+  { kv, node, lease }: ReconcileInspectDeps,
+  app: string,
+  record: AppRecord,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const entry = (await readJournal(kv, app, signal))?.entry;
+    if (entry === undefined || entry.committed) return false;
+    if (record.takeover && nodesThatStartedApp(entry).some((other) => other !== node)) return true;
+    return startedStepsOf(entry).some(({ step }) => step.node === node);
+  } catch (thrown) {
+    // No undo runs while Consul is unavailable, or from a journal that cannot be parsed.
+    if (['unavailable', 'invalid'].includes(asCoveyError(thrown).code) && !lease.covers(app)) return false;
+    throw thrown;
+  }
+}
+
+/** Reads the master from Consul's leader, because the local view may not show a failover yet. */
+async function readCurrentMaster(
+  { kv }: ReconcileInspectDeps,
+  app: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
+  return entry && parseRecord(app, entry.value).master;
+}
+
+/**
+ * Returns an error text if the app has lost a volume. Records of the original Python deployer also
+ * list volumes that no service uses. Those were never created and are ignored.
+ */
+async function describeLostVolumes(
+  { store, compose, deployRoot }: ReconcileInspectDeps,
+  app: string,
+  record: AppRecord,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const provisional = await store.provisional();
+  const present = (await store.list()).filter((volume) => !provisional.includes(volume));
+  if (record.volumes.every((volume) => present.includes(volume))) return undefined;
+  const project = projectOf(app);
+  const directory = deployDirectory(deployRoot, app, record);
+  const config = composeSchema.parse(await compose.config(directory, project, { signal }));
+  try {
+    assertNoVolumeLost(record, volumeNames(config, project), present);
+    return undefined;
+  } catch (thrown) {
+    const { message, hint = '' } = asCoveyError(thrown);
+    return joinSentences([message, hint]);
+  }
+}

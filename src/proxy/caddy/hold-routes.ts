@@ -1,0 +1,277 @@
+import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
+import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
+import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
+
+/** The directories that the routes for request holding use. */
+export interface HoldRoutePaths {
+  /** The socket directory, as Caddy sees it. */
+  run: string;
+  /** The directory of the maintenance page. */
+  pages: string;
+}
+
+/** An object in Caddy's JSON configuration. */
+interface Json {
+  readonly handler?: unknown;
+  readonly handle?: unknown;
+  readonly routes?: unknown;
+  readonly [key: string]: unknown;
+}
+
+/**
+ * Counts how often a request was forwarded, with one `1` per time. The limit stops a loop between
+ * two nodes that each consider the other the master. Three times is legitimate: the request may
+ * have been held, and a keep-alive connection may still reach a node's previous configuration.
+ */
+const FORWARDED_HEADER = 'Covey-Passed-On';
+const FORWARDED_TOO_OFTEN = '1111*';
+
+/**
+ * The subrequest is the same for every request. It has no body, and an empty query replaces the
+ * original one.
+ */
+const SUBREQUEST = { method: 'HEAD', uri: `/{http.vars.${HOLD_MARKER_VARIABLE}}?` };
+
+/**
+ * HAProxy listens before requests are diverted to it, but on a reload the old process may release
+ * the socket just before the new one binds it.
+ */
+const RETRY_UNTIL_HAPROXY_LISTENS = { try_duration: '2s', try_interval: '50ms' };
+
+/**
+ * Counts the subrequests of a held request, with one `1` per attempt. A held request survives one
+ * peer restart fewer than the maximum number of attempts.
+ */
+const ATTEMPTS_VARIABLE = 'covey_asked';
+const MAX_ATTEMPTS = '1111';
+
+/** Invokes the named route that diverts requests from a site. */
+const DIVERT = { handler: 'invoke', name: 'covey-aside' };
+
+/**
+ * These handlers invoke further named routes. Each route is defined once, because Caddy provisions
+ * every handler on each load and parses nested configuration once per level.
+ */
+const WAIT = { handler: 'invoke', name: 'covey-wait' };
+const UNAVAILABLE = { handler: 'invoke', name: 'covey-unavailable' };
+
+/**
+ * Inserts the diversion at the start of an app's site. Requests are diverted while the app's marker
+ * file exists (`proxy/cutover/diversions.ts`). Caddy checks the file on each request, so starting
+ * or ending a hold needs no reload and closes no connections.
+ */
+export function withDiversion(route: object): object {
+  if (!isObject(route) || !Array.isArray(route.handle)) return route;
+  return { ...route, handle: listOf(route.handle).map(withDiversionFirst) };
+}
+
+/** Returns the named routes that a server needs to divert, hold and forward requests. */
+export const namedHoldRoutes = (
+  scheme: 'http' | 'https',
+  paths: HoldRoutePaths,
+): Readonly<Record<string, unknown>> => ({
+  [DIVERT.name]: divertRoute(paths),
+  [WAIT.name]: {
+    handle: [
+      { handler: 'vars', [ATTEMPTS_VARIABLE]: `{http.vars.${ATTEMPTS_VARIABLE}}1` },
+      holdHandler(scheme, paths),
+    ],
+  },
+  [UNAVAILABLE.name]: { handle: [{ handler: 'subroute', routes: unavailableRoutes(paths.pages) }] },
+});
+
+/**
+ * Moves the app's marker handler, which can be anywhere in the site, to the front, followed by the
+ * diversion.
+ */
+function withDiversionFirst(site: Json): Json {
+  const inner = listOf(site.routes);
+  const mark = inner.flatMap(({ handle }) => listOf(handle)).find(isAppMarkerHandler);
+  if (mark === undefined) return site;
+  const others = inner.map((route) => ({
+    ...route,
+    handle: listOf(route.handle).filter((one) => one !== mark),
+  }));
+  const first = { handle: [mark, DIVERT] };
+  return { ...site, routes: [first, ...others.filter(({ handle }) => handle.length > 0)] };
+}
+
+/** Whether the handler sets the variable that identifies a site's app. */
+export const isAppMarkerHandler = (handler: Json): boolean =>
+  handler.handler === 'vars' && HOLD_MARKER_VARIABLE in handler;
+
+/** Whether the handler invokes the diversion route. */
+export const isDivertHandler = ({ handler, name }: Json): boolean =>
+  handler === DIVERT.handler && name === DIVERT.name;
+
+/**
+ * Returns the route that runs before every site. It restores the headers of a forwarded request,
+ * and holds the request if the marker file exists.
+ */
+function divertRoute({ run }: HoldRoutePaths): Json {
+  const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
+  const routes = [
+    { match: [wasForwarded], handle: [{ handler: 'subroute', routes: stripForwardingHeaders }] },
+    { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
+    { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
+  ];
+  return { handle: [{ handler: 'subroute', routes }] };
+}
+
+/** The placeholder for the hold ID of the site's app. */
+const HOLD_ID = `{http.vars.${HOLD_MARKER_VARIABLE}}`;
+
+const fileExists = (run: string, name: string) => ({ file: { root: run, try_files: [`/${name}`] } });
+
+/**
+ * Returns the handler that holds a request, or forwards it again, while the app is diverted. The
+ * request waits for the peer's response to a subrequest. It then continues to its site unmodified,
+ * with its connection, client certificate and unread body.
+ */
+function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): Json {
+  const { run } = paths;
+  const hasReachedLimit = { vars: { [`{http.vars.${ATTEMPTS_VARIABLE}}`]: [MAX_ATTEMPTS] } };
+  return {
+    handler: 'reverse_proxy',
+    upstreams: [{ dial: `unix/${holdSocket(run, HOLD_ID, scheme)}` }],
+    load_balancing: { ...RETRY_UNTIL_HAPROXY_LISTENS, retry_match: [{ method: [SUBREQUEST.method] }] },
+    rewrite: SUBREQUEST,
+    headers: { request: { delete: ['*'], set: { Host: ['covey'] } } },
+    transport: { protocol: 'http', keep_alive: { enabled: false }, versions: ['1.1'], compression: false },
+    handle_response: [
+      {
+        match: { status_code: [HOLD_RELEASED_STATUS] },
+        routes: [
+          {
+            match: [{ not: [fileExists(run, stayMarkerName(HOLD_ID))] }],
+            handle: [forwardHandler(scheme, paths)],
+            terminal: true,
+          },
+        ],
+      },
+      {
+        match: { status_code: [502] },
+        // Check the limit first. A route placed after the retry would also run once the retry has
+        // succeeded.
+        routes: [{ match: [hasReachedLimit], handle: [UNAVAILABLE], terminal: true }, { handle: [WAIT] }],
+      },
+      { routes: [{ handle: [UNAVAILABLE] }] },
+    ],
+  };
+}
+
+/**
+ * Removes the headers that `forwardHandler` added. Any client can claim to have been forwarded, so
+ * this must not remove an address that a load balancer added. It removes the last address of
+ * X-Forwarded-For only if the request comes from that address.
+ */
+const stripForwardingHeaders: Json[] = [
+  {
+    handle: [
+      {
+        handler: 'headers',
+        request: {
+          replace: {
+            'X-Forwarded-For': [{ search_regexp: '(^|, ){http.request.remote.host}$', replace: '' }],
+          },
+        },
+      },
+    ],
+  },
+  ...['X-Forwarded-For', 'Via'].map((name) => ({
+    match: [{ header: { [name]: [''] } }],
+    handle: [{ handler: 'headers', request: { delete: [name] } }],
+  })),
+];
+
+/**
+ * Returns the handler that forwards a request to the node that serves the app, or to the current
+ * configuration of this node's Caddy.
+ */
+function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): Json {
+  const proxy = {
+    handler: 'reverse_proxy',
+    upstreams: [{ dial: `unix/${forwardSocket(run, HOLD_ID, scheme)}` }],
+    load_balancing: RETRY_UNTIL_HAPROXY_LISTENS,
+    // The receiving site sees the same address and decides whether to trust it.
+    trusted_proxies: ['0.0.0.0/0', '::/0'],
+    headers: {
+      request: {
+        set: {
+          // For a TLS upstream, Caddy would otherwise send the upstream's address as the Host.
+          Host: ['{http.request.hostport}'],
+          [FORWARDED_HEADER]: [`{http.request.header.${FORWARDED_HEADER}}1`],
+          Via: ['{http.request.header.Via}'],
+        },
+      },
+    },
+    // Use the client's scheme, so that the receiving site sees the same one. The PROXY protocol
+    // preserves the client's address.
+    transport: {
+      protocol: 'http',
+      proxy_protocol: 'v2',
+      keep_alive: { enabled: false },
+      versions: ['1.1'],
+      compression: false,
+      ...(scheme === 'https' && {
+        tls: { insecure_skip_verify: true, server_name: '{http.request.host}' },
+      }),
+    },
+  };
+  // The PROXY header carries `client_ip`, so set it to the direct sender, not the original client.
+  // Otherwise the receiver would not trust the headers of a load balancer.
+  const asSender = { handler: 'vars', client_ip: '{http.request.remote.host}' };
+  const tooOften = { handler: 'error', error: 'passed on too often', status_code: 503 };
+  const routes = [
+    ...(scheme === 'https' ? [rejectClientCertificate] : []),
+    { match: [{ header: { [FORWARDED_HEADER]: [FORWARDED_TOO_OFTEN] } }], handle: [tooOften] },
+    { handle: [asSender, proxy] },
+  ];
+  return { handler: 'subroute', routes, errors: { routes: [{ handle: [UNAVAILABLE] }] } };
+}
+
+/**
+ * A client certificate cannot be forwarded, and the app would misidentify the client without it.
+ * Status 421 makes browsers retry on a new connection, which reaches the app's current node.
+ */
+const rejectClientCertificate = {
+  match: [{ not: [{ vars: { '{http.request.tls.client.certificate_der_base64}': [''] } }] }],
+  handle: [
+    {
+      handler: 'static_response',
+      status_code: 421,
+      headers: { 'Cache-Control': ['no-store'] },
+      body: 'This site is served by a new connection.',
+      close: true,
+    },
+  ],
+  terminal: true,
+};
+
+/**
+ * Returns the routes for a request that cannot be forwarded or was held too long. They serve the
+ * maintenance page, or plain text if the page is missing.
+ */
+function unavailableRoutes(pages: string): Json[] {
+  const retryHeaders = { set: { 'Retry-After': ['60'], 'Cache-Control': ['no-store'] } };
+  // The file server would respond to these headers with 304, 412 or 206.
+  const conditional = ['If-Modified-Since', 'If-None-Match', 'If-Match', 'If-Unmodified-Since', 'Range'];
+  const page = [
+    { handler: 'headers', request: { delete: conditional } },
+    { handler: 'rewrite', method: 'GET', uri: '/index.html' },
+    { handler: 'file_server', root: pages, status_code: 503 },
+  ];
+  return [
+    { handle: [{ handler: 'headers', response: retryHeaders }] },
+    {
+      match: [{ file: { root: pages, try_files: ['/index.html'] } }],
+      handle: [{ handler: 'subroute', routes: [{ handle: page }] }],
+      terminal: true,
+    },
+    { handle: [{ handler: 'static_response', body: 'This site is under maintenance.', status_code: 503 }] },
+  ];
+}
+
+const isObject = (value: unknown): value is Json => typeof value === 'object' && value !== null;
+
+const listOf = (value: unknown): Json[] => (Array.isArray(value) ? value.filter(isObject) : []);

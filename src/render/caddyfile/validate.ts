@@ -1,0 +1,131 @@
+import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
+import { type CaddyRule, type CaddyRuleTable, caddyAllowlist } from './allowlist.ts';
+import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
+import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
+import { checkNoEnvPlaceholder } from './name-checks.ts';
+import { printCaddyWord } from './printer.ts';
+import { withoutSnippets } from './snippets.ts';
+import { type CaddyValidationContext, createCaddyValidationContext } from './validation-context.ts';
+
+/** The state of one validation run. */
+interface Validation {
+  readonly context: CaddyValidationContext;
+  /** The errors found so far, in file order. */
+  readonly faults: CoveyError[];
+}
+
+/**
+ * Validates a file against the allowlist, so that an app cannot reach a file, socket, key or
+ * setting of the node or of another app. The validation sees what Caddy will see: Caddy 2 syntax,
+ * with quotes removed and snippets expanded.
+ * @param nodes the addresses of the cluster's nodes
+ * @param isAllowedHost see `CaddyValidationContext`. Without it, every host except the node itself
+ * is allowed.
+ * @returns an error for each violation, with an alternative as its hint
+ */
+export function validateCaddyfile(
+  file: Caddyfile,
+  nodes: readonly string[],
+  isAllowedHost?: CaddyValidationContext['isAllowedHost'],
+): CoveyError[] {
+  const { sites } = withoutSnippets(file);
+  const validation: Validation = {
+    context: { ...createCaddyValidationContext({ sites }, nodes), isAllowedHost },
+    faults: [],
+  };
+  for (const { addresses, directives } of sites) {
+    const start = addresses[0]?.position ?? { line: 1, column: 1 };
+    const lines = directives.map((item) => withPositions(item, start));
+    validateLines(lines, 'site', validation);
+  }
+  return validation.faults;
+}
+
+/** Gives generated words, such as those of the Caddy 1 conversion, the position of their source. */
+function withPositions({ name, args, block }: Directive, start: CaddyfilePosition): Directive {
+  const at = name.position.line === 0 ? start : name.position;
+  const locate = (word: Word) => (word.position.line === 0 ? { ...word, position: at } : word);
+  return {
+    name: locate(name),
+    args: args.map(locate),
+    ...(block && { block: block.map((line) => withPositions(line, at)) }),
+  };
+}
+
+function validateLines(
+  lines: readonly Directive[],
+  table: CaddyRuleTable | 'any',
+  validation: Validation,
+): void {
+  for (const line of lines) {
+    try {
+      for (const word of [line.name, ...line.args]) checkNoEnvPlaceholder(word);
+      if (table !== 'any') validateLine(line, table, validation);
+    } catch (thrown) {
+      const fault = asCoveyError(thrown);
+      if (fault.code !== 'invalid') throw fault;
+      validation.faults.push(fault);
+    }
+    if (table === 'any') validateLines(line.block ?? [], table, validation);
+  }
+}
+
+/**
+ * Validates one line, and records the errors in its block.
+ * @throws CoveyError `invalid` for an error in the line itself
+ */
+function validateLine(line: Directive, table: CaddyRuleTable, validation: Validation): void {
+  const { name, block } = line;
+  const rule = ruleOf(table, name.text);
+  if (rule === undefined) {
+    const hint = 'See docs/reference/proxy-rules.md for the allowed configuration.';
+    throw caddyfileError(name.position, `"${name.text}" is unknown or not allowed here`, hint);
+  }
+  if (rule.instead !== undefined)
+    throw caddyfileError(
+      name.position,
+      `"${name.text}" is not allowed because it could access resources outside the app`,
+      rule.instead,
+    );
+  const rest = rule === MATCHER ? matcherOf(line) : argumentsAsLine(line);
+  if (rule.line && rest) validateLine(rest, rule.line, validation);
+  else if (rule.block) validateLines(block ?? [], rule.block, validation);
+  else if (block?.length) throw caddyfileError(name.position, `"${name.text}" does not accept a block`);
+  rule.args?.(line, validation.context);
+  if (table !== 'site' && table !== 'variables' && !rule.takesAll) validateTrailing(rest, table, validation);
+}
+
+/** Returns the arguments as a directive of their own. */
+function argumentsAsLine({ args, block }: Directive): Directive | undefined {
+  const [name, ...rest] = args;
+  return name && { name, args: rest, ...(block && { block }) };
+}
+
+/**
+ * Validates subdirectives that appear among a line's arguments. In a block, Caddy continues to
+ * parse after the expected arguments as if a new line had started, so `max_fails 1 to c:80`
+ * contains a `to`.
+ */
+function validateTrailing(line: Directive | undefined, table: CaddyRuleTable, validation: Validation): void {
+  if (line === undefined) return;
+  if (Object.hasOwn(caddyAllowlist[table], line.name.text)) validateLine(line, table, validation);
+  else validateTrailing(argumentsAsLine(line), table, validation);
+}
+
+function ruleOf(table: CaddyRuleTable, name: string): CaddyRule<CaddyRuleTable> | undefined {
+  const rules: Readonly<Record<string, CaddyRule<CaddyRuleTable>>> = caddyAllowlist[table];
+  if (Object.hasOwn(rules, name)) return rules[name];
+  return rules['*'] ?? (name.startsWith('@') ? MATCHER : undefined);
+}
+
+/** The rule for the matcher definitions `@name MATCHER …` and `@name { … }`. */
+const MATCHER: CaddyRule<CaddyRuleTable> = { line: 'matchers', block: 'matchers' };
+
+/**
+ * Returns the matcher of a one-line definition. Like Caddy, treats a quoted one as an expression.
+ */
+function matcherOf(line: Directive): Directive | undefined {
+  const [first] = line.args;
+  if (first === undefined || printCaddyWord(first) === first.text) return argumentsAsLine(line);
+  return { name: word('expression', first.position), args: line.args };
+}

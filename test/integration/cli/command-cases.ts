@@ -1,0 +1,219 @@
+import { expect } from 'vitest';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { covey, deployProgress, peerArgs, plan, shopRepoAndBranch, startFakePeer } from './run-cli.ts';
+
+/** A command's arguments, the fake peer's handlers, and the expected last line of JSON output. */
+interface Case {
+  readonly args: readonly string[];
+  readonly handlers: Partial<RpcHandlers['Cluster']>;
+  readonly lastLine: object;
+}
+
+async function* operation() {
+  yield* deployProgress;
+}
+export const deployOutcome = {
+  outcome: { app: plan.app, deployId: 'id-1', generation: 42, silentNodes: ['node3'] },
+};
+
+/** A test case for each command that calls a peer. */
+export const commandCases: Record<string, Case> = {
+  deploy: {
+    args: [...shopRepoAndBranch, '--master', 'node1'],
+    handlers: { Deploy: operation },
+    lastLine: deployOutcome,
+  },
+  destroy: {
+    args: [...shopRepoAndBranch, '--yes'],
+    handlers: { Destroy: operation },
+    lastLine: deployOutcome,
+  },
+  move: {
+    args: ['shop', '--to', 'node2'],
+    handlers: { Apps: async () => ({ apps: [{ name: 'shop', master: 'node1' }] }), Deploy: operation },
+    lastLine: deployOutcome,
+  },
+  drain: {
+    args: ['n', '--yes'],
+    handlers: {
+      Apps: async () => ({}),
+      Nodes: async () => ({ nodes: [{ name: 'n', state: 'alive' }] }),
+    },
+    lastLine: { node: 'n', moves: [], replicas: [], services: [], moved: [], failed: [] },
+  },
+  drill: {
+    args: ['shop', '--redeploy-only', '--plan'],
+    handlers: {
+      Apps: async () => ({ apps: [{ name: 'shop', master: 'n', urls: ['http://shop.lab'] }] }),
+      Nodes: async () => ({ nodes: [{ name: 'n', state: 'alive' }] }),
+    },
+    lastLine: { app: 'shop', sites: ['http://shop.lab/'], rate: 50, all: { requests: 0 }, failures: [] },
+  },
+  leave: { args: ['n'], handlers: { Leave: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
+  remove: { args: ['n'], handlers: { RemoveNode: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
+  maintenance: {
+    args: ['on', 'shop'],
+    handlers: { Maintenance: async () => ({}) },
+    lastLine: { app: 'shop', maintenance: true },
+  },
+  outdated: {
+    args: [],
+    handlers: { Outdated: async () => ({ images: [{ app: 'shop', image: 'node:24' }] }) },
+    lastLine: { images: [{ app: 'shop', image: 'node:24', newest: '', outdated: false }], problems: [] },
+  },
+  update: {
+    args: ['shop'],
+    handlers: { Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b' }] }), Deploy: operation },
+    lastLine: deployOutcome,
+  },
+  follow: {
+    args: ['shop', '--webhook'],
+    handlers: { Follow: async ({ app, webhook }) => ({ app, branch: 'main', secret: webhook ? 's' : '' }) },
+    lastLine: { app: 'shop', branch: 'main', notBetween: '', url: '', secret: 's' },
+  },
+  preview: {
+    args: ['shop', 'cart'],
+    handlers: {
+      Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b', master: 'n', slave: 'm' }] }),
+      Deploy: operation,
+      Follow: async () => ({}),
+    },
+    lastLine: deployOutcome,
+  },
+  secret: {
+    args: ['list', 'shop'],
+    handlers: { Secrets: async () => ({ app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice' }] }) },
+    lastLine: { app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice', services: [] }] },
+  },
+  backup: { args: ['shop'], handlers: { Backup: operation }, lastLine: deployOutcome },
+  verify: { args: ['shop'], handlers: { ProveBackup: operation }, lastLine: deployOutcome },
+  backups: {
+    args: [],
+    handlers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
+    lastLine: { backups: [{ app: 'shop', id: 'a', at: 1, node: 'n', bytes: 0, volumes: [] }] },
+  },
+  'backup-store': {
+    args: ['--every', '1d'],
+    handlers: { SetBackupStore: async ({ every }) => ({ url: '/b', every }) },
+    lastLine: { url: '/b', every: '1d' },
+  },
+  apps: {
+    args: [],
+    handlers: { Apps: async () => ({ apps: [{ name: 'a' }] }) },
+    lastLine: { apps: [{ name: 'a' }] },
+  },
+  app: {
+    args: ['shop'],
+    handlers: { App: async () => ({ app: { name: 'shop' } }) },
+    lastLine: { app: { name: 'shop' }, nodes: [], containers: [], volumes: [], releases: [], problems: [] },
+  },
+  nodes: { args: [], handlers: { Nodes: async () => ({ nodes: [] }) }, lastLine: { nodes: [] } },
+  status: {
+    args: [],
+    handlers: { Status: async () => ({}) },
+    lastLine: { nodes: [], problems: [], notices: [], details: [], balanced: [] },
+  },
+  watch: {
+    args: ['shop', '--kind', 'node'],
+    handlers: {
+      async *Watch() {
+        yield { kind: 'node.back', at: 1, node: 'node2', text: 'node2 is back', details: { a: 'b' } };
+      },
+    },
+    lastLine: {
+      kind: 'node.back',
+      at: 1,
+      app: '',
+      node: 'node2',
+      text: 'node2 is back',
+      details: { a: 'b' },
+    },
+  },
+  logs: {
+    args: ['shop'],
+    handlers: {
+      async *Logs() {
+        yield { service: 'web', container: 'shop-web-1', stream: 'STDERR', line: Buffer.from('oh') };
+      },
+    },
+    lastLine: {
+      service: 'web',
+      container: 'shop-web-1',
+      stream: 'STDERR',
+      time: '',
+      line: 'oh',
+      partial: false,
+    },
+  },
+  exec: {
+    args: ['shop', 'ls'],
+    handlers: {
+      async *Exec() {
+        yield { exitCode: 0 };
+      },
+    },
+    lastLine: { exitCode: 0 },
+  },
+  volumes: { args: [], handlers: { Volumes: async () => ({}) }, lastLine: { volumes: [], retention: [] } },
+  files: {
+    args: ['shop', 'data'],
+    handlers: {
+      async *Files({ volume }) {
+        yield { entry: { name: volume, kind: 'FOLDER' } };
+      },
+    },
+    lastLine: { entries: [{ name: 'data', kind: 'FOLDER', size: 0, modifiedAt: 0 }] },
+  },
+  snapshots: {
+    args: ['shop'],
+    handlers: { Snapshots: async () => ({}) },
+    lastLine: { snapshots: [], problems: [] },
+  },
+  snapshot: { args: ['shop'], handlers: { Snapshot: operation }, lastLine: deployOutcome },
+  restore: { args: ['shop', '--yes'], handlers: { Restore: operation }, lastLine: deployOutcome },
+  clone: {
+    args: ['shop', '--volume', 'db', '--to', 'x'],
+    handlers: { Clone: operation },
+    lastLine: deployOutcome,
+  },
+  migrate: { args: ['p', 'q', '--yes'], handlers: { Migrate: operation }, lastLine: deployOutcome },
+  releases: {
+    args: ['shop'],
+    handlers: { Releases: async () => ({}) },
+    lastLine: { releases: [], problem: '' },
+  },
+  history: { args: [], handlers: { History: async () => ({}) }, lastLine: { operations: [], problems: [] } },
+  event: {
+    args: ['destroy', '{"repo":"r"}'],
+    handlers: {
+      async *Event() {
+        yield { id: 'e-1', name: 'destroy', state: 'fired' };
+      },
+    },
+    lastLine: { id: 'e-1', name: 'destroy', state: 'fired', apps: [] },
+  },
+  records: { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
+  rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: deployOutcome },
+  render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
+  doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
+  whoami: {
+    args: [],
+    handlers: { WhoAmI: async () => ({ name: 'alice', role: 'admin' }) },
+    lastLine: { name: 'alice', role: 'admin', token: '', limits: null, apps: [] },
+  },
+  user: { args: ['list'], handlers: { Users: async () => ({}) }, lastLine: { users: [] } },
+  token: {
+    args: ['add', 'ci'],
+    handlers: { MakeToken: async () => ({ text: 'covey_x', token: { id: 'x' } }) },
+    lastLine: { text: 'covey_x', token: { id: 'x', user: '', until: 0 } },
+  },
+};
+
+/** Asserts that a command prints a JSON error and exits with 72 if the peer rejects the call. */
+export async function expectErrorAsJson(command: string): Promise<void> {
+  const served = await startFakePeer({});
+  const args = commandCases[command]?.args ?? [];
+  const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...peerArgs(served)]);
+  expect({ stdout, exitCode }).toEqual({ stdout: '', exitCode: 72 });
+  expect(JSON.parse(stderr)).toEqual({ error: { code: 'refused', message: 'not in this test' } });
+}

@@ -1,0 +1,110 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { request as requestHttp } from 'node:http';
+import { request as requestHttps } from 'node:https';
+import { connect, type Socket } from 'node:net';
+import { until } from '../../../lab/run.ts';
+import type { HttpResponse } from './http-client.ts';
+
+export type Scheme = 'http' | 'https';
+
+export interface VisitOptions {
+  path?: string;
+  headers?: object;
+  /** The TLS server name. Defaults to the host. */
+  servername?: string;
+  /** The address of this machine from which the client connects. */
+  localAddress?: string;
+  timeoutMs?: number;
+}
+
+/** Sends a request directly to HAProxy's container address, bypassing Docker's published ports. */
+export function visitAt(
+  address: string,
+  scheme: Scheme,
+  host: string,
+  {
+    path = '/',
+    headers = {},
+    servername = host.replace(/:\d+$/, ''),
+    localAddress,
+    timeoutMs = 10_000,
+  }: VisitOptions = {},
+): Promise<HttpResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
+  const options = {
+    host: address,
+    path,
+    port: scheme === 'http' ? 80 : 443,
+    headers: { host, ...headers },
+    servername,
+    rejectUnauthorized: false,
+    agent: false,
+    ...(localAddress === undefined ? {} : { localAddress }),
+    signal: AbortSignal.timeout(timeoutMs),
+  };
+  const outgoing = (scheme === 'http' ? requestHttp : requestHttps)(options, (response) => {
+    let body = '';
+    response.setEncoding('utf8');
+    response.on('data', (chunk: string) => {
+      body += chunk;
+    });
+    response.on('error', reject);
+    response.on('end', () => resolve({ status: response.statusCode ?? 0, headers: response.headers, body }));
+  });
+  outgoing.on('error', reject);
+  outgoing.end();
+  return promise;
+}
+
+/** Opens a connection and upgrades it, as a WebSocket client does. */
+export async function upgrade(address: string, scheme: Scheme, host: string) {
+  const key = { 'sec-websocket-key': randomBytes(16).toString('base64'), 'sec-websocket-version': '13' };
+  const headers = { host, connection: 'Upgrade', upgrade: 'websocket', ...key };
+  const options = { host: address, headers, servername: host, rejectUnauthorized: false };
+  const outgoing =
+    scheme === 'http'
+      ? requestHttp({ ...options, port: 80, agent: false })
+      : requestHttps({ ...options, port: 443, agent: false });
+  outgoing.end();
+  const [, socket] = (await once(outgoing, 'upgrade', { signal: AbortSignal.timeout(10_000) })) as [
+    unknown,
+    Socket,
+  ];
+  let received = '';
+  socket.on('data', (chunk) => {
+    received += chunk;
+  });
+  return {
+    /** Sends text and returns its echo, which may arrive in several chunks. */
+    echo: async (text: string) => {
+      received = '';
+      socket.write(text);
+      await until(async () => received.length >= text.length || undefined, {
+        timeout: 10_000,
+        every: 10,
+        describe: () => `of "${text}" only "${received}" came back`,
+      });
+      return received;
+    },
+    close: () => socket.destroy(),
+  };
+}
+
+/**
+ * Sends text over TCP and returns everything received until the connection closes. Returns an empty
+ * string if there is no response.
+ */
+export function sendTcp(host: string, port: number, line: string): Promise<string> {
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const socket = connect({ host, port }, () => socket.write(line));
+  let received = '';
+  socket.setTimeout(5_000, () => socket.destroy());
+  socket.setEncoding('utf8');
+  socket.on('data', (chunk: string) => {
+    received += chunk;
+  });
+  socket.on('error', () => undefined); // The caller detects a failure from the received text.
+  socket.on('close', () => resolve(received));
+  return promise;
+}

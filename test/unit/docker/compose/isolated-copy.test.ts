@@ -1,0 +1,161 @@
+import { describe, expect, it } from 'vitest';
+import { type CopyPaths, createIsolatedCopy } from '../../../../src/docker/compose/isolated-copy.ts';
+import { withSecretFiles } from '../../../../src/docker/compose/secret-files.ts';
+
+const ID = 'a'.repeat(64);
+const paths: CopyPaths = {
+  project: 'shopmaster',
+  release: { original: '/deploy/shop-1', copy: '/store/proof/release/shop-1' },
+  volumes: new Map([['shopmaster_data', '/store/proof/volumes/shopmaster_data']]),
+  secrets: '/run/covey-secrets',
+  emptyFile: '/store/proof/nothing',
+};
+
+interface Model {
+  services: Record<string, Record<string, unknown>>;
+  volumes: Record<string, unknown>;
+  networks: Record<string, unknown>;
+  configs: Record<string, unknown>;
+}
+
+/** Returns the isolated copy of a model with the service `web` and the top-level keys in `rest`. */
+function copied(web: object, rest: object = {}) {
+  const copy = createIsolatedCopy({ name: 'shopmaster', services: { web }, ...rest }, paths, '26.1.5');
+  const config = copy.config as Model;
+  return { ...copy, config, web: config.services.web ?? {} };
+}
+
+it("keeps a service's runtime settings, in its own project and on an internal network", () => {
+  const { web, config, images } = copied({
+    image: `covey-kept/shopmaster:${ID}`,
+    pull_policy: 'never',
+    command: ['serve'],
+    user: '1000',
+    environment: { DB: 'db' },
+    restart: 'unless-stopped',
+    container_name: 'shop',
+    networks: { cluster_default: { aliases: ['www'], ipv4_address: '10.0.0.7' }, default: null },
+  });
+  expect(web).toMatchObject({
+    image: `covey-kept/covey-proof:${ID}`,
+    pull_policy: 'never',
+    command: ['serve'],
+    user: '1000',
+    environment: { DB: 'db' },
+    restart: 'on-failure',
+    networks: { default: { aliases: ['shopmaster-web-1', 'shopmaster_web_1', 'shop', 'www'] } },
+  });
+  expect([...images]).toEqual([[`covey-kept/covey-proof:${ID}`, `covey-kept/shopmaster:${ID}`]]);
+  expect(config.networks).toMatchObject({ default: { name: 'covey-proof', internal: true } });
+  expect(Object.keys(config.networks)).toEqual(['default']);
+});
+
+describe('isolation from the node and the live app', () => {
+  it.each<[string, object]>([
+    ['ports', { ports: [{ target: 80, published: '80' }] }],
+    ['container_name', { container_name: 'shop' }],
+    ['privileged', { privileged: true }],
+    ['devices', { devices: [{ source: '/dev/sda', target: '/dev/sda' }] }],
+    ['pid', { pid: 'host' }],
+    ['ipc', { ipc: 'host' }],
+    ['network_mode', { network_mode: 'host' }],
+    ['external_links', { external_links: ['other-db-1:db'] }],
+    ['extra_hosts', { extra_hosts: ['mail=host-gateway'] }],
+    ['cgroup_parent', { cgroup_parent: '/' }],
+    ['an unknown key of a later compose version', { whatever: true }],
+  ])('omits %s', (_, declared) => {
+    const [key = ''] = Object.keys(declared);
+    expect(copied(declared).web).not.toHaveProperty(key);
+  });
+
+  it('drops unsafe capabilities, volumes of other containers and remote logging', () => {
+    const { web } = copied({
+      cap_add: ['NET_ADMIN', 'CHOWN'],
+      volumes_from: ['container:other', 'db'],
+      logging: { driver: 'syslog' },
+    });
+    expect(web).toMatchObject({ cap_add: ['CHOWN'], volumes_from: ['db'], logging: { driver: 'json-file' } });
+  });
+});
+
+it("mounts the backup's data in its own volumes, and leaves other volumes empty", () => {
+  const { config } = copied(
+    {},
+    {
+      volumes: {
+        data: { name: 'shopmaster_data', driver: 'anybox/buttervolume:latest', external: true },
+        cache: { name: 'shopmaster_cache', driver_opts: { type: 'nfs', device: ':/export' } },
+      },
+    },
+  );
+  const device = '/store/proof/volumes/shopmaster_data';
+  expect(config.volumes).toEqual({
+    data: { driver: 'local', driver_opts: { type: 'none', o: 'bind', device } },
+    cache: {},
+  });
+});
+
+it('mounts paths in the release and common system files, but no other host paths', () => {
+  const mounts = [
+    { type: 'volume', source: 'data', target: '/data' },
+    { type: 'bind', source: '/deploy/shop-1/conf', target: '/conf' },
+    { type: 'bind', source: '/deploy/shop-1/../shop-2/conf', target: '/other' },
+    { type: 'bind', source: '/etc/localtime', target: '/etc/localtime' },
+    { type: 'bind', source: '/var/run/docker.sock', target: '/var/run/docker.sock' },
+  ];
+  const configs = { a: { name: 'x', file: '/deploy/shop-1/a' }, b: { file: '/etc/b' }, c: { content: 'c' } };
+  const { web, config, missing } = copied({ volumes: mounts }, { configs });
+  expect(web.volumes).toEqual([
+    mounts[0],
+    { type: 'bind', source: '/store/proof/release/shop-1/conf', target: '/conf' },
+    { type: 'volume', target: '/other' },
+    { type: 'bind', source: '/etc/localtime', target: '/etc/localtime', read_only: true },
+    { type: 'volume', target: '/var/run/docker.sock' },
+  ]);
+  expect(config.configs).toEqual({
+    a: { file: '/store/proof/release/shop-1/a' },
+    b: { file: '/store/proof/nothing' },
+    c: { content: 'c' },
+  });
+  expect(missing).toEqual(['/deploy/shop-1/../shop-2/conf', '/etc/b', '/var/run/docker.sock']);
+});
+
+it('has its own secret files in memory', () => {
+  const model = {
+    services: { web: { secrets: [{ source: 'key' }] } },
+    secrets: { key: { external: true } },
+  };
+  const pinned = withSecretFiles(model, { folder: '/run/covey-secrets', project: 'shopmaster' });
+  const copy = createIsolatedCopy(pinned, paths, '26.1.5');
+  const path = '/run/covey-secrets/covey-proof/0-0-444/key';
+  expect(copy.secrets).toMatchObject([{ path, name: 'key' }]);
+  expect((copy.config as Model).services.web?.volumes).toMatchObject([{ type: 'bind', source: path }]);
+  expect(JSON.stringify(copy.config)).not.toContain('x-covey-secrets');
+});
+
+it('does not follow a symbolic link out of the release', () => {
+  const source = '/deploy/shop-1/uploads';
+  const model = { services: { web: { volumes: [{ type: 'bind', source, target: '/uploads' }] } } };
+  const copy = createIsolatedCopy(
+    model,
+    { ...paths, leaving: new Set(['/store/proof/release/shop-1/uploads']) },
+    '26.1.5',
+  );
+  expect((copy.config as Model).services.web?.volumes).toEqual([{ type: 'volume', target: '/uploads' }]);
+  expect(copy.missing).toEqual([source]);
+});
+
+it('drops security options that expose the node', () => {
+  const { web } = copied({ security_opt: ['systempaths=unconfined', 'no-new-privileges:true'] });
+  expect(web.security_opt).toEqual(['no-new-privileges:true']);
+});
+
+it.each([
+  ['20.10.24+dfsg1', true],
+  ['24.0.9', true],
+  ['25.0.0', false],
+  ['28.5.2', false],
+])('on Docker %s the network of a copy has a dead-end gateway: %s', (version, expected) => {
+  const { config } = createIsolatedCopy({ services: {} }, paths, version);
+  expect(JSON.stringify(config).includes('DefaultGatewayIPv4')).toBe(expected);
+});

@@ -1,0 +1,110 @@
+import { locale, t, translateTerm } from './i18n.ts';
+
+const numberFormat = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
+export const formatNumber = (value: number): string => numberFormat.format(value);
+
+const plural = new Intl.PluralRules(locale);
+
+/** Formats a count with its translated noun: "1 app", "2 apps". */
+export const formatCount = (count: number, one: string, other = `${one}s`): string =>
+  `${formatNumber(count)} ${translateTerm(plural.select(count) === 'one' ? one : other)}`;
+
+const UNITS = [t('B'), t('KB'), t('MB'), t('GB'), t('TB')];
+
+export function formatSize(bytes: number): string {
+  const power = bytes < 1 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log2(bytes) / 10));
+  const value = bytes / 1024 ** power;
+  return `${formatNumber(value < 10 && power > 0 ? value : Math.round(value))} ${UNITS[power]}`;
+}
+
+const TIME_UNITS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = [
+  [60, 'second'],
+  [60, 'minute'],
+  [24, 'hour'],
+  [7, 'day'],
+  [4.35, 'week'],
+  [12, 'month'],
+  [Number.POSITIVE_INFINITY, 'year'],
+];
+const relativeFormat = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' });
+
+/** Formats a time in unix milliseconds relative to now: "3 minutes ago". */
+export function formatRelativeTime(at: number, now = Date.now()): string {
+  let value = (at - now) / 1000;
+  for (const [limit, unit] of TIME_UNITS) {
+    if (Math.abs(value) < limit) return relativeFormat.format(Math.round(value), unit);
+    value /= limit;
+  }
+  return '';
+}
+
+/** Formats a duration: "3 min". */
+export function formatTimeSpan(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 90) return `${seconds} s`;
+  const minutes = Math.round(seconds / 60);
+  if (minutes < 90) return `${minutes} min`;
+  const hours = Math.round(minutes / 60);
+  return hours < 48 ? `${hours} h` : formatCount(Math.round(hours / 24), 'day');
+}
+
+const dateTimeFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
+
+const dateFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'full' });
+const day = (at: number): string => dateFormat.format(at);
+
+const timeFormat = new Intl.DateTimeFormat(locale, { timeStyle: 'short' });
+export const formatTime = (at: number): string => timeFormat.format(at);
+
+/** Formats only the time if it is today, and the date and time otherwise. */
+export const formatRecentTime = (at: number, now = Date.now()): string =>
+  day(at) === day(now) ? formatTime(at) : dateTimeFormat.format(at);
+
+/** Formats a date and time in the user's time zone. */
+export const formatDateTime = (at: number): string => (at > 0 ? dateTimeFormat.format(at) : t('unknown'));
+
+/**
+ * Parses the name of a release directory (%Y-%m-%dT%H%M%S.%f, UTC) into unix milliseconds. Returns
+ * 0 for any other text.
+ */
+export function parseDeployDate(date: string): number {
+  const [, day, hour, minute, second] = /^(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)/.exec(date) ?? [];
+  return day === undefined ? 0 : Date.parse(`${day}T${hour}:${minute}:${second}Z`);
+}
+
+/**
+ * Returns the display name of an app: the address of its first site, or else its name without the
+ * hash.
+ */
+export function appTitleOf({ name, urls }: { name: string; urls: readonly string[] }): string {
+  const [first] = urls;
+  return first === undefined ? name.replace(/\.[0-9a-f]{5}$/, '') : displayUrlOf(first);
+}
+
+export const displayUrlOf = (url: string): string => url.replace(/^https?:\/\//, '').replace(/\/$/, '');
+
+/**
+ * Returns a URL from an app's record only if it uses HTTP or HTTPS, so that a link can never run a
+ * script.
+ */
+export const safeSiteUrl = (url: string): string | undefined => (/^https?:\/\//i.test(url) ? url : undefined);
+
+/** Returns the link to an app's page. */
+export const appLinkOf = (app: string): string => `#/app/${encodeURIComponent(app)}`;
+
+/** Returns the link to the page of an operation. */
+export const operationLinkOf = (app: string, id: string): string =>
+  `#/operation/${encodeURIComponent(app)}/${encodeURIComponent(id)}`;
+
+/** Splits a URL fragment into its decoded segments. */
+export function parseRoute(hash: string): readonly string[] {
+  try {
+    return hash.replace(/^#\/?/, '').split('/').map(decodeURIComponent);
+  } catch {
+    return []; // A truncated URL leads to the start page.
+  }
+}
+
+/** Quotes a command-line argument for a shell, if necessary. */
+export const shellQuote = (argument: string): string =>
+  /^[\w./:=@,+*-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
