@@ -8,7 +8,7 @@ import { type AppRecord, deployDirectory, parseRecord, recordSchema } from '../a
 import { parseReleases } from '../app/releases.ts';
 import type { Kv } from '../consul/kv.ts';
 import type { ImageRegistry } from '../docker/images/registry.ts';
-import { archiveGitDir } from '../git/release-cleanup.ts';
+import { archiveGitDir } from '../docker/release-cleanup.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { pathExists } from '../lib/files.ts';
 import { warningDetailsSchema } from '../lib/warning-schema.ts';

@@ -1,12 +1,12 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { SimpleGit } from 'simple-git';
-import { removeDirAtomically } from '../docker/release-dirs.ts';
 import { type CommandResult, feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { pathExists, syncDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
+import { removeDirAtomically } from '../lib/release-dirs.ts';
 import { runLocalGit } from './local.ts';
 import { assertCommit } from './names.ts';
 

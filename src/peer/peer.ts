@@ -7,7 +7,7 @@ import { createTarStream } from '../docker/archive.ts';
 import { createCompose } from '../docker/compose/compose.ts';
 import { type Container, createDockerEngine } from '../docker/engine.ts';
 import { createRegistry } from '../docker/images/registry.ts';
-import { listReleaseDirs, sweepReleaseDirs } from '../docker/release-dirs.ts';
+import { listArchivedReleases } from '../docker/release-cleanup.ts';
 import {
   certificateSteps,
   checkoutSteps,
@@ -29,7 +29,6 @@ import { joinObservers } from '../engine/operations/log.ts';
 import { remotePerformer } from '../engine/operations/remote-steps.ts';
 import { createGit } from '../git/git.ts';
 import { createPushedRepositories } from '../git/pushed-repositories.ts';
-import { listArchivedReleases } from '../git/release-cleanup.ts';
 import { guardClusterHandlers } from '../handlers/access/guard.ts';
 import { createLoginSessions } from '../handlers/access/sessions.ts';
 import type { Deps } from '../handlers/deps.ts';
@@ -40,6 +39,7 @@ import { createAppStopper } from '../lease/stopping.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { faultsIn } from '../lib/faults.ts';
 import type { Logger } from '../lib/logger.ts';
+import { listReleaseDirs, sweepReleaseDirs } from '../lib/release-dirs.ts';
 import { version } from '../lib/version.ts';
 import { createWatched } from '../lib/watched.ts';
 import { isLoopback } from '../monitoring/server.ts';

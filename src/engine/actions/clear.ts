@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { hasSnapshotsOff } from '../../app/definition/schedules.ts';
 import type { ServiceRegistry } from '../../consul/registration.ts';
 import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
-import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../git/release-cleanup.ts';
+import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../docker/release-cleanup.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';

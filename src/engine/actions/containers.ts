@@ -8,11 +8,11 @@ import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageId } from '../../docker/images/image-name.ts';
-import { exists } from '../../docker/release-dirs.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import { stopOrder } from '../../docker/stop-order.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { exists } from '../../lib/release-dirs.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningFields, warningOnNode } from '../../lib/warnings.ts';
 import { imageIdsSchema } from '../results.ts';

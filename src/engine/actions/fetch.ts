@@ -4,10 +4,10 @@ import { z } from 'zod';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
 import { markAsPreview } from '../../docker/compose/preview.ts';
 import { isPinnedRelease, unpinRelease } from '../../docker/compose/release-files.ts';
-import { createReleaseDir, exists } from '../../docker/release-dirs.ts';
+import { removeAbandonedRelease } from '../../docker/release-cleanup.ts';
 import type { Git } from '../../git/git.ts';
-import { removeAbandonedRelease } from '../../git/release-cleanup.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { createReleaseDir, exists } from '../../lib/release-dirs.ts';
 import { type ActionOptions, createGitProgressReporter } from './action.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 

@@ -18,9 +18,9 @@ import {
 } from '../../docker/compose/release-files.ts';
 import { findScriptService } from '../../docker/compose/script-inside.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { exists } from '../../docker/release-dirs.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { exists } from '../../lib/release-dirs.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 import { checkPreview } from './preview-check.ts';

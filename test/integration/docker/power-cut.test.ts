@@ -5,9 +5,9 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
 import { createTarStream, extractTarStream } from '../../../src/docker/archive.ts';
 import { isPinnedRelease, writePinnedModel } from '../../../src/docker/compose/release-files.ts';
-import { createReleaseDir } from '../../../src/docker/release-dirs.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { writeIfChanged } from '../../../src/lib/files.ts';
+import { createReleaseDir } from '../../../src/lib/release-dirs.ts';
 import { commit, folder, git, repo, useRepo } from '../git/git-repo.ts';
 
 useRepo();

@@ -3,8 +3,8 @@ import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promis
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
+import { removeOldReleaseDirs } from '../../../src/docker/release-cleanup.ts';
 import { createGit } from '../../../src/git/git.ts';
-import { removeOldReleaseDirs } from '../../../src/git/release-cleanup.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, inWork, useRepo, work } from './git-repo.ts';

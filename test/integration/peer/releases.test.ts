@@ -2,10 +2,10 @@ import { mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'no
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createTarStream } from '../../../src/docker/archive.ts';
-import { listReleaseDirs } from '../../../src/docker/release-dirs.ts';
-import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/git/release-cleanup.ts';
+import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/docker/release-cleanup.ts';
 import { releaseHandler } from '../../../src/handlers/releases/send-release.ts';
 import { runCommand } from '../../../src/lib/command.ts';
+import { listReleaseDirs } from '../../../src/lib/release-dirs.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { openPeerStream, releaseProtocol } from '../../../src/rpc/streams.ts';

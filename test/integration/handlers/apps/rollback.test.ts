@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { OPERATIONS_PREFIX, RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import { listReleaseDirs } from '../../../../src/docker/release-dirs.ts';
+import { listArchivedReleases } from '../../../../src/docker/release-cleanup.ts';
 import { runOperation } from '../../../../src/engine/operations/operation.ts';
-import { listArchivedReleases } from '../../../../src/git/release-cleanup.ts';
 import { releasesHandler } from '../../../../src/handlers/releases/releases.ts';
+import { listReleaseDirs } from '../../../../src/lib/release-dirs.ts';
 import { kv } from '../../../support/consul-fixture.ts';
 import { store } from '../../../support/store-fixture.ts';
 import {

@@ -1,9 +1,9 @@
 import { lstat, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/git/release-cleanup.ts';
+import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/docker/release-cleanup.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo } from './git-repo.ts';
+import { bare, commit, folder, git, inWork, repo, useRepo } from '../git/git-repo.ts';
 
 useRepo();
 const { signal } = new AbortController();

@@ -1,15 +1,15 @@
 import { mkdir, readdir, realpath, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { writableMounts } from '../docker/compose/pinned.ts';
-import { ENV_FILE, readPinnedModel, removeCoveyFiles } from '../docker/compose/release-files.ts';
+import { removeCommittedFiles } from '../git/committed-files.ts';
+import { hasCode, ifExists, mountPoints, pathExists } from '../lib/files.ts';
 import {
   assertReleaseDir,
   listReleaseDirs,
   removeDirAtomically,
   removeReleaseDir,
-} from '../docker/release-dirs.ts';
-import { hasCode, ifExists, mountPoints, pathExists } from '../lib/files.ts';
-import { removeCommittedFiles } from './committed-files.ts';
+} from '../lib/release-dirs.ts';
+import { writableMounts } from './compose/pinned.ts';
+import { ENV_FILE, readPinnedModel, removeCoveyFiles } from './compose/release-files.ts';
 
 /** The directory below the releases root that stores the `.git` of earlier releases. */
 const ARCHIVE_DIRECTORY = '.past';

@@ -7,7 +7,7 @@ import {
   listReleaseDirs,
   removeReleaseDir,
   sweepReleaseDirs,
-} from '../../../src/docker/release-dirs.ts';
+} from '../../../src/lib/release-dirs.ts';
 
 let root: string;
 beforeEach(async () => {

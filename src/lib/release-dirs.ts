@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import type { Dirent } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { runCommand } from '../lib/command.ts';
-import { CoveyError } from '../lib/errors.ts';
-import { hasCode, ifExists, mountPoints, pathExists, syncDirectory } from '../lib/files.ts';
+import { runCommand } from './command.ts';
+import { CoveyError } from './errors.ts';
+import { hasCode, ifExists, mountPoints, pathExists, syncDirectory } from './files.ts';
 
 export { pathExists as exists };
 
