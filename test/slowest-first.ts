@@ -2,14 +2,7 @@ import type { TestSequencerConstructor } from 'vitest/node';
 import { BaseSequencer } from 'vitest/node';
 
 /** The slowest integration test files, longest first. */
-const SLOW = [
-  'consul/departure',
-  'cli/drill',
-  'plan/actions/health',
-  'consul/lock',
-  'consul/cluster',
-  'lease/keeper',
-];
+const SLOW = ['cli/drill', 'engine/actions/health', 'consul/lock', 'consul/cluster', 'lease/keeper'];
 
 /**
  * Starts the slowest files first. Without timings from an earlier run, vitest starts with the

@@ -151,7 +151,7 @@ export async function showOperationProgress(
 /** Returns the live view if the terminal supports it. A terminal of unknown size has 0 columns. */
 async function openLiveView(out: typeof process.stdout, elapsed: () => number, warnings: WarningPrinter) {
   if (!out.isTTY || out.columns === 0 || isPlainTerminal()) return undefined;
-  const { liveView } = await import('./live.ts');
+  const { createLiveView: liveView } = await import('./live.ts');
   return liveView(out, elapsed, warnings);
 }
 

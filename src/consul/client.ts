@@ -95,7 +95,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
 
   const call: ConsulClient['call'] = async (
     run,
-    { signal, timeoutMs = DEADLINE_MS, waits: isBlocking = false, urgent = false } = {},
+    { signal, timeoutMs = DEADLINE_MS, isBlocking = false, urgent = false } = {},
   ) => {
     if (signal?.aborted) throw cancelledError(address, signal);
     const releaseSlot = isBlocking ? undefined : await acquireSlot(signal, urgent);

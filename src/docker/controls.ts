@@ -145,7 +145,7 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
         const memory = usage - (stats?.inactive_file ?? stats?.total_inactive_file ?? 0);
         // A running container has always used some CPU time, so 0 means that the kernel does not
         // account for it.
-        return cpu > 0 ? { cpu, moved: diskBytes, memory } : undefined;
+        return cpu > 0 ? { cpu, diskBytes, memory } : undefined;
       }),
   };
 }

@@ -37,7 +37,7 @@ export interface Check {
 
 /** Creates checks from functions by name. They share the hint for when a check fails to run. */
 export const defineChecks = (hint: string, runners: Record<string, Check['run']>): Check[] =>
-  Object.entries(runners).map(([name, run]) => ({ name, hint, look: run }));
+  Object.entries(runners).map(([name, run]) => ({ name, hint, run }));
 
 export const okFinding = (found: string): Finding => ({ state: 'ok', found, hint: '' });
 export const warningFinding = (found: string, hint: string): Finding => ({ state: 'warning', found, hint });

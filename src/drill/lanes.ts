@@ -53,7 +53,7 @@ export async function openDrillLanes(
     );
     return clients.flatMap((client) => {
       const response = expected.get(drillSiteUrl(client.target.site));
-      return response ? [{ asker: client, expected: response }] : [];
+      return response ? [{ client, expected: response }] : [];
     });
   } catch (thrown) {
     for (const client of clients) client.close();

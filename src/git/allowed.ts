@@ -52,6 +52,6 @@ export async function assertLfsAllowed(
   const args = ['config', '--null', `--blob=${commit}:${file}`, '--get-regexp', 'url$'];
   const { stdout } = await git(args, { accept: [0, 1] }); // Exit code 1 means no match.
   const urls = stdout.split('\0').flatMap((entry) => entry.split(/\n(.*)/s)[1] ?? []);
-  const named: UrlReference[] = urls.map((url) => ({ url, text: url, what: 'Git LFS files from' }));
+  const named: UrlReference[] = urls.map((url) => ({ url, text: url, description: 'Git LFS files from' }));
   await assertUrlsAllowed(git, { commit, file, named, allows });
 }

@@ -176,7 +176,7 @@ export function createPushedRepositories(
           label: 'git index-pack',
           cwd: dir,
           env: { ...ISOLATED_ENV, ...env },
-          knowsEnd: true,
+          isSelfDelimiting: true,
         };
         await feedCommand('git', ['index-pack', '--stdin', '--fix-thin'], limitSize(app, pack), feedOptions);
         const listObjects = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];

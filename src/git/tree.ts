@@ -134,7 +134,7 @@ export async function fetchTree(
         const named: UrlReference[] = submodules.map(({ url, place: modulePath }) => ({
           url,
           text: modulePath,
-          what: `the submodule ${modulePath} from`,
+          description: `the submodule ${modulePath} from`,
         }));
         await assertUrlsAllowed(checkoutGit, { commit, file: '.gitmodules', named, allows });
       }

@@ -44,7 +44,9 @@ export function checkCommand(): Command {
       const json = isJson(command);
       // Imported on demand: the app validator is as large as the rest of the CLI, and no other
       // command needs it.
-      const { checkFolder, checkedText } = await import('./check-directory.ts');
+      const { checkAppDirectory: checkFolder, checkResultText: checkedText } = await import(
+        './check-directory.ts'
+      );
       try {
         await interruptible(async (signal) => {
           const result = await checkFolder(resolve(dir), options, signal);

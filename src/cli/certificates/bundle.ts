@@ -53,7 +53,7 @@ export async function writeJoinBundle(options: JoinBundleOptions): Promise<strin
       hint: 'Set `--address` to the IPv4 address at which the other nodes reach the new node.',
     });
   const settings = settingsOf(options, await readSettings(options.like));
-  const { issue } = await import('../../rpc/ca.ts');
+  const { issueCertificate: issue } = await import('../../rpc/ca.ts');
   const tempDir = await mkdtemp(join(tmpdir(), 'covey-bundle-'));
   try {
     await issue({ name, dir, out: tempDir, san: [options.address, ...san], role: 'peer' });

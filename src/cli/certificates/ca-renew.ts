@@ -32,7 +32,7 @@ export function caRenewCommand(): Command {
     .option('--dir <dir>', 'read the CA from this directory', '.')
     .addHelpText('after', help)
     .action(async ({ dir }: { dir: string }) => {
-      const { openRenewer } = await import('../../rpc/ca.ts');
+      const { openCertificateRenewer: openRenewer } = await import('../../rpc/ca.ts');
       const renewer = await openRenewer(dir);
       const renewed: z.output<typeof kvExportSchema> = [];
       const skipped: string[] = [];

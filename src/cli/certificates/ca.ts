@@ -58,7 +58,7 @@ export function caCommand(): Command {
     .action(
       async (name: string, options: Omit<IssueCertificateOptions, 'name' | 'now'>, subcommand: Command) => {
         const json = isJson(subcommand);
-        const { issue } = await importCaModule();
+        const { issueCertificate: issue } = await importCaModule();
         const { cert, key } = await issue({ name, ...options });
         if (json) printJson({ cert, key });
         else print(`Wrote ${cert} and ${key}.`);
@@ -82,7 +82,7 @@ export function caCommand(): Command {
     )
     .action(async (name: string, options: Omit<JoinBundleOptions, 'name'>, subcommand: Command) => {
       const json = isJson(subcommand);
-      const { makeBundle } = await import('./bundle.ts');
+      const { writeJoinBundle: makeBundle } = await import('./bundle.ts');
       const bundle = await makeBundle({ ...options, name });
       if (json) printJson({ bundle });
       else

@@ -101,7 +101,7 @@ async function loadOperatorCertificate(dir: string): Promise<TlsMaterial> {
     throw thrown;
   });
   if (existing) return existing;
-  const { issue } = await import('../../rpc/ca.ts');
+  const { issueCertificate: issue } = await import('../../rpc/ca.ts');
   const user = userInfo().username;
   const name = /^[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/.test(user) ? user : 'operator';
   await issue({ name, role: 'operator', dir, out: dir, force: true });

@@ -260,7 +260,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
   const effectiveConfig = async (dir: string, project: string, options: ComposeOptions & LoadOptions) =>
     unescapeDollars(await escapedConfig(dir, project, options));
 
-  const config: Compose['config'] = async (dir, project, { whole: allProfiles = false, ...options } = {}) =>
+  const config: Compose['config'] = async (dir, project, { allProfiles = false, ...options } = {}) =>
     allProfiles
       ? unescapeDollars(await escapedConfig(dir, project, { ...options, profiles: ['*'] }))
       : unpinModel(
@@ -423,7 +423,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       await composeWithSecrets(dir, project, ['start', ...selected], { ...options, timeoutMs });
     },
 
-    async up(dir, project, { services: selected, anew: forceRecreate, ...options } = {}) {
+    async up(dir, project, { services: selected, forceRecreate, ...options } = {}) {
       const recreateFlags = forceRecreate ? ['--force-recreate'] : [];
       const args = ['up', '--detach', '--no-build', '--remove-orphans', ...recreateFlags];
       const commandOptions = { ...options, timeoutMs: await prepareStart(dir, options) };

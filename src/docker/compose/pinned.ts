@@ -243,10 +243,7 @@ export function declaredImagesOf(model: unknown, project: string): Record<string
     declared.map(([service, { image, build, platform }]) => {
       const pinned = source && service in source.images ? services[service]?.image : undefined;
       const name = image ?? builtImageName(project, service);
-      return [
-        service,
-        { name, isNamed: image !== undefined, isBuilt: Boolean(build), sealed: pinned, platform },
-      ];
+      return [service, { name, isNamed: image !== undefined, isBuilt: Boolean(build), pinned, platform }];
     }),
   );
 }

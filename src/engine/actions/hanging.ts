@@ -95,13 +95,13 @@ async function measure(
   const usages = await Promise.all(containers.map(({ id }) => engine.usage(id, { signal })));
   const measured = usages.filter((each) => each !== undefined);
   if (measured.length < usages.length) return undefined;
-  const sum = (key: 'cpu' | 'moved') => measured.reduce((total, each) => total + each[key], 0);
+  const sum = (key: 'cpu' | 'diskBytes') => measured.reduce((total, each) => total + each[key], 0);
   // Docker resets a container's counters when it restarts the container.
   return {
     containersKey: containers.map(({ id, restarts }) => `${id} ${restarts}`).join(),
     at,
     cpu: sum('cpu'),
-    diskBytes: sum('moved'),
+    diskBytes: sum('diskBytes'),
   };
 }
 

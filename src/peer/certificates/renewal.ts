@@ -95,6 +95,6 @@ async function renewPublished(
 async function loadRenewer(directory: string): Promise<CertificateRenewer | undefined> {
   if ((await readIfExists(join(directory, 'ca.key'))) === undefined) return undefined;
   // Imported lazily, because the X.509 library takes as long to load as everything else together.
-  const { openRenewer } = await import('../../rpc/ca.ts');
+  const { openCertificateRenewer: openRenewer } = await import('../../rpc/ca.ts');
   return await openRenewer(directory);
 }

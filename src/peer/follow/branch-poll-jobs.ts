@@ -258,7 +258,7 @@ export function branchPollJobs(deps: BranchPollDeps): JobKind {
           return outcome;
         };
         // Turning off following must not abort a deploy that is in progress.
-        const job = { key: app, about: { app }, isWhole: true, version: requestedAt, retry: times.retry };
+        const job = { key: app, subject: { app }, isWhole: true, version: requestedAt, retry: times.retry };
         return [{ ...job, due: dueAt(app, requestedAt), run }];
       });
     },

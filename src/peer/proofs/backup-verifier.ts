@@ -141,8 +141,8 @@ export function createBackupVerifier(deps: BackupVerifierDeps): BackupVerifier {
       leaving: await findEscapingPaths(releaseDir, paths),
       project: projectOf(app),
       secrets: secrets.folder,
-      nothing: emptyFile,
-      release: { was: originalDir, is: releaseDir },
+      emptyFile,
+      release: { original: originalDir, copy: releaseDir },
       volumes: new Map(volumes.map((volume) => [volume, join(workDir, 'volumes', volume)])),
     };
     const copy = createIsolatedCopy(model, locations, (await engine.version({ signal })).version);

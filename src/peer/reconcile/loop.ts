@@ -135,7 +135,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
   function situationFor(view: ClusterView, local: LocalAppResources, name: string, isBoot: boolean) {
     const version = versionOf(view, name);
     const inBackOff = { has: (work: ReconcileWork) => !backOff.isDue(`${work} ${name}`, version) };
-    const loopState = { isBoot, isCurrent: deps.isCurrent(), isDue: due.has(name), later: inBackOff };
+    const loopState = { isBoot, isCurrent: deps.isCurrent(), isDue: due.has(name), inBackOff };
     return buildReconcileSituation(deps, { view, local, name }, loopState);
   }
 

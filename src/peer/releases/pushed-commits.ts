@@ -132,7 +132,7 @@ export function createPushedCommits(deps: PushedCommitsDeps): PushedCommits {
       );
       return 'done';
     };
-    const job = { key: app, about: { app }, givesWay: false, version: pushed.at, retry: RETRY_DELAY_MS };
+    const job = { key: app, subject: { app }, givesWay: false, version: pushed.at, retry: RETRY_DELAY_MS };
     // A removal updates the list before it deletes the copy. That update must not cancel the job.
     const isWhole = next.what === 'drop';
     return [{ ...job, isWhole, due: next.due, run }];

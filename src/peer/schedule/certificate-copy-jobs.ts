@@ -72,7 +72,7 @@ export function certificateCopyJobs({
         const { due, gap } = next.get(key) ?? initialSchedule();
         return {
           key,
-          about: { app: copy.app, master: copy.master },
+          subject: { app: copy.app, master: copy.master },
           givesWay: false,
           due,
           retry: { first: times.first, longest: times.retry },

@@ -220,7 +220,7 @@ export function cronJobs({ node, kv, engine, logger, update }: CronJobDeps): Job
         const from = last?.schedule === command.schedule ? last.at : (deployed.get(app) ?? Date.now());
         return {
           key: JSON.stringify([app, command.name]),
-          about: { app },
+          subject: { app },
           due: Math.min(nextRun(command, from), last?.retryAt ?? Number.POSITIVE_INFINITY),
           retry: RETRY_MS,
           run: (signal) =>

@@ -107,7 +107,7 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
         };
         const next = isClosed(record) ? 0 : Math.min(until, branchCheckAt);
         const due = removed.get(app) === preview.until ? branchCheckAt : next;
-        const job = { key: app, about: { app }, isWhole: true, version: preview.until, retry: times.retry };
+        const job = { key: app, subject: { app }, isWhole: true, version: preview.until, retry: times.retry };
         return [{ ...job, due, run }];
       });
     },

@@ -103,7 +103,7 @@ export function replicationJobs({ node, replicas, replicate, logger }: Replicati
           const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
           const subject = { app, volume, to };
           const run = (signal: AbortSignal) => replicateOnce(job, signal);
-          return { key, about: subject, version: index, due: await dueAt(job, key), retry, run };
+          return { key, subject, version: index, due: await dueAt(job, key), retry, run };
         }),
       );
     },

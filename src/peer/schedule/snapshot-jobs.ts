@@ -64,7 +64,7 @@ export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps)
       intervalStarts = new Map(jobs.map(({ key, job }) => [key, from(key, job)]));
       return jobs.map(({ key, job: { app, index, volume, every } }) => ({
         key,
-        about: { app, volume },
+        subject: { app, volume },
         version: index,
         due: (intervalStarts.get(key) ?? 0) + every,
         retry: { first: Math.min(every, MAX_RETRY_MS), longest: Math.min(every, MAX_RETRY_MS) },

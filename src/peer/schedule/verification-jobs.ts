@@ -53,7 +53,7 @@ export function verificationJobs(deps: {
           const wait = failed ? Math.min(every, DELAY_AFTER_FAILURE_MS) : every;
           // A clock that was set back must not postpone the verification.
           const due = Math.min(at, Date.now()) + wait;
-          return { key: app, about: { app }, due, retry, run: (signal) => verifyApp(app, signal) };
+          return { key: app, subject: { app }, due, retry, run: (signal) => verifyApp(app, signal) };
         });
     },
   };

@@ -96,7 +96,7 @@ describe('commands over SSH', () => {
 });
 
 describe('the cluster CA', () => {
-  const nodeAt = (name: string, address: string) => ({ name, address, reached: address });
+  const nodeAt = (name: string, address: string) => ({ name, address, cliAddress: address });
 
   it('can be reopened after its creation, and issues join bundles with the same gossip key', async () => {
     vi.stubEnv('HOME', directory);
@@ -211,7 +211,7 @@ describe('the connection to a node', () => {
       Doctor: async () => ({ findings: [{ ...finding, state: 'error' }] }),
     });
     const alice = await operator('erin');
-    const options = { port: served.port, patience: 1 };
+    const options = { port: served.port, timeoutMs: 1 };
     await expect(waitUntilNodeHealthy(node, alice, signal, options)).rejects.toMatchObject({
       message: 'node1 is running but unhealthy:\n  consul: no leader. Fix: wait',
     });

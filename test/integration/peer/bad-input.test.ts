@@ -186,7 +186,7 @@ describe("the peer's port keeps serving after bad input", () => {
 });
 
 it('the metrics port keeps serving after bad input', async () => {
-  const ready = { isServing: true, hasRecords: true, hasApplied: true, consulAnswers: true };
+  const ready = { isServing: true, hasRecords: true, hasApplied: true, isConsulReachable: true };
   const { port = 0, close } = await serveMonitoring({
     config: { metrics: { enabled: true, ...LOOPBACK }, insecure: false },
     tls: node1,

@@ -82,7 +82,7 @@ export async function startReleaseCluster(
   const address = async (node: string) => (node === 'nobody' ? undefined : '127.0.0.1');
   const targetChannels = createPeerChannels({ tls: taker });
   cleanup.add(() => targetChannels.close());
-  const transferDeps = { kept: releaseDeps, channels: targetChannels, address, logger };
+  const transferDeps = { releases: releaseDeps, channels: targetChannels, address, logger };
   const { protocols } = startReleaseTransfers({ ...transferDeps, port: 0, tls: sourceTls });
   const sourceServer = await startServer(
     sourceTls,

@@ -149,7 +149,7 @@ beforeAll(async () => {
     deployRoot: slave.deployRoot,
     peer: slave.peer,
     performerFor: slave.performerFor,
-    fenceOfNobody: locks.fenceWithoutLock,
+    fenceWithoutLock: locks.fenceWithoutLock,
   } as unknown as Deps;
   const local = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
   const releases = createStandbyReleases({

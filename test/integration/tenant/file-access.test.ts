@@ -156,7 +156,7 @@ describe('the tenant policy for files that compose reads', () => {
 
   it('is necessary: without it, compose reads the outside file and exposes the secret', async () => {
     // This is the control for the cases above: it shows that compose really reads such a file.
-    const { makeCompose } = await import('../../../src/docker/compose/compose.ts');
+    const { createCompose: makeCompose } = await import('../../../src/docker/compose/compose.ts');
     const { dir } = await import('./checkout-fixture.ts');
     await checkAsTenant({ 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env') });
     const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });

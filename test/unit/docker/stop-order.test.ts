@@ -57,7 +57,10 @@ it.each<[string, string[], Record<string, number>, number]>([
 ])('computes the extra time that a stop may take: %s', (_, lines, graces, seconds) => {
   expect(
     extraStopSeconds(
-      containers(...lines).map((container) => ({ ...container, grace: graces[container.id] ?? 0 })),
+      containers(...lines).map((container) => ({
+        ...container,
+        stopGraceSeconds: graces[container.id] ?? 0,
+      })),
     ),
   ).toBe(seconds);
 });

@@ -16,7 +16,7 @@ function startWith(reportedTime: () => number) {
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
   };
   const call = async () => ({ want: [], deltas: [], timeMs: reportedTime() });
-  const channels = { to: () => ({ call }), keep: () => undefined } as unknown as PeerChannels;
+  const channels = { to: () => ({ call }), retainOnly: () => undefined } as unknown as PeerChannels;
   const gossip = createNodeGossip({
     node: 'node1',
     members: { watch },

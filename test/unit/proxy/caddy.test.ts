@@ -49,11 +49,11 @@ async function setUp(unknown?: string) {
   const rests: number[] = [];
   const turns: AbortSignal[] = [];
   const pace = {
-    turn: async (outdated: AbortSignal) => {
+    waitForTurn: async (outdated: AbortSignal) => {
       turns.push(outdated);
       outdated.throwIfAborted();
     },
-    rest: (ms: number) => rests.push(ms),
+    pause: (ms: number) => rests.push(ms),
   };
   const links = { http: join(directory, 'http.sock'), https: join(directory, 'https.sock') };
   const paths = { admin: socket, ...links, links };

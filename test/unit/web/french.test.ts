@@ -106,8 +106,8 @@ test('each translation has as many placeholders as its English text', () => {
 test('uses French texts, dates and numbers if the browser prefers French to English', async () => {
   vi.stubGlobal('navigator', { languages: ['de', 'fr-CA', 'en'] });
   vi.resetModules();
-  const { t, word } = await import('../../../web/i18n.ts');
-  const { formatCount, moment, size } = await import('../../../web/format.ts');
+  const { t, translateTerm: word } = await import('../../../web/i18n.ts');
+  const { formatCount, formatDateTime: moment, formatSize: size } = await import('../../../web/format.ts');
   vi.unstubAllGlobals();
   expect(t('Nodes')).toBe('Nœuds');
   expect(t('{} from {} to {}', word('move'), 'node1', 'node2')).toBe('déplacement de node1 à node2');

@@ -75,7 +75,13 @@ it('a test restore cannot connect to a port of the node, and the node still reac
   await once(live, 'listening');
   const { port } = live.address() as AddressInfo;
   const serve = ['node', '-e', "http.createServer((_, response) => response.end('copy')).listen(80)"];
-  const paths = { project, release: { was: dir, is: dir }, volumes: new Map(), secrets: dir, nothing: '' };
+  const paths = {
+    project,
+    release: { original: dir, copy: dir },
+    volumes: new Map(),
+    secrets: dir,
+    emptyFile: '',
+  };
   const { config } = createIsolatedCopy(
     { services: { web: { ...idle, command: serve } } },
     paths,

@@ -88,7 +88,7 @@ export async function openMachine(
     localVolume: async () => undefined,
     removeVolume: async () => undefined,
     removeNetworks: async () => undefined,
-    ending: async () => [],
+    stoppingContainers: async () => [],
     exec: async (_id: string, argv: readonly string[]) => {
       assertOn();
       return { exitCode: await machine.exec(argv), stdout: '', stderr: '' };
@@ -125,7 +125,7 @@ export async function openMachine(
   const compose = {
     config: async () => ({ services: { web: {} }, volumes: { data: { driver: 'ours' } } }),
     pull: async () => undefined,
-    images: async () => ({ web: { name: 'shop-web', isBuilt: true, sealed: 'shop-web' } }),
+    images: async () => ({ web: { name: 'shop-web', isBuilt: true, pinned: 'shop-web' } }),
     create: async (release: string) => {
       await mount(release);
       machine.state = 'created';

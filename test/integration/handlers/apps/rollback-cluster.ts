@@ -87,7 +87,7 @@ export function cluster() {
     volumes: async () => store.list(),
     localVolume: async () => undefined,
     removeVolume: async () => undefined,
-    ending: async () => [],
+    stoppingContainers: async () => [],
     stopContainer: async () => undefined,
     removeContainer: async () => undefined,
     tagImage: async (id: string, name: string) => {
@@ -118,13 +118,13 @@ export function cluster() {
       config: async () => ({ services: {} }),
       pull: async () => undefined,
       images: async (dir: string) => ({
-        web: { name: 'shop-web', isBuilt: true, sealed: await pinnedImageOf(dir) },
+        web: { name: 'shop-web', isBuilt: true, pinned: await pinnedImageOf(dir) },
       }),
       build: async (_dir: string, _project: string, { alias }: { alias: (service: string) => string }) => {
         world.images.set(alias('web'), `sha256:${inspected}-built-${++builds}`);
         return { web: {} };
       },
-      seal: async (dir: string, _project: string, { images }: PinOptions) =>
+      pin: async (dir: string, _project: string, { images }: PinOptions) =>
         writeFile(path.join(dir, PINNED_FILE), images.web ?? ''),
       up: async (dir: string) => {
         const image = world.images.get((await pinnedImageOf(dir)) ?? '');

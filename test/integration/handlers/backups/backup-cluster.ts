@@ -73,7 +73,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
     await mkdir(join(home, node), { recursive: true });
     const machine = await openMachine(node, home, { name, project, volume: VOLUME }, of, common);
     machines.set(node, machine);
-    const certificates = { certificates: async () => [], keep: async () => 'kept' as const };
+    const certificates = { certificates: async () => [], store: async () => 'kept' as const };
     const { store, engine, root: deployRoot } = machine;
     const base = { node, kv, vault, store, engine, deployRoot, memory, registry, doubt: () => null };
     const nodeContents = createBackupContents({ ...base, certificates, restic, backupStore: where });

@@ -69,7 +69,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
         ? [container()]
         : others.map((name) => ({ name, project: '', state: 'running', mounts: [] })),
     volumes: async () => store.list(),
-    ending: async () => [],
+    stoppingContainers: async () => [],
     stopContainer: async () => stop(),
     removeContainer: async () => stop(),
     tagImage: async () => undefined,

@@ -76,7 +76,7 @@ it('accepts an existing node of the cluster although its ports and disk are in u
   const facts = {
     ...fresh,
     node,
-    authority: 'ours',
+    caDigest: 'ours',
     listening: [{ port: 7700, program: 'node' }],
     free: GIB,
   };

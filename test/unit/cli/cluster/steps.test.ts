@@ -7,7 +7,7 @@ import { type NodeSetup, planNodeSetup } from '../../../../src/cli/cluster/steps
 const services = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
 const running = {
   ...parseMachineFacts('root@a', 'clock=1000\nfree=0\n'),
-  authority: 'ours',
+  caDigest: 'ours',
   files: 'new',
   containers: services,
   docker: 'Docker version 29',
@@ -59,30 +59,45 @@ it('a running node of any version is not installed again, but a stopped one is',
   });
 });
 
-const known = { first: '10.0.0.1', dir: '/authority' };
+const known = { firstNodeAddress: '10.0.0.1', dir: '/authority' };
 const peers = ['10.0.0.1:7700'];
 const twoPeers = [...peers, '10.0.0.2:7700'];
 test.each([
-  ['init', {}, { known, peers }, []],
-  ['init', {}, { known: undefined, peers: [] }, []],
+  ['init', {}, { existingCa: known, peers }, []],
+  ['init', {}, { existingCa: undefined, peers: [] }, []],
   // The saved credentials would be overwritten, and the machine would get a CA that the cluster
   // does not trust.
-  ['init', {}, { known: undefined, peers }, ['was created elsewhere. To create another cluster']],
-  ['init', { isNode: false }, { known, peers: twoPeers }, ['with 10.0.0.1 as its first node']],
-  ['init', { address: '10.0.0.3' }, { known, peers }, ['with 10.0.0.1 as its first node']],
+  ['init', {}, { existingCa: undefined, peers }, ['was created elsewhere. To create another cluster']],
+  ['init', { isNode: false }, { existingCa: known, peers: twoPeers }, ['with 10.0.0.1 as its first node']],
+  ['init', { address: '10.0.0.3' }, { existingCa: known, peers }, ['with 10.0.0.1 as its first node']],
   // Behind a NAT, the CLI reaches the same node at another address.
-  ['init', { isNode: false, reached: '203.0.113.1' }, { known, peers: ['203.0.113.1:7700'] }, []],
-  ['init', { reached: '203.0.113.1' }, { known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] }, []],
   [
     'init',
-    { reached: '203.0.113.1', containers: [] },
-    { known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] },
+    { isNode: false, cliAddress: '203.0.113.1' },
+    { existingCa: known, peers: ['203.0.113.1:7700'] },
+    [],
+  ],
+  [
+    'init',
+    { cliAddress: '203.0.113.1' },
+    { existingCa: known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] },
+    [],
+  ],
+  [
+    'init',
+    { cliAddress: '203.0.113.1', containers: [] },
+    { existingCa: known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] },
     ['with 10.0.0.1 as its first node'],
   ],
-  ['upgrade', { isNode: false }, { known, peers }, ['is not a node of the cluster office']],
-  ['upgrade', { files: 'other' }, { known, peers }, ['installed from a clone of covey']],
-  ['add', { files: 'other' }, { known, peers }, []],
-  ['add', { files: 'other', containers: [] }, { known, peers }, ['installed from a clone of covey']],
+  ['upgrade', { isNode: false }, { existingCa: known, peers }, ['is not a node of the cluster office']],
+  ['upgrade', { files: 'other' }, { existingCa: known, peers }, ['installed from a clone of covey']],
+  ['add', { files: 'other' }, { existingCa: known, peers }, []],
+  [
+    'add',
+    { files: 'other', containers: [] },
+    { existingCa: known, peers },
+    ['installed from a clone of covey'],
+  ],
 ] as const)(
   'finds the cluster conflicts for %s on a machine with %j: case %#',
   (action, machine, context, problems) => {

@@ -30,7 +30,7 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
         if (isDeaf) await pause(60_000, undefined, { signal });
         calls.push(`${app} ${describeState(state)}`);
       },
-      answers: async () => {
+      isServing: async () => {
         probes += 1;
         if (probes === upAfter) calls.push('answers');
         return probes >= upAfter;

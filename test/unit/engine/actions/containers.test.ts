@@ -35,9 +35,9 @@ async function release(containers: Partial<Container>[], isPinned = false) {
     async (
       _dir: string,
       _project: string,
-      { services, anew }: { services?: string[]; anew?: boolean } = {},
+      { services, forceRecreate }: { services?: string[]; forceRecreate?: boolean } = {},
     ) =>
-      void calls.push([what, ...(services ?? []), ...(anew ? ['anew'] : [])].join(' '));
+      void calls.push([what, ...(services ?? []), ...(forceRecreate ? ['anew'] : [])].join(' '));
   const compose = {
     images: async () => {
       queries.push('images');
@@ -106,7 +106,7 @@ describe('starting a pinned release whose images were removed', () => {
     const images = new Set(local);
     const compose = {
       ...all.compose,
-      images: async () => ({ web: { sealed: WEB }, db: { sealed: DB }, other: { sealed: undefined } }),
+      images: async () => ({ web: { pinned: WEB }, db: { pinned: DB }, other: { pinned: undefined } }),
       up: async () => {
         all.did.push('up');
         if (!images.has(WEB) || !images.has(DB)) throw new CoveyError('failed', 'No such image');
@@ -152,7 +152,7 @@ describe('starting a pinned release whose images were removed', () => {
     expect(calls).toEqual(['up']);
     const all = await release([], true);
     const compose = {
-      images: async () => ({ web: { sealed: WEB } }),
+      images: async () => ({ web: { pinned: WEB } }),
       up: () => Promise.reject(new CoveyError('failed', 'the port is taken')),
     } as unknown as StepFakes['compose'];
     const engine = { ...all.engine, imageId: async () => 'id' } as StepFakes['engine'];

@@ -94,7 +94,7 @@ describe('a healthcheck that allows more time than health.timeout', () => {
   ): Promise<number> {
     const startedAt = new Date();
     const since = () => Date.now() - startedAt.getTime();
-    const db = { id: 'db', name: 'db', state: 'running', startedAt, healthWithin: 900, restarts: 0 };
+    const db = { id: 'db', name: 'db', state: 'running', startedAt, healthTimeoutMs: 900, restarts: 0 };
     const web = { ...db, id: 'web', name: 'web', healthWithin: 0 };
     const containers = async () => [
       { ...db, health: since() < healthyAfter ? 'starting' : 'healthy' },

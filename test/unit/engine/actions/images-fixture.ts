@@ -133,7 +133,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
         ]),
       );
     },
-    seal: async (_dir: string, _project: string, pin: PinOptions) => {
+    pin: async (_dir: string, _project: string, pin: PinOptions) => {
       seals.push(pin);
       // Record the tenant, as a real pinned file does.
       const source = pin.tenant && { 'x-covey-source': { images: {}, tenant: { name: pin.tenant.name } } };

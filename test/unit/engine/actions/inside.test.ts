@@ -13,7 +13,7 @@ async function runUpdateScript(write: (file: string) => Promise<void>, container
   onTestFinished(() => rm(folder, { recursive: true }));
   await write(join(folder, 'update.sh'));
   const model = { name: 'shop', services: { web: { image: 'x' } } };
-  const pinOptions = { images: {}, logBounds: undefined, tenant: { name: 'alice' } };
+  const pinOptions = { images: {}, logLimits: undefined, tenant: { name: 'alice' } };
   await writePinnedModel(folder, 'shop', pinModel(model, pinOptions));
   const engine = { containers: async () => containers };
   const { run } = actionsWith({ engine } as unknown as StepFakes);

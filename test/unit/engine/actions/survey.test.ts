@@ -36,7 +36,7 @@ function createSurvey(
     cutover: { hold: 0, drain: 0 },
     deployRoot: '/deploy',
     balance: {
-      answers: async (app: string, scheme: string) => {
+      isServing: async (app: string, scheme: string) => {
         probes.push(`${app} ${scheme}`);
         return schemes.includes(scheme);
       },

@@ -80,7 +80,7 @@ export function loneNode(
         return { ok: true, indexes: new Map([['covey/journal/shop', 9]]) };
       },
     },
-    fenceOfNobody: async () => (signal.aborted ? undefined : 5),
+    fenceWithoutLock: async () => (signal.aborted ? undefined : 5),
     acquire: async () => ({
       signal,
       fence: 1,

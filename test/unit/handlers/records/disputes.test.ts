@@ -90,7 +90,7 @@ async function setUpConflicts({
       return lock;
     },
     bounds: { examine: 1_000 },
-    fenceOfNobody: async () => 1,
+    fenceWithoutLock: async () => 1,
     appKeyPrefixes: APP_KEY_PREFIXES,
     performerFor: () => ({
       run: async ({ node, action }: Step) => {
@@ -335,7 +335,7 @@ it('recovery drops a journal from an older backup even before a node has publish
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
   } as unknown as Deps;
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;
-  const options = { app: 'shop', isAll: true, isMasterLost: false, onChange: () => undefined };
+  const options = { app: 'shop', waitsForAllNodes: true, isMasterLost: false, onChange: () => undefined };
   await recoverOperation(deps, { ...options, lock, performer, logger });
   expect([undone, await said.list('covey/journal/')]).toEqual([[], []]);
 });

@@ -12,7 +12,7 @@ it('a node without changes sends no gossip until the next exchange', async () =>
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
   };
   const call = async () => ({ want: [], deltas: [], timeMs: Date.now() });
-  const channels = { to: () => ({ call }), keep: () => undefined } as unknown as PeerChannels;
+  const channels = { to: () => ({ call }), retainOnly: () => undefined } as unknown as PeerChannels;
   let rounds = 0;
   const gossip = createNodeGossip({
     node: 'node1',

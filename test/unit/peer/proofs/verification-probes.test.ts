@@ -36,7 +36,7 @@ it('retries a page until its status is below 500', async () => {
 
 it('fails with the last result if the page keeps returning 500 or the port is closed', async () => {
   const { target } = await startServer(500);
-  const options = { what: 'web:80', within: 700, signal };
+  const options = { what: 'web:80', timeoutMs: 700, signal };
   await expect(waitForPage(target, options)).rejects.toMatchObject({
     code: 'failed',
     message: 'web:80 responded with HTTP 500.',
