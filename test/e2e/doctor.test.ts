@@ -64,6 +64,9 @@ describe('covey doctor', () => {
           state: 'error',
           found: '/etc/covey/tls/node.key has mode 644, so users other than root can access it',
           hint: 'Run `chmod 600 /etc/covey/tls/node.key`.',
+          app: '',
+          reason: '',
+          subject: '',
         },
       ],
     });
