@@ -67,6 +67,13 @@ const storedSchema = z.object({
       isAside: z.boolean().optional(),
       ports: z.enum(['closed', 'open']).optional(),
       replicas: z.record(z.string(), z.int()).optional(),
+      longer: z.number().optional(),
+      spread: z
+        .object({
+          containers: z.array(z.string()),
+          nodes: z.array(z.object({ name: z.string(), address: z.string() })),
+        })
+        .optional(),
     }),
   ),
   // Earlier versions stored neither of the following fields.

@@ -56,6 +56,17 @@ it('saves and loads the hold and forwarding state of apps in a cutover', async (
   expect(await store().load()).toEqual(parts);
 });
 
+it('saves and loads the port routing of an app on several nodes, and its extra hold time', async () => {
+  const spread = { containers: ['foo-db-1'], nodes: [{ name: 'n2', address: '10.0.0.2' }] };
+  const parts = {
+    caddy: new Map(),
+    haproxy: new Map<string, HaproxyConfigPart>([['foo', { ...app, spread, longer: 30 }]]),
+    hosts: new Map(),
+  };
+  await store().save(parts);
+  expect(await store().load()).toEqual(parts);
+});
+
 it('ignores the cutover fields that an older version stored with a site', async () => {
   const own = { name: 'foo', master: 'n1', maintenance: false, caddyfile: 'http://a.example.com {\n}' };
   const cutover = { hold: { http: '/run/h.sock', https: '/run/s.sock' } };
