@@ -1,4 +1,4 @@
-// `npm run prepare`: builds the package, with any installed version of Node.js.
+// `npm run prepare`: generates the proto types and builds the package, with any Node.js version.
 // `npm install --global git+…` needs a workaround. Most npm versions also send the clone's own
 // install to the global directory (npm/cli#8440). The clone then has no dependencies, and covey's
 // global directory is a link to the clone, which npm finally deletes.
@@ -42,5 +42,6 @@ const global = process.env.npm_config_global === 'true';
 if (!global || process.env._PACOTE_NO_PREPARE_ === undefined) {
   if (global) unlinkClone();
   if (!existsSync(join(root, 'node_modules/rolldown'))) npm('ci', '--include=dev', '--ignore-scripts');
+  npm('run', 'generate');
   npm('run', 'build');
 }

@@ -1,8 +1,0 @@
-// Original file: proto/covey/v1/cluster.proto
-
-
-export interface BackupClusterRequest {
-}
-
-export interface BackupClusterRequest__Output {
-}

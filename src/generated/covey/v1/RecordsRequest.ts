@@ -1,8 +1,0 @@
-// Original file: proto/covey/v1/cluster.proto
-
-
-export interface RecordsRequest {
-}
-
-export interface RecordsRequest__Output {
-}
