@@ -1,3 +1,4 @@
+import { getSystemErrorName } from 'node:util';
 import { GitConstructError, type SimpleGit, simpleGit } from 'simple-git';
 import {
   abortError,
@@ -46,8 +47,8 @@ export async function runLocalGit(
   } catch (thrown) {
     if (timeout.aborted) throw commandTimeout(label, timeoutMs);
     if (signal?.aborted) throw abortError(signal, label);
-    if (thrown instanceof GitConstructError || (exitCode ?? 0) < 0)
-      throw commandNotStarted('git', label, cwd);
-    throw commandFailure({ exitCode }, label, (thrown as Error).message);
+    const code = exitCode !== undefined && exitCode < 0 ? getSystemErrorName(exitCode) : undefined;
+    if (thrown instanceof GitConstructError || code === 'ENOENT') throw commandNotStarted('git', label, cwd);
+    throw commandFailure(code ? { code } : { exitCode }, label, (thrown as Error).message);
   }
 }

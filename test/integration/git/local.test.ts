@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runLocalGit } from '../../../src/git/local.ts';
@@ -37,6 +37,14 @@ it('fails as unavailable if the directory or git is missing', async () => {
     code: 'unavailable',
   });
   await expect(git(['status'], { env: { PATH: folder } })).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+it('reports the errno, like runCommand, if git exists but cannot be started', async () => {
+  await writeFile(path.join(folder, 'git'), '', { mode: 0o644 });
+  await expect(git(['status'], { env: { PATH: folder } })).rejects.toMatchObject({
+    code: 'failed',
+    message: expect.stringContaining('EACCES'),
+  });
 });
 
 it('terminates a blocked git at the deadline or on abort', async () => {
