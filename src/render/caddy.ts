@@ -48,9 +48,10 @@ export interface CaddyApp {
 }
 
 /**
- * The Caddy variable that identifies the app at the start of each site. `proxy/caddy/asides.ts`
- * inserts the route that diverts held requests at this point. A directive could not do that,
- * because Caddy may sort the directives of a CADDYFILE before any directive that covey adds.
+ * The Caddy variable that identifies the app at the start of each site.
+ * `proxy/caddy/hold-routes.ts` inserts the route that diverts held requests at this point. A
+ * directive could not do that, because Caddy may sort the directives of a CADDYFILE before any
+ * directive that covey adds.
  */
 export const HOLD_MARKER_VARIABLE = 'covey_aside';
 

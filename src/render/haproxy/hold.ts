@@ -69,7 +69,7 @@ const UNLIMITED_MAXCONN = 'maxconn 1000000';
  * Renders the sections that hold and forward an app's requests.
  *
  * A held request stays in Caddy, unmodified. Only Caddy's subrequest waits here, until the peer
- * responds that the request may continue (`proxy/cutover/questions.ts`). It waits in HAProxy
+ * responds that the request may continue (`proxy/cutover/hold-server.ts`). It waits in HAProxy
  * because an old HAProxy process retains its connections across a reload, whereas every Caddy
  * reload would abort the retries.
  *
