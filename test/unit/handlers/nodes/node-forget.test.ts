@@ -21,8 +21,9 @@ type Responses = (boolean | Error)[];
 
 /**
  * Simulates node1 removing node4, while node5 has failed. `calls` counts the Forget calls per node.
+ * `localState` is node4's state in node1's member list, or null if node1 no longer lists it.
  */
-function cluster(responses: Record<string, Responses>, localState: Member['state'] | undefined = 'left') {
+function cluster(responses: Record<string, Responses>, localState: Member['state'] | null = 'left') {
   const calls: Record<string, number> = {};
   const live = Object.keys(responses).map((name) => member(name));
   const deps = {
@@ -66,11 +67,11 @@ describe('removing a node that has left', () => {
   it('retries a peer that is briefly unreachable, even if it is the only one that lists the node', async () => {
     const unreachable = new CoveyError('unavailable', 'node3 does not answer');
     const responses = { node1: [false], node2: [false], node3: [unreachable, true, false] };
-    expect(await cluster(responses, undefined).remove()).toEqual({ node: 'node4' });
+    expect(await cluster(responses, null).remove()).toEqual({ node: 'node4' });
   });
 
   it('fails with not-found if no node lists it', async () => {
-    await expect(cluster({ node1: [false], node2: [false] }, undefined).remove()).rejects.toMatchObject({
+    await expect(cluster({ node1: [false], node2: [false] }, null).remove()).rejects.toMatchObject({
       code: 'not-found',
       message: 'There is no node node4.',
     });
