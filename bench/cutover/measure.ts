@@ -29,7 +29,7 @@ export async function measureUnderLoad(
   signal: AbortSignal,
 ): Promise<Measurement> {
   const lanes = await openDrillLanes(targets, { signal });
-  const ways = new Set(lanes.map(({ client: asker }) => asker.way));
+  const ways = new Set(lanes.map(({ client }) => client.way));
   const measured: Measurement = { samples: [], durations: [], sentBytes: [] };
   const { samples, durations, sentBytes } = measured;
   const isEnough = () => {

@@ -151,8 +151,8 @@ export async function showOperationProgress(
 /** Returns the live view if the terminal supports it. A terminal of unknown size has 0 columns. */
 async function openLiveView(out: typeof process.stdout, elapsed: () => number, warnings: WarningPrinter) {
   if (!out.isTTY || out.columns === 0 || isPlainTerminal()) return undefined;
-  const { createLiveView: liveView } = await import('./live.ts');
-  return liveView(out, elapsed, warnings);
+  const { createLiveView } = await import('./live.ts');
+  return createLiveView(out, elapsed, warnings);
 }
 
 /** Removes the empty fields, which every decoded message has by default. */

@@ -21,8 +21,8 @@ let app: PublishedApp;
 let branch: PublishedApp;
 
 beforeAll(async () => {
-  app = await publish('tried', { compose: compose });
-  branch = await publish('tried', { compose: compose, release: 'two', branch: 'new/cart' });
+  app = await publish('tried', { compose });
+  branch = await publish('tried', { compose, release: 'two', branch: 'new/cart' });
   await destroy(app.http, 'new/cart');
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
@@ -82,7 +82,7 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
   expect(resolved.split(' ')[0]).toBe(Object.values(networks)[0]?.IPAddress);
 
   // A redeploy of the branch updates the preview at the same address.
-  await publish('tried', { compose: compose, release: 'three', branch: 'new/cart' });
+  await publish('tried', { compose, release: 'three', branch: 'new/cart' });
   const again = await covey('node1', 'deploy', app.http, 'new/cart');
   expect(again.exitCode).toBe(0);
   expect((await requestVia('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('three\n');
@@ -100,7 +100,7 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
 });
 
 it('a webhook deploys a preview for an open merge request, and removes it when the request is closed', async () => {
-  branch = await publish('tried', { compose: compose, release: 'four', branch: 'new/cart' });
+  branch = await publish('tried', { compose, release: 'four', branch: 'new/cart' });
   const followArgs = ['follow', app.name, '--webhook', '--preview', '1d', '--json'];
   const hook = JSON.parse(await must('node3', 'covey', ...followArgs)) as { url: string; secret: string };
   // Retry, because a node rejects the webhook until it has learned of it.

@@ -44,14 +44,12 @@ export function checkCommand(): Command {
       const json = isJson(command);
       // Imported on demand: the app validator is as large as the rest of the CLI, and no other
       // command needs it.
-      const { checkAppDirectory: checkFolder, checkResultText: checkedText } = await import(
-        './check-directory.ts'
-      );
+      const { checkAppDirectory, checkResultText } = await import('./check-directory.ts');
       try {
         await interruptible(async (signal) => {
-          const result = await checkFolder(resolve(dir), options, signal);
+          const result = await checkAppDirectory(resolve(dir), options, signal);
           if (json) printJson(result);
-          else print(checkedText(result, options.showCaddyfile ?? false));
+          else print(checkResultText(result, options.showCaddyfile ?? false));
           if (result.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
         });
       } catch (thrown) {

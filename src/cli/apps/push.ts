@@ -115,9 +115,9 @@ const divergedError = (commit: string, { name, branch }: LocalCheckout) =>
     },
   );
 
-function subdirectoryWarning({ root: top, subdirectory, composeFiles }: LocalCheckout): string {
+function subdirectoryWarning({ root, subdirectory, composeFiles }: LocalCheckout): string {
   const source = composeFiles.length > 0 ? `with ${composeFiles.join(' and ')}` : 'which has no compose file';
-  return `covey deploys the root of the repository, ${top}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from the subdirectory, list it under \`include\` in a compose.yaml in the root.`;
+  return `covey deploys the root of the repository, ${root}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from the subdirectory, list it under \`include\` in a compose.yaml in the root.`;
 }
 
 function warnAboutUncommitted({ uncommitted }: LocalCheckout, session: CliSession): void {

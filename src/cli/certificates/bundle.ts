@@ -53,10 +53,10 @@ export async function writeJoinBundle(options: JoinBundleOptions): Promise<strin
       hint: 'Set `--address` to the IPv4 address at which the other nodes reach the new node.',
     });
   const settings = settingsOf(options, await readSettings(options.like));
-  const { issueCertificate: issue } = await import('../../rpc/ca.ts');
+  const { issueCertificate } = await import('../../rpc/ca.ts');
   const tempDir = await mkdtemp(join(tmpdir(), 'covey-bundle-'));
   try {
-    await issue({ name, dir, out: tempDir, san: [options.address, ...san], role: 'peer' });
+    await issueCertificate({ name, dir, out: tempDir, san: [options.address, ...san], role: 'peer' });
     const texts = TLS_FILES.map(async (file) => `== ${file}\n${await readIfExists(join(tempDir, file))}`);
     const text = [
       `# Join bundle for ${name}. It contains the node's private key, so keep it secret.`,

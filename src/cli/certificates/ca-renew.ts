@@ -32,8 +32,8 @@ export function caRenewCommand(): Command {
     .option('--dir <dir>', 'read the CA from this directory', '.')
     .addHelpText('after', help)
     .action(async ({ dir }: { dir: string }) => {
-      const { openCertificateRenewer: openRenewer } = await import('../../rpc/ca.ts');
-      const renewer = await openRenewer(dir);
+      const { openCertificateRenewer } = await import('../../rpc/ca.ts');
+      const renewer = await openCertificateRenewer(dir);
       const renewed: z.output<typeof kvExportSchema> = [];
       const skipped: string[] = [];
       for (const entry of parseKvExport(await text(process.stdin))) {

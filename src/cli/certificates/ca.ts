@@ -58,8 +58,8 @@ export function caCommand(): Command {
     .action(
       async (name: string, options: Omit<IssueCertificateOptions, 'name' | 'now'>, subcommand: Command) => {
         const json = isJson(subcommand);
-        const { issueCertificate: issue } = await importCaModule();
-        const { cert, key } = await issue({ name, ...options });
+        const { issueCertificate } = await importCaModule();
+        const { cert, key } = await issueCertificate({ name, ...options });
         if (json) printJson({ cert, key });
         else print(`Wrote ${cert} and ${key}.`);
       },
@@ -82,8 +82,8 @@ export function caCommand(): Command {
     )
     .action(async (name: string, options: Omit<JoinBundleOptions, 'name'>, subcommand: Command) => {
       const json = isJson(subcommand);
-      const { writeJoinBundle: makeBundle } = await import('./bundle.ts');
-      const bundle = await makeBundle({ ...options, name });
+      const { writeJoinBundle } = await import('./bundle.ts');
+      const bundle = await writeJoinBundle({ ...options, name });
       if (json) printJson({ bundle });
       else
         print(

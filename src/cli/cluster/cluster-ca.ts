@@ -101,9 +101,9 @@ async function loadOperatorCertificate(dir: string): Promise<TlsMaterial> {
     throw thrown;
   });
   if (existing) return existing;
-  const { issueCertificate: issue } = await import('../../rpc/ca.ts');
+  const { issueCertificate } = await import('../../rpc/ca.ts');
   const user = userInfo().username;
   const name = /^[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/.test(user) ? user : 'operator';
-  await issue({ name, role: 'operator', dir, out: dir, force: true });
+  await issueCertificate({ name, role: 'operator', dir, out: dir, force: true });
   return loadTls(paths);
 }

@@ -60,8 +60,8 @@ function secureCommand(): Command {
     .argument('<machines...>', 'SSH destinations of all nodes, such as root@server1')
     .addHelpText('after', secureHelp)
     .action(async (targets: string[], _: object, command: Command) => {
-      const { secureCluster: secure } = await import('./secure.ts');
-      await interruptible((signal) => secure(targets, { json: isJson(command) }, signal));
+      const { secureCluster } = await import('./secure.ts');
+      await interruptible((signal) => secureCluster(targets, { json: isJson(command) }, signal));
     });
 }
 
@@ -85,8 +85,10 @@ function machineCommand(action: NodeSetupAction, description: string): Command {
     .option('--dry-run', 'inspect the machine and print the steps without changing anything')
     .action(async (target: string, _: object, command: Command) => {
       const options = command.optsWithGlobals<NodeSetupOptions>();
-      const { setUpNode: setUp } = await import('./set-up.ts');
-      await interruptible((signal) => setUp(action, target, { ...options, json: isJson(command) }, signal));
+      const { setUpNode } = await import('./set-up.ts');
+      await interruptible((signal) =>
+        setUpNode(action, target, { ...options, json: isJson(command) }, signal),
+      );
     });
 }
 

@@ -14,7 +14,7 @@ export const holdStep = defineCoordinatorStep({
   }),
   run: ({ hold }, { to: node, longer }, { step, signal }) =>
     hold({ node, from: step.node, ...(longer && { longer }) }, signal),
-  undo: ({ releaseHold: giveBack }, _action, signal) => giveBack(signal),
+  undo: ({ releaseHold }, _action, signal) => releaseHold(signal),
   // In a move, requests are held on another node, and need not wait for the undo of the old
   // master's other steps, because none of those changes data. If the app stays on its node they
   // must wait, because restoring a snapshot afterwards would discard the clients' writes.
@@ -27,9 +27,9 @@ export const holdStep = defineCoordinatorStep({
  */
 export const maintenanceStep = defineCoordinatorStep({
   schema: z.object({ kind: z.literal('maintenance'), on: z.boolean(), operation: z.string() }),
-  run: ({ maintenanceOf: maintained }, { on, operation }, { signal }) =>
-    maintained(operation)[on ? 'begin' : 'end'](signal),
-  undo: ({ maintenanceOf: maintained }, { operation }, signal) => maintained(operation).end(signal),
+  run: ({ maintenanceOf }, { on, operation }, { signal }) =>
+    maintenanceOf(operation)[on ? 'begin' : 'end'](signal),
+  undo: ({ maintenanceOf }, { operation }, signal) => maintenanceOf(operation).end(signal),
 });
 
 /**

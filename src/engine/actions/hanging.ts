@@ -57,7 +57,7 @@ export async function waitUntilHanging(
     samples =
       sample === undefined
         ? []
-        : [...samples.filter(({ containersKey: of }) => of === sample.containersKey), sample];
+        : [...samples.filter(({ containersKey }) => containersKey === sample.containersKey), sample];
     // Compare with the newest sample that is old enough.
     const baseline = samples.findLast(({ at }) => sample !== undefined && sample.at - at >= idle);
     if (sample !== undefined && baseline !== undefined) {

@@ -293,8 +293,7 @@ function createDeadline(timeoutMs: number): ReadinessDeadline {
       const healthDeadlines = containers
         .filter(({ state, health }) => state === 'running' && health === 'starting')
         .map(
-          ({ startedAt, healthTimeoutMs: healthWithin }) =>
-            elapsedMs + startedAt.getTime() + healthWithin - Date.now(),
+          ({ startedAt, healthTimeoutMs }) => elapsedMs + startedAt.getTime() + healthTimeoutMs - Date.now(),
         )
         .filter((due) => due > elapsedMs);
       if (healthDeadlines.length > 0) extendTo(Math.max(...healthDeadlines));

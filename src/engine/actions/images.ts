@@ -163,7 +163,7 @@ export const buildStep = defineNodeStep({
     // Do not pin again if nothing has changed, because the app may be running from this directory.
     if (
       others.length === 0 &&
-      Object.entries(declared).every(([service, { pinned: sealed }]) => sealed === nameOf(service)) &&
+      Object.entries(declared).every(([service, { pinned }]) => pinned === nameOf(service)) &&
       // An older peer may have pinned a tenant's release as if it were an operator's.
       tenantOfPinnedModel(await readPinnedModel(folder)) === owner
     )

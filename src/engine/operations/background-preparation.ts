@@ -16,17 +16,13 @@ export type LocalStepRunner = (title: string, action: Action) => Promise<unknown
  * those of `body`.
  */
 export async function prepareInBackground<T>(
-  {
-    node,
-    fenceWithoutLock: fenceOfNobody,
-    performerFor,
-  }: Pick<EngineContext, 'node' | 'fenceWithoutLock' | 'performerFor'>,
+  { node, fenceWithoutLock, performerFor }: Pick<EngineContext, 'node' | 'fenceWithoutLock' | 'performerFor'>,
   app: string,
   signal: AbortSignal,
   body: (step: LocalStepRunner) => Promise<T>,
 ): Promise<T> {
   const key = lockKey(app);
-  const fence = await fenceOfNobody(key, signal);
+  const fence = await fenceWithoutLock(key, signal);
   if (fence === undefined) throw new CoveyError('locked', `Another operation on ${app} is in progress.`);
   const performer = performerFor({ app, id: `prepare-${randomUUID()}`, fence });
   const options = { performer, onChange: () => undefined, signal };
@@ -36,7 +32,7 @@ export async function prepareInBackground<T>(
     );
   } catch (thrown) {
     // If the lock cannot be read, the original error is more useful.
-    const currentFence = await fenceOfNobody(key, signal).catch(() => fence);
+    const currentFence = await fenceWithoutLock(key, signal).catch(() => fence);
     if (currentFence === fence) throw thrown;
     throw new CoveyError('cancelled', `Cancelled: another operation on ${app} has started.`, {
       cause: thrown,

@@ -121,7 +121,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.acknowledge)]);
     const expected = { app, generation, nodes: liveMemberNames(await deps.members()) };
     const unconfirmed = await findUnconfirmedNodes(deps, expected, () => deadline);
-    unreachable = unconfirmed.flatMap(({ node, isUnreachable: isSilent }) => (isSilent ? [node] : []));
+    unreachable = unconfirmed.flatMap(({ node, isUnreachable }) => (isUnreachable ? [node] : []));
     const problems = describeUnconfirmedNodes(unconfirmed);
     // The message lists the nodes that do not serve the new generation yet, each with its reason.
     if (problems !== '') throw new CoveyError('unavailable', problems);

@@ -87,7 +87,7 @@ export function createRequestHold(
       const { node, from } = endpoints;
       const masters = [...new Set([from, node])];
       const failing = (await findUnconfirmed(generation, masters, [], signal)).filter(
-        ({ isUnreachable: isSilent }) => !isSilent,
+        ({ isUnreachable }) => !isUnreachable,
       );
       if (failing.length > 0) {
         const message = joinSentences([

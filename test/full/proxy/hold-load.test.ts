@@ -43,7 +43,7 @@ it('no request of a continuous load fails during a redeploy, a move and the move
     .poll(
       async () => {
         const lanes = await openDrillLanes(targets, { signal, probeIntervalMs: 0 });
-        for (const { client: asker } of lanes) asker.close();
+        for (const { client } of lanes) client.close();
         return lanes.length;
       },
       { timeout: 20_000 },

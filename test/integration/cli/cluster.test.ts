@@ -104,8 +104,8 @@ describe('the cluster CA', () => {
     expect(dir).toBe(join(directory, '.covey/authorities/office'));
     expect(await openClusterCa(dir)).toBeUndefined();
     const ca = await createClusterCa(dir, '10.0.0.1', 'internal');
-    const { digest, firstNodeAddress: first } = (await openClusterCa(dir)) ?? {};
-    expect({ digest, first }).toEqual({ digest: ca.digest, first: '10.0.0.1' });
+    const { digest, firstNodeAddress } = (await openClusterCa(dir)) ?? {};
+    expect({ digest, first: firstNodeAddress }).toEqual({ digest: ca.digest, first: '10.0.0.1' });
 
     const firstBundle = await ca.bundle(nodeAt('a', '10.0.0.1'), []);
     expect(firstBundle).toMatch(

@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => node.dispose());
 
 const closeLanes = (lanes: readonly DrillLane[]): number => {
-  for (const { client: asker } of lanes) asker.close();
+  for (const { client } of lanes) client.close();
   return lanes.length;
 };
 

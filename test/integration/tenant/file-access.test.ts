@@ -156,10 +156,10 @@ describe('the tenant policy for files that compose reads', () => {
 
   it('is necessary: without it, compose reads the outside file and exposes the secret', async () => {
     // This is the control for the cases above: it shows that compose really reads such a file.
-    const { createCompose: makeCompose } = await import('../../../src/docker/compose/compose.ts');
+    const { createCompose } = await import('../../../src/docker/compose/compose.ts');
     const { dir } = await import('./checkout-fixture.ts');
     await checkAsTenant({ 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env') });
-    const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
+    const compose = createCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
     expect(JSON.stringify(await compose.config(dir, 'x'))).toContain(SECRET);
   });
 });

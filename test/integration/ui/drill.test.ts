@@ -64,8 +64,8 @@ test('a drill reports when and through which node a request failed', async () =>
   const { failed, warnings } = await runDrill(async ([, node2]) => {
     if (!node2) return;
     node2.status = 503;
-    const { requestCount: seen } = node2;
-    await vi.waitFor(() => expect(node2.requestCount).toBeGreaterThan(seen + 5), 10_000);
+    const { requestCount } = node2;
+    await vi.waitFor(() => expect(node2.requestCount).toBeGreaterThan(requestCount + 5), 10_000);
     node2.status = 200;
   });
   expect(failed).toBeGreaterThan(0);

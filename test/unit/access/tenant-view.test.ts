@@ -16,8 +16,8 @@ test.each([
   'https://token@git.example.com/agency/shop',
   'https://bot:pass@git.example.com/agency/shop',
 ])('does not redact a repository that the tenant sent as %s, even without its credentials', (url) => {
-  const { redact: text } = createTenantView('agency', { apps: [foreignApp], nodes: [] }, `test\n${url}`);
+  const { redact } = createTenantView('agency', { apps: [foreignApp], nodes: [] }, `test\n${url}`);
   const hint = `covey secret set ${foreignApp.repo} key --branch test`;
-  expect(text(hint)).toBe(hint);
-  expect(text(foreignApp.name)).toBe('another app');
+  expect(redact(hint)).toBe(hint);
+  expect(redact(foreignApp.name)).toBe('another app');
 });

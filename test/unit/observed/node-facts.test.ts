@@ -12,11 +12,11 @@ const stateOf = (entries: Record<string, string | undefined>): NodeState => ({
 function makePublisher() {
   const entries: Record<string, string | undefined> = {};
   let writes = 0;
-  const { publish: tell } = createFactPublisher((key, value) => {
+  const { publish } = createFactPublisher((key, value) => {
     writes++;
     entries[key] = value;
   });
-  return { tell, read: () => publishedFactsOf(stateOf(entries)), writes: () => writes };
+  return { tell: publish, read: () => publishedFactsOf(stateOf(entries)), writes: () => writes };
 }
 
 const container = (name: string, state = 'running') => ({

@@ -106,17 +106,17 @@ test('each translation has as many placeholders as its English text', () => {
 test('uses French texts, dates and numbers if the browser prefers French to English', async () => {
   vi.stubGlobal('navigator', { languages: ['de', 'fr-CA', 'en'] });
   vi.resetModules();
-  const { t, translateTerm: word } = await import('../../../web/i18n.ts');
-  const { formatCount, formatDateTime: moment, formatSize: size } = await import('../../../web/format.ts');
+  const { t, translateTerm } = await import('../../../web/i18n.ts');
+  const { formatCount, formatDateTime, formatSize } = await import('../../../web/format.ts');
   vi.unstubAllGlobals();
   expect(t('Nodes')).toBe('Nœuds');
-  expect(t('{} from {} to {}', word('move'), 'node1', 'node2')).toBe('déplacement de node1 à node2');
+  expect(t('{} from {} to {}', translateTerm('move'), 'node1', 'node2')).toBe('déplacement de node1 à node2');
   expect([formatCount(0, 'app'), formatCount(1, 'day'), formatCount(2, 'day')]).toEqual([
     '0 application',
     '1 jour',
     '2 jours',
   ]);
-  expect(size(1536)).toBe('1,5 Ko');
-  expect(moment(Date.UTC(2026, 7, 1, 12))).toContain('août');
-  expect(word('what nobody knows')).toBe('what nobody knows');
+  expect(formatSize(1536)).toBe('1,5 Ko');
+  expect(formatDateTime(Date.UTC(2026, 7, 1, 12))).toContain('août');
+  expect(translateTerm('what nobody knows')).toBe('what nobody knows');
 });
