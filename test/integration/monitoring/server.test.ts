@@ -85,7 +85,7 @@ describe('the metrics server on loopback', () => {
 
   test('responds with 500 and logs an error if the metrics cannot be collected', async () => {
     const { said, logger } = createRecordingLogger();
-    const broken = { ...populatedState, told: undefined as never };
+    const broken = { ...populatedState, facts: undefined as never };
     const { url } = await startMetricsServer({ picture: broken, logger });
     expect((await fetch(`${url}/metrics`)).status).toBe(500);
     expect((await fetch(`${url}/healthz`)).status).toBe(200);

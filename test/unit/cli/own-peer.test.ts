@@ -11,7 +11,7 @@ import type { PeerTarget } from '../../../src/rpc/dial.ts';
 
 /** Simulates a node whose own peer is down, and a healthy node2. */
 vi.mock('../../../src/rpc/connection.ts', () => ({
-  connect: ({ name }: PeerTarget) => ({
+  connectToPeer: ({ name }: PeerTarget) => ({
     call: async () => {
       if (name !== 'node2') throw new CoveyError('unavailable', 'its peer is down');
       return { status: 'SERVING', findings: [], files: [], refused: [], differs: false };

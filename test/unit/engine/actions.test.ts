@@ -69,7 +69,9 @@ it.each<[string, Partial<Container>, string]>([
   ],
 ])('the health step fails for a container that %s', async (_, container, message) => {
   const engine = {
-    containers: async () => [{ id: 'c1', name: 'web', startedAt: new Date(), healthWithin: 0, ...container }],
+    containers: async () => [
+      { id: 'c1', name: 'web', startedAt: new Date(), healthTimeoutMs: 0, ...container },
+    ],
     logs: async () => 'no such table\n',
   };
   const actions = actionsWith({

@@ -80,7 +80,7 @@ describe('the node gauges', () => {
     for (const overrides of [{ replicatedAt: 0 }, { replicatedTo: '' }, { intervalMs: 0 }]) {
       const state = {
         ...populatedState,
-        told: { ...populatedState.facts, volumes: [{ ...volume, ...overrides }] },
+        facts: { ...populatedState.facts, volumes: [{ ...volume, ...overrides }] },
       };
       expect(
         await scrape(

@@ -52,13 +52,13 @@ beforeEach(async () => {
   const folder = deployDirectory(of('n2').root, APP, record as Parameters<typeof deployDirectory>[2]);
   const file = `${node.folder}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
   const secret = { path: file, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false };
-  const sealed = {
+  const pinnedModel = {
     services: { web: { image: 'web', volumes: [{ type: 'volume', source: 'data', target: '/data' }] } },
     volumes: { data: { name: VOLUME, driver: 'ours' } },
     'x-covey-secrets': { files: [secret], secrets: {}, services: {} },
   };
   await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, PINNED_FILE), JSON.stringify(sealed));
+  await writeFile(join(folder, PINNED_FILE), JSON.stringify(pinnedModel));
   await writeFile(join(folder, 'compose.yaml'), 'services: {}');
   await cluster.set({ keep: '1m:2m' });
 });

@@ -13,7 +13,7 @@ import type { createBackupCluster } from './backup-cluster.ts';
 
 type Cluster = Awaited<ReturnType<typeof createBackupCluster>>;
 
-interface Sealed {
+interface PinnedFile {
   volumes: { data: { driver_opts: { device: string } } };
 }
 
@@ -70,7 +70,7 @@ export async function verifyingNode(
     logs: async () => docker.fault,
   } as unknown as Engine;
   const up = async (folder: string) => {
-    const read = (await readPinnedModel(folder)) as Sealed;
+    const read = (await readPinnedModel(folder)) as PinnedFile;
     const { device } = read.volumes.data.driver_opts;
     docker.secret = await readFile(`${secrets.folder}/${COPY_PROJECT}/0-0-444/key`, 'utf8');
     if (docker.fault === '')

@@ -38,10 +38,10 @@ it('replaces pulled and built images with pinned tags, and records the declared 
   });
   const both = { isNamed: true, isBuilt: true };
   expect(declaredImagesOf(pinned, 'shop')).toEqual({
-    built: { name: 'shop-built', isNamed: false, isBuilt: true, sealed: 'kept:1' },
-    named: { name: 'house/web:1', ...both, sealed: 'kept:2' },
-    pulled: { name: 'redis:7', ...both, isBuilt: false, sealed: 'kept:3' },
-    tool: { name: 'busybox', ...both, isBuilt: false, sealed: undefined },
+    built: { name: 'shop-built', isNamed: false, isBuilt: true, pinned: 'kept:1' },
+    named: { name: 'house/web:1', ...both, pinned: 'kept:2' },
+    pulled: { name: 'redis:7', ...both, isBuilt: false, pinned: 'kept:3' },
+    tool: { name: 'busybox', ...both, isBuilt: false, pinned: undefined },
   });
   expect(unpinModel(pinned)).toEqual({
     ...model,

@@ -95,7 +95,7 @@ describe('a healthcheck that allows more time than health.timeout', () => {
     const startedAt = new Date();
     const since = () => Date.now() - startedAt.getTime();
     const db = { id: 'db', name: 'db', state: 'running', startedAt, healthTimeoutMs: 900, restarts: 0 };
-    const web = { ...db, id: 'web', name: 'web', healthWithin: 0 };
+    const web = { ...db, id: 'web', name: 'web', healthTimeoutMs: 0 };
     const containers = async () => [
       { ...db, health: since() < healthyAfter ? 'starting' : 'healthy' },
       { ...web, health: since() < healthyAfter + settled ? 'starting' : 'healthy' },

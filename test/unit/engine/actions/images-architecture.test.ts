@@ -14,7 +14,7 @@ it('rebuilds an image of another architecture that is already on the node', asyn
     build,
     did: calls,
     said: reported,
-    seals: pins,
+    pins,
   } = await createFakeNode({
     ...release,
     architectures,
@@ -27,7 +27,7 @@ it('rebuilds an image of another architecture that is already on the node', asyn
 });
 
 it('rebuilds an image of another architecture that another node sent', async () => {
-  const { build, seals: pins } = await createFakeNode({
+  const { build, pins } = await createFakeNode({
     ...release,
     architectures,
     given: [retainedName(FOREIGN)],
@@ -37,7 +37,7 @@ it('rebuilds an image of another architecture that another node sent', async () 
 });
 
 it("fails on a slave that needs the master's own image of another architecture", async () => {
-  const { build, seals: pins } = await createFakeNode({
+  const { build, pins } = await createFakeNode({
     ...release,
     architectures,
     given: [retainedName(FOREIGN)],
@@ -55,7 +55,7 @@ it('uses an image of another architecture if the service sets that platform', as
   const {
     build,
     did: calls,
-    seals: pins,
+    pins,
   } = await createFakeNode({
     ...release,
     architectures,
@@ -87,7 +87,7 @@ it.each([
     const {
       build,
       did: calls,
-      seals: pins,
+      pins,
     } = await createFakeNode({ ...release, architectures, names, given: [retainedName(FOREIGN)] });
     await build({ ids: { web: FOREIGN }, ...step, ...source });
     expect(calls).not.toContain('build web');

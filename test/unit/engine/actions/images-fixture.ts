@@ -66,7 +66,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
   const said: string[] = [];
   /** The pulls, builds and transfers that have happened. */
   const did: string[] = [];
-  const seals: PinOptions[] = [];
+  const pins: PinOptions[] = [];
   const file = join(folder, PINNED_FILE);
   const isUsed = (id: string) => containers.some(({ imageId }) => imageId === id);
   const tag = (name: string, id: string) => {
@@ -80,7 +80,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
   };
   /** A pinned release has nothing to pull or build. */
   const chosen = (services: readonly string[] = Object.keys(declared)) => {
-    if (existsSync(file)) throw new CoveyError('failed', 'the folder is sealed');
+    if (existsSync(file)) throw new CoveyError('failed', 'the directory is pinned');
     return services;
   };
 
@@ -128,13 +128,13 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
             isNamed: image !== null,
             isBuilt: image === null,
             platform: setup.platform,
-            sealed: pin?.images[service],
+            pinned: pin?.images[service],
           },
         ]),
       );
     },
     pin: async (_dir: string, _project: string, pin: PinOptions) => {
-      seals.push(pin);
+      pins.push(pin);
       // Record the tenant, as a real pinned file does.
       const source = pin.tenant && { 'x-covey-source': { images: {}, tenant: { name: pin.tenant.name } } };
       await writeFile(file, JSON.stringify({ ...pin, ...source }));
@@ -207,7 +207,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     here,
     said,
     did,
-    seals,
+    pins,
     run: (each: Action) => actions.run(each, options),
     build: (more: Partial<Build> = {}) => actions.run(action(more), options),
     undoBuild: (result: unknown, more: Partial<Build> = {}) => actions.undo(action(more), result, options),

@@ -17,12 +17,7 @@ const bothImages = { web: retainedName(WEB), db: retainedName(DB) };
 
 describe('the build step', () => {
   it('pins the images that it built and pulled, even if another app reuses their names right after', async () => {
-    const {
-      build,
-      did: calls,
-      seals: pins,
-      names,
-    } = await createFakeNode({ ...buildable, isNameTaken: true });
+    const { build, did: calls, pins, names } = await createFakeNode({ ...buildable, isNameTaken: true });
     expect(await build()).toEqual({
       images: { 'shop-web': WEB, 'db:7': DB },
       services: { web: WEB, db: DB },
@@ -31,7 +26,7 @@ describe('the build step', () => {
       added: [retainedName(WEB), retainedName(DB)],
     });
     expect(calls).toEqual(['pull db:7', 'build web']);
-    expect(pins).toEqual([{ images: bothImages, logBounds: undefined }]);
+    expect(pins).toEqual([{ images: bothImages, logLimits: undefined }]);
     expect([names.get(retainedName(WEB)), names.get(retainedName(DB))]).toEqual([WEB, DB]);
     expect(names.get('shop-web')).toBe(OTHER_APP_IMAGE);
   });
@@ -43,14 +38,14 @@ describe('the build step', () => {
   });
 
   it("pins the addresses of a service's members, except for nodes that Consul no longer lists", async () => {
-    const { build, seals: pins } = await createFakeNode(buildable);
+    const { build, pins } = await createFakeNode(buildable);
     await build({ members: { services: ['db'], nodes: ['n1', 'n2', 'n3'] } });
     const addresses = { n1: '10.0.0.1', n2: '10.0.0.2' };
     expect(pins[0]?.members).toEqual({ services: ['db'], node: 'n1', nodes: ['n1', 'n2', 'n3'], addresses });
   });
 
   it('reuses images by name, as plans and journals of version 0.1.0 specify them', async () => {
-    const { build, did: calls, seals: pins } = await createFakeNode({ ...buildable, nameless: [OLD] });
+    const { build, did: calls, pins } = await createFakeNode({ ...buildable, nameless: [OLD] });
     const reuse = { 'shop-web': OLD, gone: 'sha256:9' };
     expect(await build({ reuse })).toMatchObject({ services: { web: OLD, db: DB } });
     expect(calls).toEqual(['pull db:7']);
@@ -58,11 +53,7 @@ describe('the build step', () => {
   });
 
   it('prefers image IDs by service to those by name', async () => {
-    const {
-      build,
-      did: calls,
-      seals: pins,
-    } = await createFakeNode({ ...buildable, nameless: [OLD, WEB, DB] });
+    const { build, did: calls, pins } = await createFakeNode({ ...buildable, nameless: [OLD, WEB, DB] });
     const result = await build({ reuse: { 'shop-web': OLD, 'db:7': DB }, ids: { web: WEB } });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
     expect(calls).toEqual([]);
@@ -74,7 +65,7 @@ describe('the build step', () => {
       build,
       undoBuild,
       did: calls,
-      seals: pins,
+      pins,
       names,
     } = await createFakeNode({
       ...buildable,
@@ -94,7 +85,7 @@ describe('the build step', () => {
       build,
       did: calls,
       said: reported,
-      seals: pins,
+      pins,
     } = await createFakeNode({ ...buildable, nameless: [DB] });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
@@ -126,7 +117,7 @@ describe('the build step', () => {
     const {
       build,
       did: calls,
-      seals: pins,
+      pins,
     } = await createFakeNode({ ...buildable, registry, nameless: [DB], ...more });
     const built = build({ ids, giver: 'n1', giverOnly: true });
     if (message === '') await expect(built).resolves.toMatchObject({ services: { web: WEB, db: DB } });
@@ -144,7 +135,7 @@ describe('the build step', () => {
       build,
       did: calls,
       said: reported,
-      seals: pins,
+      pins,
     } = await createFakeNode({ ...buildable, nameless: [DB], given: null });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
@@ -153,7 +144,7 @@ describe('the build step', () => {
   });
 
   it('builds only the selected services, and also pins the unchanged ones', async () => {
-    const { build, did: calls, seals: pins } = await createFakeNode({ ...buildable, nameless: [DB] });
+    const { build, did: calls, pins } = await createFakeNode({ ...buildable, nameless: [DB] });
     expect(await build({ services: ['web'], ids: { db: DB } })).toMatchObject({
       services: { web: WEB, db: DB },
     });
@@ -161,7 +152,7 @@ describe('the build step', () => {
     expect(pins[0]?.images).toEqual(bothImages);
     const additional = await createFakeNode(buildable);
     expect(await additional.build({ services: ['web'] })).toMatchObject({ services: { web: WEB } });
-    expect(additional.seals[0]?.images).toEqual({ web: retainedName(WEB) });
+    expect(additional.pins[0]?.images).toEqual({ web: retainedName(WEB) });
   });
 
   it('does not pull an image that is on the node if only missing images are requested', async () => {
@@ -172,7 +163,7 @@ describe('the build step', () => {
 });
 
 it('fails before pinning if an image is neither on the node nor pulled', async () => {
-  const { build, seals: pins } = await createFakeNode({ ...buildable, registry: {} });
+  const { build, pins } = await createFakeNode({ ...buildable, registry: {} });
   await expect(build()).rejects.toMatchObject({
     code: 'not-found',
     message: 'Image db:7 of service db is not on this node, and its `pull_policy` prevents a pull.',
@@ -182,7 +173,7 @@ it('fails before pinning if an image is neither on the node nor pulled', async (
 });
 
 it('leaves a release that is pinned to the same images unchanged, and pins it again for other images', async () => {
-  const { build, did: calls, seals: pins, folder, ...rest } = await createFakeNode(buildable);
+  const { build, did: calls, pins, folder, ...rest } = await createFakeNode(buildable);
   const { services } = (await build()) as { services: Record<string, string> };
   calls.length = 0;
   // The app may be running from this directory.
@@ -236,7 +227,7 @@ it.each<[string, FakeNodeOptions['logBounds'], boolean]>([
 ])(
   'with the logging driver %s and the log limits %j, pins the limits: %s',
   async (driver, logLimits, hasLimits) => {
-    const { build, seals: pins } = await createFakeNode({ ...buildable, driver, logBounds: logLimits });
+    const { build, pins } = await createFakeNode({ ...buildable, driver, logBounds: logLimits });
     await build();
     expect(pins.map((pin) => pin.logLimits)).toEqual([hasLimits ? logLimits : undefined]);
   },
@@ -248,7 +239,7 @@ it('pins an app for the tenant in the step, or otherwise for the tenant in the r
     [undefined, 'alice'],
     [undefined, undefined],
   ]) {
-    const { build, seals: pins } = await createFakeNode({
+    const { build, pins } = await createFakeNode({
       ...buildable,
       ...(recorded && { owner: recorded }),
     });
@@ -273,7 +264,7 @@ it('a Docker without a build policy builds only for operators, but still pulls f
 });
 
 it("pins a release again for its tenant if an older peer pinned it as an operator's", async () => {
-  const { build, seals: pins } = await createFakeNode(buildable);
+  const { build, pins } = await createFakeNode(buildable);
   // Pin it as an older version would, which ignores the owner.
   const { services } = (await build()) as { services: Record<string, string> };
   for (let i = 0; i < 2; i++) await build({ ids: services, owner: 'alice' });

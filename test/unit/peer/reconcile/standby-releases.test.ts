@@ -29,7 +29,7 @@ const isMaster = ([view]: readonly ClusterView[]) =>
  * @param fetchResult the parts that a fetch delivers, or the error that it throws
  */
 async function slave(
-  without: readonly ('folder' | '.git' | 'seal' | 'one service' | 'images' | 'architecture')[] = [],
+  without: readonly ('folder' | '.git' | 'pinned file' | 'one service' | 'images' | 'architecture')[] = [],
   fetchResult: CoveyError | 'all' | 'nothing' = 'all',
   source: { architecture?: string } = { architecture: 's390x' },
 ) {
@@ -42,7 +42,7 @@ async function slave(
     await mkdir(join(directory, '.git'), { recursive: true });
     const services = { web: { image: 'a' }, db: { image: 'b' } };
     const images = { web: IMAGE, ...(has('one service') && { db: IMAGE }) };
-    if (has('seal'))
+    if (has('pinned file'))
       await writePinnedModel(directory, 'shop', pinModel({ services }, { images, logLimits: undefined }));
   };
   if (has('folder')) await make();
@@ -91,7 +91,7 @@ async function slave(
   return { reconcile, fetched, published, warnings, queries };
 }
 
-it.each(['folder', '.git', 'seal', 'one service', 'images', 'architecture'] as const)(
+it.each(['folder', '.git', 'pinned file', 'one service', 'images', 'architecture'] as const)(
   'a slave fetches a release with a missing part: %s',
   async (part) => {
     const { reconcile, fetched, published } = await slave([part]);

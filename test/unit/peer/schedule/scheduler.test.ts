@@ -164,7 +164,7 @@ describe('the scheduler', () => {
     const [shop, blog, free] = [blockingJob('shop'), blockingJob('blog'), blockingJob('free')];
     shop.task.subject = { app: 'shop' };
     blog.task.subject = { app: 'blog' };
-    Object.assign(free.task, { about: { app: 'shop' }, givesWay: false });
+    Object.assign(free.task, { subject: { app: 'shop' }, givesWay: false });
     change([shop.task, blog.task, free.task]);
     await expect.poll(() => [blog.log, free.log]).toEqual([['begin'], ['begin']]);
     expect(shop.log).toEqual([]);
