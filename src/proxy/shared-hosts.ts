@@ -66,7 +66,10 @@ export function nextHostOwners(
     for (const host of hostsOfPart(app)) {
       const owner = appIn(now, changed.get(host) ?? owners.get(host));
       if (owner === undefined || owner.master === app.master) continue;
-      const wereTogether = oldMaster(app) !== undefined && oldMaster(app) === oldMaster(owner);
+      // An app that only now claims the host must not take it from its owner.
+      const old = appIn(before, app.name);
+      const wereTogether =
+        old !== undefined && old.master === oldMaster(owner) && hostsOfPart(old).includes(host);
       if (wereTogether && rank(app) > rank(owner)) changed.set(host, app.name);
     }
   }

@@ -176,3 +176,13 @@ it("leaves the live configuration of other apps unchanged for any mutation of on
     { numRuns: 1_000 },
   );
 }, 120_000);
+
+it("does not give another app's host to an app that adds the host while it moves", async () => {
+  const [app, host] = ['alpha_master.11111', 'gamma.example.com'];
+  const { live, apply } = node();
+  await apply(apps);
+  const moved = { ...apps.get(app), master: 'n2', ip: '192.0.2.8', domains: ['alpha.example.com', host] };
+  await apply(new Map(apps).set(app, moved));
+  expect(live.map.get('alpha.example.com')).toBe('node-n2');
+  expect(live.map.get(host)).toBe('node-n1');
+});
