@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { openDrillLanes } from '../../../src/drill/lanes.ts';
 import { type DrillLoadOptions, startDrillLoad } from '../../../src/drill/load.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
@@ -6,7 +6,11 @@ import { faults, PAGE, respondWith, startSite, useServers } from './servers.ts';
 
 useServers();
 
-const signal = AbortSignal.timeout(60_000);
+let signal: AbortSignal;
+beforeEach(() => {
+  signal = AbortSignal.timeout(60_000);
+});
+
 const CONNECTION_KINDS = [
   'http, kept connection',
   'http, new connection',
