@@ -20,10 +20,10 @@ const CHOSEN = [
  * `--mode=short`, unless it is given file names.
  */
 const LONG = [
-  'backups/full-store',
-  'backups/images',
-  'backups/restic',
-  'backups/store-errors',
+  'handlers/backups/restic/full-store',
+  'handlers/backups/contents/images',
+  'handlers/backups/restic/restic',
+  'handlers/backups/restic/store-errors',
   'cli/access',
   'cli/app',
   'cli/cluster',
@@ -52,8 +52,8 @@ const LONG = [
   'handlers/apps/tenant',
   'handlers/backups/create-backup',
   'handlers/backups/cluster-backup',
-  'handlers/backups/verify',
-  'handlers/backups/upkeep',
+  'handlers/backups/verification/verify',
+  'handlers/backups/store/upkeep',
   'peer/busy-peers',
   'peer/check',
   'peer/cli',

@@ -1,13 +1,13 @@
 import type { PushedBranch } from '../app/pushed.ts';
-import type { AppBackup } from '../backups/backup.ts';
-import type { ClusterBackups } from '../backups/cluster-data.ts';
-import type { BackupStore } from '../backups/store.ts';
 import type { Claims } from '../consul/claims.ts';
 import type { ConsulEvents } from '../consul/events.ts';
 import type { EngineContext, EngineTimeouts } from '../engine/context.ts';
 import type { LoadsReply } from '../generated/covey/v1/LoadsReply.ts';
 import type { Vault } from '../secrets/vault.ts';
 import type { VolumeEntry } from '../volumes/read-path.ts';
+import type { AppBackup } from './backups/backup.ts';
+import type { ClusterBackups } from './backups/contents/cluster-data.ts';
+import type { BackupStore } from './backups/store/store.ts';
 import type { Membership } from './nodes/membership.ts';
 import type { Memory } from './status/memory.ts';
 import type { ProblemTimes } from './status/problem-times.ts';

@@ -13,14 +13,14 @@ import {
   TOKEN_PREFIX,
   USER_PREFIX,
 } from '../../app/keys.ts';
-import { backupsUntil } from '../../backups/backup.ts';
-import { recordBackupOutcome } from '../../backups/backup-state.ts';
-import type { ClusterBackup, ClusterData } from '../../backups/cluster-data.ts';
-import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from '../../backups/store.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
+import { backupsUntil } from './backup.ts';
+import { recordBackupOutcome } from './backup-state.ts';
+import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';
+import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from './store/store.ts';
 
 type ClusterDeps = Pick<Deps, 'backups' | 'kv' | 'vault' | 'logger'>;
 

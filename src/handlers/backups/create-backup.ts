@@ -2,9 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { volumesBackedUp } from '../../app/definition/backup.ts';
 import { projectOf } from '../../app/identity.ts';
 import { releaseImageIds } from '../../app/releases.ts';
-import { recordBackupOutcome, recordUploadStart } from '../../backups/backup-state.ts';
-import type { BackupContents, SavedBackup } from '../../backups/contents.ts';
-import { noBackupStore } from '../../backups/store.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
@@ -21,7 +18,10 @@ import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { planOnMaster } from '../apps/on-master.ts';
 import { assertMasterAlive } from '../apps/placement.ts';
 import type { Deps } from '../deps.ts';
+import { recordBackupOutcome, recordUploadStart } from './backup-state.ts';
+import type { BackupContents, SavedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
+import { noBackupStore } from './store/store.ts';
 
 type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 

@@ -1,8 +1,8 @@
-import { backupsUntil } from '../../backups/backup.ts';
-import type { BackupState } from '../../backups/backup-state.ts';
 import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
+import { backupsUntil } from './backup.ts';
+import type { BackupState } from './backup-state.ts';
 
 /**
  * Handles `Backups`, which lists the backups of one app or the newest backup of each app, with the

@@ -1,8 +1,8 @@
-import type { BackupContents } from '../../backups/contents.ts';
-import type { VerifyBackupCopy } from '../../backups/verification-state.ts';
 import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { BackupContents } from './contents/contents.ts';
+import type { VerifyBackupCopy } from './verification/verification-state.ts';
 
 type Peer = RpcHandlers['Peer'];
 type Report = (percent: number, detail: string) => void;

@@ -1,13 +1,13 @@
 import { backupIntervalMs } from '../../app/definition/backup.ts';
 import { msOutsideHours } from '../../app/hours.ts';
 import { parseDeployDate } from '../../app/record.ts';
-import type { BackupState, LastBackups } from '../../backups/backup-state.ts';
-import { CLUSTER_APP_NAME } from '../../backups/store.ts';
-import type { UpkeepState } from '../../backups/upkeep-state.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from '../status/reasons.ts';
+import type { BackupState, LastBackups } from './backup-state.ts';
+import { CLUSTER_APP_NAME } from './store/store.ts';
+import type { UpkeepState } from './store/upkeep-state.ts';
 
 /** A single failure may be transient, so a backup is reported as failing only after this many. */
 const FAILURE_THRESHOLD = 2;

@@ -1,12 +1,12 @@
-import { type BackupContents, loadedBackupSchema, savedBackupSchema } from '../../backups/contents.ts';
+import { STEP_IDLE_TIMEOUT_MS as idle, readStepResult } from '../../engine/operations/remote-steps.ts';
+import type { PeerClient } from '../../rpc/peer-client.ts';
+import { type BackupContents, loadedBackupSchema, savedBackupSchema } from './contents/contents.ts';
 import {
   VERIFICATION_PHASES,
   type VerificationPhase,
   type VerifyBackupCopy,
   verificationResultSchema,
-} from '../../backups/verification-state.ts';
-import { STEP_IDLE_TIMEOUT_MS as idle, readStepResult } from '../../engine/operations/remote-steps.ts';
-import type { PeerClient } from '../../rpc/peer-client.ts';
+} from './verification/verification-state.ts';
 
 /** Uploads and downloads backups on a node. `node-handlers.ts` has the handlers for these calls. */
 export function remoteBackups(client: PeerClient): BackupContents {

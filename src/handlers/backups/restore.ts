@@ -2,8 +2,6 @@ import { projectOf } from '../../app/identity.ts';
 import { parseMoment } from '../../app/moment.ts';
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
-import { type AppBackup, backupSnapshotNames } from '../../backups/backup.ts';
-import type { LoadedBackup } from '../../backups/contents.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
@@ -22,6 +20,8 @@ import { assertMasterAlive } from '../apps/placement.ts';
 import type { Deps } from '../deps.ts';
 import { fullSnapshotName, resolveReplaceableVolumes } from '../volumes/app-volumes.ts';
 import { restoreSnapshotsHandler } from '../volumes/restore.ts';
+import { type AppBackup, backupSnapshotNames } from './backup.ts';
+import type { LoadedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
 
 /**

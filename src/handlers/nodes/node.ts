@@ -1,5 +1,3 @@
-import type { BackupContents } from '../../backups/contents.ts';
-import type { VerifyBackupCopy } from '../../backups/verification-state.ts';
 import type { ServedRoutes } from '../../cluster/served.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -12,6 +10,8 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Purger } from '../../volumes/purge.ts';
 import type { readVolumePath } from '../../volumes/read-path.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
+import type { BackupContents } from '../backups/contents/contents.ts';
+import type { VerifyBackupCopy } from '../backups/verification/verification-state.ts';
 import type { Deps } from '../deps.ts';
 import type { SecretKeyDeps } from '../secrets/key-handler.ts';
 import type { CheckLocalImages } from '../status/outdated.ts';

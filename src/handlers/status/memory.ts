@@ -1,10 +1,10 @@
 import type { Follow } from '../../app/follow.ts';
-import type { BackupState } from '../../backups/backup-state.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { ObservedLease } from '../../lease/observer.ts';
 import type { Fact } from '../../observed/facts.ts';
+import type { BackupState } from '../backups/backup-state.ts';
 
 /** This peer's cached state of the cluster, from gossip and from Consul. Reading it never waits. */
 export interface Memory {

@@ -1,8 +1,8 @@
-import type { BackupState } from '../../backups/backup-state.ts';
-import { CLUSTER_APP_NAME } from '../../backups/store.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import type { BackupState } from '../backups/backup-state.ts';
 import { backupProblems } from '../backups/problems.ts';
+import { CLUSTER_APP_NAME } from '../backups/store/store.ts';
 import { balancedRows } from './services.ts';
 
 // The state of backups and quorum members for the metrics, by the same rules as `covey status`.

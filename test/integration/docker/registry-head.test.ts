@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createRegistry } from '../../../src/docker/images/registry.ts';
 import { parseDigestReference } from '../../../src/docker/images/registry-head.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { listen, signal } from '../backups/stores.ts';
+import { listen, signal } from '../handlers/backups/restic/stores.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;
 const MANIFEST = `/v2/team/shop/manifests/${DIGEST}`;

@@ -2,19 +2,22 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identify } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { appBackupsOf } from '../../../../src/backups/backup.ts';
-import { type BackupContents, createBackupContents } from '../../../../src/backups/contents.ts';
-import { createRestic } from '../../../../src/backups/restic.ts';
-import { clusterTag, createBackupStore } from '../../../../src/backups/store.ts';
 import type { AcquireLock } from '../../../../src/consul/lock.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { appBackupsOf } from '../../../../src/handlers/backups/backup.ts';
+import {
+  type BackupContents,
+  createBackupContents,
+} from '../../../../src/handlers/backups/contents/contents.ts';
 import { backupHandler } from '../../../../src/handlers/backups/create-backup.ts';
 import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/node-handlers.ts';
+import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
+import { clusterTag, createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { runCommand } from '../../../../src/lib/command.ts';

@@ -2,14 +2,14 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { parseBackupState } from '../../../../src/backups/backup-state.ts';
-import { createClusterBackups } from '../../../../src/backups/cluster-data.ts';
-import { createRestic } from '../../../../src/backups/restic.ts';
-import { createBackupStore } from '../../../../src/backups/store.ts';
+import { parseBackupState } from '../../../../src/handlers/backups/backup-state.ts';
 import {
   backupClusterHandler,
   restoreClusterHandler,
 } from '../../../../src/handlers/backups/cluster-backup.ts';
+import { createClusterBackups } from '../../../../src/handlers/backups/contents/cluster-data.ts';
+import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
+import { createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

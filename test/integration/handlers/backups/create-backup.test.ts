@@ -1,6 +1,6 @@
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { parseBackupState } from '../../../../src/backups/backup-state.ts';
+import { parseBackupState } from '../../../../src/handlers/backups/backup-state.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { disk, useDisk } from '../../../support/disk-fixture.ts';
 import { APP, createBackupCluster, MEMORY, VOLUME } from './backup-cluster.ts';

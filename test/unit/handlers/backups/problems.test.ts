@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { LastBackups } from '../../../../src/backups/backup-state.ts';
-import type { VerificationState } from '../../../../src/backups/verification-state.ts';
+import type { LastBackups } from '../../../../src/handlers/backups/backup-state.ts';
 import { backupProblems, verificationProblems } from '../../../../src/handlers/backups/problems.ts';
+import type { VerificationState } from '../../../../src/handlers/backups/verification/verification-state.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 
 const DAY_MS = 86_400_000;

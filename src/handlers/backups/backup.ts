@@ -1,0 +1,89 @@
+import { parseMoment } from '../../app/moment.ts';
+import { parseRetention } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import { selectExpiredSnapshots } from '../../volumes/retention.ts';
+import { FROM_BACKUP_LABEL, formatSnapshotName } from '../../volumes/snapshot-name.ts';
+import type { ResticSnapshot } from './restic/restic.ts';
+import { type BackupStoreSettings, clusterTag } from './store/store.ts';
+
+/** A backup of one app, derived from a restic snapshot. */
+export interface AppBackup {
+  app: string;
+  id: string;
+  /** When its data was captured, in unix milliseconds. */
+  at: number;
+  /** The node that uploaded it. */
+  node: string;
+  bytes?: number | undefined;
+  /** The full names of the volumes that it contains. */
+  volumes: string[];
+}
+
+/** Starts each tag that names an image which an app's backup needs. */
+export const IMAGE_TAG_PREFIX = 'image:';
+
+/** Selects this cluster's app backups from a list of restic snapshots. */
+export function appBackupsOf(
+  snapshots: readonly ResticSnapshot[],
+  settings: Pick<BackupStoreSettings, 'cluster'>,
+): AppBackup[] {
+  const ownTag = clusterTag(settings);
+  return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
+    // Peers of older versions treat the first tag as the app's name, whatever follows it.
+    const app = tags.find((tag) => tag !== ownTag && !tag.startsWith(IMAGE_TAG_PREFIX));
+    if (app === undefined || !tags.includes(ownTag)) return [];
+    const volumes = paths.flatMap((path) => /\/volumes\/([^/]+)$/.exec(path)?.[1] ?? []);
+    return [{ app, id, at, node, bytes, volumes }];
+  });
+}
+
+/**
+ * Returns the backups created at or before `at`, which has the format of `--at`. Returns all
+ * backups if `at` is empty.
+ * @throws CoveyError `invalid`
+ */
+export function backupsUntil<T extends Pick<AppBackup, 'at'>>(backups: readonly T[], at: string): T[] {
+  const until = at === '' ? Number.POSITIVE_INFINITY : parseMoment(at, Date.now()) / 1_000;
+  return backups.filter((each) => each.at <= until);
+}
+
+/**
+ * Returns why this node's clock cannot be trusted to determine the age of these volumes' backups,
+ * or null if it can be trusted.
+ */
+export type BackupClockCheck = (volumes: readonly string[]) => string | null;
+
+/**
+ * Returns the IDs of the backups that the retention pattern `keep` does not cover. They never
+ * include the newest backup, or the verified one, whose time is `proven`.
+ * @throws CoveyError `refused` if there are expired backups and `doubt` gives a reason to distrust
+ * the clock
+ */
+export function expiredBackupIds(
+  backups: readonly Pick<AppBackup, 'id' | 'at'>[],
+  { keep, proven, doubt }: { keep: string; proven?: number | undefined; doubt: string | null },
+): string[] {
+  const defaults = { volume: '', kind: 'plain', mark: null, subvolume: { readonly: true } } as const;
+  const candidates = backups.map(({ id, at }) => ({ ...defaults, name: id, at: at * 1_000 }));
+  const isProtected = (id: string) => backups.some((each) => each.id === id && each.at === proven);
+  const ids = selectExpiredSnapshots(candidates, {
+    ages: parseRetention(keep),
+    now: Date.now(),
+    isProtected,
+  });
+  if (ids.length === 0 || doubt === null) return ids;
+  throw new CoveyError(
+    'refused',
+    joinSentences([`This node cannot determine the age of the backups: ${doubt}`]),
+    {
+      hint: 'See docs/guides/retention.md, "Clocks".',
+    },
+  );
+}
+
+/**
+ * Returns the names of the snapshots that a node creates when it downloads the backup's volumes.
+ */
+export const backupSnapshotNames = ({ volumes, at }: Pick<AppBackup, 'volumes' | 'at'>): string[] =>
+  volumes.map((volume) => formatSnapshotName(volume, at * 1_000, FROM_BACKUP_LABEL));

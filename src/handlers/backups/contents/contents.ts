@@ -1,0 +1,375 @@
+import { mkdir, readdir, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { z } from 'zod';
+import { excludedBackupPaths } from '../../../app/definition/backup.ts';
+import { validSiteHosts } from '../../../app/definition/sites.ts';
+import { APP_PREFIX, RELEASES_PREFIX } from '../../../app/keys.ts';
+import { type AppRecord, deployDirectory, parseRecord, recordSchema } from '../../../app/record.ts';
+import { parseReleases } from '../../../app/releases.ts';
+import type { Kv } from '../../../consul/kv.ts';
+import type { ImageRegistry } from '../../../docker/images/registry.ts';
+import { archiveGitDir } from '../../../docker/release-cleanup.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import { pathExists } from '../../../lib/files.ts';
+import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
+import { createWarning, warningFields } from '../../../lib/warnings.ts';
+import type { CaddyStorage } from '../../../proxy/certificates/storage.ts';
+import type { Vault } from '../../../secrets/vault.ts';
+import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
+import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
+import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../../volumes/store.ts';
+import { type AppBackup, appBackupsOf, type BackupClockCheck, backupSnapshotNames } from '../backup.ts';
+import type { Repository, Restic, ResticOptions } from '../restic/restic.ts';
+import { createBackupRetention } from '../store/retention.ts';
+import { type BackupStore, type BackupStoreSettings, clusterTag } from '../store/store.ts';
+import { createBackupImages, releaseImagesSchema } from './images.ts';
+import { withMemoryDirectory } from './in-memory.ts';
+
+const MEGABYTE = 1_000_000;
+
+/**
+ * Names of working directories in the volume store. An upload uses the prefix and the app's name.
+ * The directory for a download has the name that backups use for their volumes.
+ */
+const UPLOAD_DIR_PREFIX = 'of-';
+const DOWNLOAD_DIR = 'volumes';
+
+/** The file `app.json` of a backup. */
+const appFileSchema = z.object({
+  version: z.literal(1),
+  app: z.string(),
+  record: recordSchema,
+  /** Missing in backups that older versions created. */
+  images: releaseImagesSchema.optional(),
+});
+
+const certificateSchema = z.object({
+  issuer: z.string(),
+  host: z.string(),
+  certificate: z.string(),
+  key: z.string(),
+  metadata: z.string(),
+});
+
+export interface BackupContentsDeps {
+  node: string;
+  kv: Pick<Kv, 'get'>;
+  vault: Pick<Vault, 'list' | 'find' | 'open' | 'set'>;
+  store: Pick<VolumeStore, 'root' | 'snapshotPath' | 'snapshots'>;
+  /** The directory that contains all release directories. */
+  deployRoot: string;
+  certificates: Pick<CaddyStorage, 'certificates' | 'store'>;
+  restic: Restic;
+  backupStore: Pick<BackupStore, 'open'>;
+  /** A directory on an in-memory file system, because secrets are written to it. */
+  memory: string;
+  engine: Parameters<typeof createBackupImages>[0]['engine'];
+  registry: Pick<ImageRegistry, 'has' | 'pull'>;
+  doubt: BackupClockCheck;
+}
+
+/** The result of uploading a backup. */
+export const savedBackupSchema = z.object({
+  app: z.string(),
+  id: z.string(),
+  at: z.number(),
+  node: z.string(),
+  bytes: z.number(),
+  volumes: z.array(z.string()),
+  /** Warnings for the caller. The data is backed up despite them. */
+  warnings: z.array(z.string()),
+  warningDetails: warningDetailsSchema,
+});
+
+export type SavedBackup = z.output<typeof savedBackupSchema>;
+
+/** The result of downloading a backup: everything other than volumes, if it was requested. */
+export const loadedBackupSchema = z.object({
+  record: recordSchema.optional(),
+  /** The names of the secrets that were missing and have been restored. */
+  secrets: z.array(z.string()),
+  /** The images that the release ran. They are on this node only if they were requested. */
+  images: releaseImagesSchema.optional(),
+  warnings: z.array(z.string()).optional(),
+  warningDetails: warningDetailsSchema,
+});
+
+export type LoadedBackup = z.output<typeof loadedBackupSchema>;
+
+/**
+ * Uploads and downloads app backups from this node's disk. The restic snapshot has this layout:
+ *
+ *     app.json             the app's record, and the images that it runs
+ *     volumes/FULL_NAME/   each replicated volume
+ *     release/APP-ID/      the release directory, with the commit
+ *     secrets/NAME         the value of each secret
+ *     certificates.json    the certificates of the app's sites, with their keys
+ *
+ * Images that no registry has are stored separately: see `BackupImages`.
+ */
+export interface BackupContents {
+  /** Uploads a backup. The uploads of a node run one at a time. Errors: those of `Restic`. */
+  save(
+    input: {
+      app: string;
+      snapshots: readonly string[];
+      at: number;
+      /** Maps the ID of each image that the release pulled to its name in the registry. */
+      pulled?: Readonly<Record<string, string>>;
+    },
+    options: Required<ResticOptions>,
+  ): Promise<SavedBackup>;
+  /**
+   * Downloads the given volumes as safety snapshots, unless these already exist. With `whole`, it
+   * also restores everything else that the app needs and the cluster no longer has. That includes
+   * the app's images if `images` is set. Errors: `not-found`.
+   */
+  load(
+    input: { app: string; id: string; volumes: readonly string[]; whole: boolean; images?: boolean },
+    options: Required<ResticOptions>,
+  ): Promise<LoadedBackup>;
+}
+
+export function createBackupContents(deps: BackupContentsDeps): BackupContents {
+  const { node, kv, vault, store, deployRoot, certificates, restic, backupStore, memory } = deps;
+  const workRoot = join(store.root, 'backups');
+  const locked = createKeyedLock();
+  const retention = createBackupRetention(deps);
+
+  async function clear(name: string): Promise<void> {
+    const directory = join(workRoot, name);
+    for (const volume of (await pathExists(directory)) ? await readdir(directory) : [])
+      if (await isSubvolume(join(directory, volume))) await deleteSubvolume(join(directory, volume));
+    await rm(directory, { recursive: true, force: true });
+  }
+
+  /** Deletes the working directories that a crashed peer left behind, to free their space. */
+  async function sweep(): Promise<void> {
+    const names = (await pathExists(workRoot)) ? await readdir(workRoot) : [];
+    for (const name of names)
+      if (name === DOWNLOAD_DIR || name.startsWith(UPLOAD_DIR_PREFIX)) await clear(name);
+  }
+  const swept = sweep().catch(() => undefined); // `onDisk` retries the cleanup and reports a failure
+
+  /** Runs `work` with a directory for subvolumes in the volume store, and deletes it afterwards. */
+  async function onDisk<T>(name: string, work: (directory: string) => Promise<T>): Promise<T> {
+    await swept;
+    await clear(name);
+    const directory = join(workRoot, name);
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    try {
+      return await work(directory);
+    } finally {
+      await clear(name);
+    }
+  }
+
+  const images = createBackupImages({
+    ...deps,
+    onDisk: (name, work) => onDisk(`${UPLOAD_DIR_PREFIX}${name}`, work),
+  });
+
+  /**
+   * Returns the images of the current release. A restore rebuilds or pulls any that are unknown.
+   */
+  async function imagesOf(app: string, { deploy_id: id }: AppRecord, signal: AbortSignal) {
+    const key = `${RELEASES_PREFIX}${app}`;
+    const entry = await kv.get(key, { signal, consistent: true });
+    const none = { node, ids: {} };
+    try {
+      const all = entry ? parseReleases(key, entry.value) : [];
+      return all.find(({ record }) => record.deploy_id === id)?.images ?? none;
+    } catch {
+      return none; // the next deploy rewrites the unreadable key and reports that
+    }
+  }
+
+  async function writeSecrets(directory: string, app: string, record: AppRecord, signal: AbortSignal) {
+    const holder = { app, owner: record.owner };
+    await mkdir(join(directory, 'secrets'));
+    for (const name of (await vault.list(holder, signal)).keys()) {
+      const stored = await vault.find({ ...holder, name }, signal);
+      if (stored === undefined) continue; // removed concurrently
+      const value = await vault.open({ ...holder, name }, stored, signal);
+      await writeFile(join(directory, 'secrets', name), value, { mode: 0o600 });
+    }
+  }
+
+  async function ownBackups(
+    repository: Repository,
+    settings: BackupStoreSettings,
+    app: string,
+    signal: AbortSignal,
+  ) {
+    return appBackupsOf(await restic.list(repository, signal, `${app},${clusterTag(settings)}`), settings);
+  }
+
+  const save: BackupContents['save'] = async ({ app, snapshots, at, pulled = {} }, { signal, report }) => {
+    const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
+    if (entry === undefined)
+      throw new CoveyError('not-found', `There is no app ${app}.`, {
+        hint: 'Run `covey apps` to list the apps.',
+      });
+    const record = parseRecord(app, entry.value);
+    const release = deployDirectory(deployRoot, app, record);
+    return onDisk(`${UPLOAD_DIR_PREFIX}${app}`, async (volumes) => {
+      // The copies have the same paths in every backup, and no purge deletes them during the
+      // upload.
+      const names = snapshots.map((snapshot) => assertSnapshotName(snapshot).volume);
+      for (const [index, snapshot] of snapshots.entries())
+        await snapshotSubvolume(store.snapshotPath(snapshot), join(volumes, names[index] ?? ''), {
+          readonly: true,
+          signal,
+        });
+      report(-1, 'waiting for other backups on this node');
+      const work = () =>
+        withMemoryDirectory({ node, memory, name: app }, async (directory) => {
+          const { settings, repository } = await backupStore.open(signal);
+          const imagesRequest = {
+            app,
+            owner: record.owner || undefined,
+            images: await imagesOf(app, record, signal),
+            pulled,
+          };
+          const savedImages = await images.save({ settings, repository }, imagesRequest, { signal, report });
+          const appFile = { version: 1, app, record, images: savedImages.images };
+          await writeFile(join(directory, 'app.json'), `${JSON.stringify(appFile, null, 2)}\n`);
+          const certificateList = await certificates.certificates(validSiteHosts(app, record));
+          await writeFile(join(directory, 'certificates.json'), JSON.stringify(certificateList), {
+            mode: 0o600,
+          });
+          await writeSecrets(directory, app, record, signal);
+          await symlink(volumes, join(directory, 'volumes'));
+          await symlink(deployRoot, join(directory, 'release'));
+          const hasRelease = await pathExists(release);
+          const paths = [
+            ...['app.json', 'certificates.json', 'secrets'],
+            ...names.map((volume) => join('volumes', volume)),
+            ...(hasRelease ? [join('release', basename(release))] : []),
+          ];
+          const previous = await ownBackups(repository, settings, app, signal);
+          const parent = previous.findLast((backup) => backup.node === node)?.id;
+          const tags = [app, clusterTag(settings), ...savedImages.tags];
+          const root = join(await realpath(directory), 'volumes');
+          const exclude = excludedBackupPaths(record).map((path) => join(root, path));
+          const { limit } = settings;
+          const input = { folder: directory, paths, exclude, host: node, tags, at, parent, limit };
+          const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
+          report(100, `${(sent / MEGABYTE).toFixed(1)} MB of new data`);
+          const message = `${node} does not have the files of the release, so a restore fetches them from git.`;
+          const warnings = [
+            ...(hasRelease ? [] : [createWarning('backup-lacks-release', { node, message })]),
+            ...savedImages.warnings,
+            ...(await retention.afterBackup(app, signal)),
+          ];
+          return { app, id, at, node, bytes, volumes: names, ...warningFields(warnings) };
+        });
+      return locked('store', () => retention.retryIfFull(app, work, { signal, report }), signal);
+    });
+  };
+
+  /**
+   * Downloads the volumes whose snapshots are missing. Snapshots are created only from complete
+   * data.
+   */
+  async function loadVolumes(
+    repository: Repository,
+    backup: AppBackup,
+    options: Required<ResticOptions>,
+  ): Promise<void> {
+    const { signal, report } = options;
+    const names = backupSnapshotNames(backup);
+    const existing = new Set((await store.snapshots()).map(({ name }) => name));
+    const missing = names.filter((name) => !existing.has(name)).map((name) => assertSnapshotName(name));
+    if (missing.length === 0) return;
+    // Restic recreates the directories above the volumes.
+    await onDisk(DOWNLOAD_DIR, async (directory) => {
+      for (const { volume } of missing) await createSubvolume(join(directory, volume), { signal });
+      const include = missing.map(({ volume }) => `/volumes/${volume}`);
+      report(-1, `${((backup.bytes ?? 0) / MEGABYTE).toFixed(0)} MB`);
+      await restic.load(repository, { id: backup.id, include, into: workRoot }, options);
+      for (const { volume, name } of missing)
+        await snapshotSubvolume(join(directory, volume), store.snapshotPath(name), {
+          readonly: true,
+          signal,
+        });
+    });
+  }
+
+  /**
+   * Restores everything that the app needs other than its data. Existing items are not overwritten.
+   */
+  async function loadRest(
+    { repository, settings }: { repository: Repository; settings: BackupStoreSettings },
+    { app, id, withImages }: AppBackup & { withImages: boolean },
+    options: Required<ResticOptions>,
+  ): Promise<LoadedBackup> {
+    const { signal } = options;
+    return withMemoryDirectory({ node, memory, name: app }, async (directory) => {
+      const include = ['/app.json', '/certificates.json', '/secrets'];
+      await restic.load(repository, { id, include, into: directory }, options);
+      const appFile = appFileSchema.parse(JSON.parse(await readFile(join(directory, 'app.json'), 'utf8')));
+      const { record } = appFile;
+      const holder = { app, owner: record.owner };
+      const present = await vault.list(holder, signal);
+      const secrets = (await readdir(join(directory, 'secrets'))).filter((name) => !present.has(name));
+      for (const name of secrets) {
+        const value = await readFile(join(directory, 'secrets', name));
+        await vault.set({ ...holder, name }, value, 'covey: restore', signal);
+      }
+      const certificatesJson = await readFile(join(directory, 'certificates.json'), 'utf8');
+      for (const each of z.array(certificateSchema).parse(JSON.parse(certificatesJson)))
+        await certificates.store(each);
+      await loadRelease(
+        repository,
+        { id, release: basename(deployDirectory(deployRoot, app, record)) },
+        options,
+      );
+      const imageFields = appFile.images && { images: appFile.images };
+      if (!withImages || appFile.images === undefined) return { record, secrets, ...imageFields };
+      const imagesRequest = { app, owner: record.owner || undefined, images: appFile.images };
+      const { warnings } = await images.load({ repository, settings }, imagesRequest, options);
+      return { record, secrets, ...imageFields, ...warningFields(warnings) };
+    });
+  }
+
+  /** Stores the commit with the archived commits of earlier releases, where a fetch finds it. */
+  async function loadRelease(
+    repository: Repository,
+    { id, release }: { id: string; release: string },
+    options: Required<ResticOptions>,
+  ): Promise<void> {
+    // A peer deletes leftover directories with such a name when it starts.
+    const into = join(deployRoot, `.${release}.cloning-00000000`);
+    try {
+      await restic.load(repository, { id, include: [`/release/${release}/.git`], into }, options);
+      const git = join(into, 'release', release, '.git');
+      if (await pathExists(git)) await archiveGitDir(deployRoot, git);
+    } finally {
+      await rm(into, { recursive: true, force: true });
+    }
+  }
+
+  return {
+    save: (input, options) => locked(`app ${input.app}`, () => save(input, options), options.signal),
+
+    // Downloads and uploads use separate locks, so that a restore does not wait for a backup.
+    load: ({ app, id, volumes, whole: includesApp, images: withImages = false }, options) => {
+      const work = async () => {
+        const { signal } = options;
+        const { settings, repository } = await backupStore.open(signal);
+        const backup = (await ownBackups(repository, settings, app, signal)).find((each) => each.id === id);
+        if (backup === undefined)
+          throw new CoveyError('not-found', `The backup ${id} of ${app} no longer exists.`, {
+            hint: `Run \`covey backups ${app}\` to list its backups.`,
+          });
+        const requested = { ...backup, volumes: backup.volumes.filter((volume) => volumes.includes(volume)) };
+        await loadVolumes(repository, requested, options);
+        if (!includesApp) return { secrets: [] };
+        return loadRest({ repository, settings }, { ...backup, withImages }, options);
+      };
+      return locked('load', work, options.signal);
+    },
+  };
+}

@@ -1,0 +1,31 @@
+import { mkdir, rm, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CoveyError } from '../../../lib/errors.ts';
+
+/** The `statfs` types of the in-memory file systems `tmpfs` and `ramfs`. */
+const IN_MEMORY_FS_TYPES = [0x01021994, 0x858458f6];
+
+/**
+ * Runs `work` with an in-memory directory for secret data, and deletes the directory afterwards.
+ * Errors: `refused` if `memory` is on a disk.
+ */
+export async function withMemoryDirectory<T>(
+  { node, memory, name }: { node: string; memory: string; name: string },
+  work: (directory: string) => Promise<T>,
+): Promise<T> {
+  const directory = join(memory, 'covey-backups', name);
+  await rm(directory, { recursive: true, force: true });
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  try {
+    if (IN_MEMORY_FS_TYPES.includes((await statfs(directory)).type)) return await work(directory);
+    throw new CoveyError(
+      'refused',
+      `${memory} on ${node} is not an in-memory file system, so secrets would be written to disk.`,
+      {
+        hint: `Run \`mount -t tmpfs tmpfs ${memory}\` on ${node}.`,
+      },
+    );
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}

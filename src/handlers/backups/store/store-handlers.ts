@@ -1,0 +1,33 @@
+import { formatHours, parseHoursChange } from '../../../app/hours.ts';
+import type { BackupStoreReply } from '../../../generated/covey/v1/BackupStoreReply.ts';
+import type { RpcHandlers } from '../../../rpc/handler.ts';
+import type { Deps } from '../../deps.ts';
+import type { BackupStoreSettings } from './store.ts';
+
+/**
+ * Handles `BackupStore`, which returns the store's settings without its password or credentials.
+ */
+export function backupStoreHandler({
+  backups,
+}: Pick<Deps, 'backups'>): RpcHandlers['Cluster']['BackupStore'] {
+  return async (_, { signal }) => replyOf(await backups.find(signal));
+}
+
+export function setBackupStoreHandler({
+  backups,
+  logger,
+}: Pick<Deps, 'backups' | 'logger'>): RpcHandlers['Cluster']['SetBackupStore'] {
+  return async ({ limit, between, zone, ...change }, { signal, caller }) => {
+    const hours = parseHoursChange(between, zone);
+    const settings = await backups.set({ ...change, limit, hours }, caller.name, signal);
+    const { url, every, prove, keep } = settings;
+    logger.info({ url, every, prove, keep, by: caller.name }, 'Configured the backup store');
+    return { ...replyOf(settings), warnings: settings.warnings };
+  };
+}
+
+function replyOf(settings: BackupStoreSettings | undefined): BackupStoreReply {
+  if (settings === undefined) return {};
+  const { url, every, prove, keep, limit, hours, changed, by } = settings;
+  return { url, every, prove, keep, limit, between: hours ? formatHours(hours) : '', changed, by };
+}

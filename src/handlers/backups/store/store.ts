@@ -1,0 +1,289 @@
+import { randomUUID } from 'node:crypto';
+import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { type Hours, hoursSchema } from '../../../app/hours.ts';
+import { BACKUP_STORE_KEY, parseKeyValue } from '../../../app/keys.ts';
+import type { Kv } from '../../../consul/kv.ts';
+import { parseInterval, parseRetention } from '../../../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { Vault } from '../../../secrets/vault.ts';
+import { assertBackupStoreUrl } from '../restic/repository.ts';
+import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
+import { resticFailureOf } from '../restic/restic-errors.ts';
+
+/** The value of `covey/backup-store`: the settings of the backup store, without its secrets. */
+const settingsSchema = z.looseObject({
+  url: z.string(),
+  /** This cluster's ID in the repository. It keeps other clusters from claiming these backups. */
+  cluster: z.string(),
+  /** The name of the secret that contains the password and the store's credentials. */
+  secret: z.string(),
+  /** The interval between two backups of an app, or `off` for manual backups only. */
+  every: z.string(),
+  /** The interval at which each app's newest backup is verified, or `off` for manual runs only. */
+  prove: z.string().default('off'),
+  /** The retention pattern, in the same format as for snapshots. */
+  keep: z.string(),
+  /** When `keep` was last changed, in unix milliseconds. A change triggers a prune. */
+  keepChanged: z.number().optional(),
+  /** The maximum upload rate of a node in KiB per second, or 0 for no limit. */
+  limit: z.number(),
+  /** The hours in which scheduled backups may start. If unset, they start at any time. */
+  hours: hoursSchema.nullish(),
+  /** When the settings were last changed, in unix milliseconds, and by whom. */
+  changed: z.number(),
+  by: z.string(),
+});
+
+export type BackupStoreSettings = z.output<typeof settingsSchema>;
+
+const secretSchema = z.object({ password: z.string(), credentials: z.record(z.string(), z.string()) });
+
+/** By default, backups are manual and are retained for a year. */
+const DEFAULT_SETTINGS = { every: 'off', prove: 'off', keep: '1d:1w:4w:1y', limit: 0 };
+
+/**
+ * The app name under which the cluster stores its own secrets and backups. It cannot collide with
+ * an app, because every app name contains a dot.
+ */
+export const CLUSTER_APP_NAME = 'covey';
+
+/** Starts the tag that distinguishes a cluster's backups from those of other clusters. */
+const CLUSTER_TAG_PREFIX = 'cluster:';
+
+export const clusterTag = ({ cluster }: Pick<BackupStoreSettings, 'cluster'>): string =>
+  `${CLUSTER_TAG_PREFIX}${cluster}`;
+
+/** Tags the backups of Consul's data. Not `clusterTag`, which identifies the backups of apps. */
+export const consulDataTag = ({ cluster }: Pick<BackupStoreSettings, 'cluster'>): string =>
+  `settings:${cluster}`;
+
+export interface BackupStoreChange {
+  /** If empty, the URL, the password and the credentials are unchanged. */
+  url: string;
+  password: string;
+  credentials: Readonly<Record<string, string>>;
+  /** If `every`, `prove` or `keep` is empty, that setting is unchanged. */
+  every: string;
+  prove: string;
+  keep: string;
+  /** If undefined, the limit is unchanged. */
+  limit: number | undefined;
+  /** If undefined, the hours are unchanged. Null removes them. */
+  hours?: Hours | null | undefined;
+  /** Takes over the backups of another cluster as this cluster's own. */
+  adopt: boolean;
+}
+
+/** Reads and changes the configuration of the cluster's backup store. */
+export interface BackupStore {
+  find(signal: AbortSignal): Promise<BackupStoreSettings | undefined>;
+  /**
+   * Returns the settings and the repository with its secrets. Errors: `refused` if no store is set.
+   */
+  open(signal: AbortSignal): Promise<{ settings: BackupStoreSettings; repository: Repository }>;
+  /**
+   * Changes the settings. A new URL takes effect only after a test write, and its repository is
+   * created if necessary. A store that has this cluster's backups is accepted with a warning if it
+   * is full or locked, and with `adopt` if it rejects writes for any reason.
+   * Errors: those of `Restic`; `refused` for the repository of another cluster, `conflict` if the
+   * settings were changed concurrently.
+   */
+  set(
+    change: BackupStoreChange,
+    by: string,
+    signal: AbortSignal,
+  ): Promise<BackupStoreSettings & { warnings: string[] }>;
+}
+
+/** @throws CoveyError `invalid` */
+export const parseBackupStoreSettings = (value: string): BackupStoreSettings =>
+  parseKeyValue(
+    BACKUP_STORE_KEY,
+    value,
+    settingsSchema,
+    'Correct the key. Or delete it, which discards the backup settings, and run `covey backup-store URL --adopt`.',
+  );
+
+export const noBackupStore = (): CoveyError =>
+  new CoveyError('refused', 'No backup store is configured.', {
+    hint: 'Run `covey backup-store URL` to configure one.',
+  });
+
+/** @param workDir the directory for the file that the test write uploads */
+export function createBackupStore(deps: {
+  node: string;
+  kv: Pick<Kv, 'get' | 'cas'>;
+  vault: Pick<Vault, 'find' | 'open' | 'set' | 'remove'>;
+  restic: Restic;
+  workDir: string;
+}): BackupStore {
+  const { node, kv, vault, restic, workDir } = deps;
+
+  async function read(signal: AbortSignal) {
+    const entry = await kv.get(BACKUP_STORE_KEY, { signal, consistent: true });
+    return { index: entry?.modifyIndex ?? 0, settings: entry && parseBackupStoreSettings(entry.value) };
+  }
+
+  async function repositoryFor(settings: BackupStoreSettings, signal: AbortSignal): Promise<Repository> {
+    const secretId = { app: CLUSTER_APP_NAME, name: settings.secret };
+    try {
+      const stored = await vault.find(secretId, signal);
+      if (stored === undefined) throw new CoveyError('not-found', 'The secret is missing.');
+      const value = await vault.open(secretId, stored, signal);
+      return { url: settings.url, ...secretSchema.parse(JSON.parse(value.toString())) };
+    } catch (thrown) {
+      const { code, message } = asCoveyError(thrown);
+      if (code !== 'invalid' && code !== 'not-found') throw thrown;
+      throw new CoveyError(code, `Cannot read the password of the backup store from Consul: ${message}`, {
+        hint: `Set it again with \`covey backup-store ${settings.url}\`.`,
+      });
+    }
+  }
+
+  /** Writes a small snapshot, which tests write access and tags the repository with the cluster. */
+  async function testWrite(repository: Repository, cluster: string, signal: AbortSignal): Promise<void> {
+    await mkdir(workDir, { recursive: true, mode: 0o700 });
+    const directory = await mkdtemp(join(workDir, 'try-'));
+    try {
+      await writeFile(join(directory, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
+      const source = { folder: directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
+      const options = { signal, lockWaitMs: 0, isProbe: true };
+      await restic.save(repository, { ...source, tags: [`${CLUSTER_TAG_PREFIX}${cluster}`] }, options);
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
+  }
+
+  /** Opens or creates the repository, and returns the ID that the cluster has in it. */
+  async function prepareRepository(
+    repository: Repository,
+    { own: ownId, adopt }: { own: string | undefined; adopt: boolean },
+    signal: AbortSignal,
+  ): Promise<{ cluster: string; warnings: string[] }> {
+    // Restic would create the directory, possibly inside the peer's container, where it would not
+    // last.
+    if (repository.url.startsWith('/') && !(await isDirectory(repository.url)))
+      throw new CoveyError('not-found', `The peer on ${node} cannot find the directory ${repository.url}.`, {
+        hint: `Create it and mount it into the peer's container on every node. See docs/guides/backups.md, "Store types and credentials".`,
+      });
+    const exists = await restic.exists(repository, signal);
+    if (!exists) await restic.create(repository, signal);
+    const snapshots = exists ? await restic.list(repository, signal) : [];
+    const others = snapshots.filter(({ tags }) =>
+      tags.some((tag) => tag.startsWith(CLUSTER_TAG_PREFIX) && tag !== `${CLUSTER_TAG_PREFIX}${ownId}`),
+    );
+    const last = others.at(-1);
+    if (last && !adopt) {
+      const when = new Date(last.at).toISOString().slice(0, 10);
+      throw new CoveyError(
+        'refused',
+        `${repository.url} contains backups of another cluster. The newest one was created on ${when} by its node ${last.host}.`,
+        {
+          hint: 'Use another URL. If that cluster no longer exists, or to restore its apps in this cluster, use `--adopt` to take over its backups.',
+        },
+      );
+    }
+    const cluster =
+      last?.tags.find((tag) => tag.startsWith(CLUSTER_TAG_PREFIX))?.slice(CLUSTER_TAG_PREFIX.length) ??
+      ownId ??
+      randomUUID();
+    try {
+      await testWrite(repository, cluster, signal);
+      return { cluster, warnings: [] };
+    } catch (thrown) {
+      const kind = resticFailureOf(thrown)?.kind;
+      const hasBackups = snapshots.some(({ tags }) => tags.includes(`${CLUSTER_TAG_PREFIX}${cluster}`));
+      if (!hasBackups || kind === undefined || !(adopt || kind === 'full' || kind === 'locked')) throw thrown;
+      const { message } = asCoveyError(thrown);
+      return { cluster, warnings: [`Backups can be restored, but a test write failed: ${message}`] };
+    }
+  }
+
+  return {
+    find: async (signal) => (await read(signal)).settings,
+
+    open: async (signal) => {
+      const { settings } = await read(signal);
+      if (settings) return { settings, repository: await repositoryFor(settings, signal) };
+      throw noBackupStore();
+    },
+
+    set: async (change, by, signal) => {
+      const { url, password, credentials, every, prove: verifyInterval, keep, limit, hours, adopt } = change;
+      for (const interval of [every, verifyInterval]) if (interval !== '') parseInterval(interval);
+      if (keep !== '') parseRetention(keep);
+      const { settings: old, index } = await read(signal);
+      if (url === '' && old === undefined) throw noBackupStore();
+      const warnings: string[] = [];
+      let location = old && { url: old.url, cluster: old.cluster, secret: old.secret };
+      if (url !== '') {
+        assertBackupStoreUrl(url);
+        assertCredentials(password, credentials);
+        const prepared = await prepareRepository(
+          { url, password, credentials },
+          { own: old?.cluster, adopt },
+          signal,
+        );
+        warnings.push(...prepared.warnings);
+        // The secret gets a new name, so the current one stays valid until the settings refer to
+        // this one.
+        const secret = `backups-${randomUUID()}`;
+        const value = Buffer.from(JSON.stringify({ password, credentials }));
+        await vault.set({ app: CLUSTER_APP_NAME, name: secret }, value, by, signal);
+        location = { url, cluster: prepared.cluster, secret };
+      }
+      const next = settingsSchema.parse({
+        ...DEFAULT_SETTINGS,
+        ...old,
+        ...location,
+        changed: Date.now(),
+        by,
+        ...(every !== '' && { every }),
+        ...(verifyInterval !== '' && { prove: verifyInterval }),
+        ...(keep !== '' && { keep }),
+        ...(keep !== '' && old && keep !== old.keep && { keepChanged: Date.now() }),
+        ...(limit !== undefined && { limit }),
+        ...(hours !== undefined && { hours }),
+      });
+      const isSet = await kv.cas(BACKUP_STORE_KEY, JSON.stringify(next, null, 2), index, signal);
+      const unused = isSet === undefined ? next.secret : old?.secret;
+      if (unused !== undefined && url !== '')
+        await vault.remove({ app: CLUSTER_APP_NAME, name: unused }, signal);
+      if (isSet !== undefined) return { ...next, warnings };
+      throw new CoveyError('conflict', 'The settings of the backup store were changed concurrently.', {
+        hint: 'Run `covey backup-store` to see the current settings, then try again.',
+      });
+    },
+  };
+}
+
+const isDirectory = (path: string): Promise<boolean> =>
+  stat(path).then(
+    (stats) => stats.isDirectory(),
+    () => false, // a path that is inaccessible for any reason cannot store backups
+  );
+
+/** @throws CoveyError `invalid` */
+function assertCredentials(password: string, credentials: Readonly<Record<string, string>>): void {
+  if (password.length < 8)
+    throw new CoveyError('invalid', 'The password of the backup store must have at least 8 characters.', {
+      hint: 'Generate one with `openssl rand -hex 32`. Store it outside the cluster, because no backup can be read without it.',
+    });
+  const { RESTIC_CACERT: ca } = credentials;
+  if (ca !== undefined && !/^\/[^,]+$/.test(ca))
+    throw new CoveyError('invalid', '`RESTIC_CACERT` must be the absolute path of one file.', {
+      hint: 'Copy the PEM file to /etc/covey on every node, and use that path.',
+    });
+  const names: readonly string[] = BACKUP_STORE_CREDENTIALS;
+  const unknown = Object.keys(credentials).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  throw new CoveyError(
+    'invalid',
+    `${JSON.stringify(unknown.slice(0, 100))} is not a supported backup store credential.`,
+    {
+      hint: `Use only these variables: RESTIC_PASSWORD, ${names.join(', ')}.`,
+    },
+  );
+}

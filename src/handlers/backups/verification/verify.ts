@@ -1,0 +1,181 @@
+import { BACKUP_VERIFICATION_LOCK } from '../../../app/keys.ts';
+import type { ExistingRecord } from '../../../cluster/records.ts';
+import { findApp, loadRecords } from '../../../cluster/records.ts';
+import { liveMemberNames } from '../../../cluster/view.ts';
+import { describeLockHolder } from '../../../consul/lock-holder.ts';
+import { streamMessages, withHeartbeat } from '../../../engine/operations/progress.ts';
+import { commonRequestFields, type OperationRequest } from '../../../engine/operations/request.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { joinSentences } from '../../../lib/output-block.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning, readWarnings, warningProgress } from '../../../lib/warnings.ts';
+import type { RpcHandlers } from '../../../rpc/handler.ts';
+import type { Deps } from '../../deps.ts';
+import { remoteTestRestore } from '../remote.ts';
+import { noBackupStore } from '../store/store.ts';
+import {
+  recordVerificationOutcome,
+  VERIFICATION_PHASES,
+  type VerificationPhase,
+  type VerificationResult,
+} from './verification-state.ts';
+
+type VerifyOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
+
+/**
+ * Handles `ProveBackup`, which restores an app's newest backup into a copy and checks that the copy
+ * responds.
+ */
+export function proveBackupHandler(deps: Deps): RpcHandlers['Cluster']['ProveBackup'] {
+  return ({ app, wait }, call) =>
+    streamMessages(async (emit) => {
+      const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
+      await verifyNewestBackup(deps, name, commonRequestFields(call, { wait, planOnly: false }, emit));
+    });
+}
+
+/**
+ * Verifies an app's newest backup with a test restore on one node. Only one verification runs in
+ * the cluster at a time. It does not need the app's lock, because it does not touch the app. The
+ * outcome is recorded for `covey status`.
+ */
+export async function verifyNewestBackup(
+  deps: Deps,
+  app: string,
+  options: VerifyOptions,
+): Promise<VerificationResult> {
+  const { signal, emit, by } = options;
+  if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
+  const lock = await acquireVerificationLock(deps, app, options);
+  const lockedSignal = AbortSignal.any([signal, lock.signal]);
+  try {
+    const existing = findApp(await loadRecords(deps.kv, lockedSignal), app);
+    const backup = (await deps.backups.list(app, lockedSignal)).at(-1);
+    if (backup === undefined)
+      throw new CoveyError('not-found', `There is no backup of ${app} yet.`, {
+        hint: `Run \`covey backup ${app}\` to create one.`,
+      });
+    const result = await verifyOnAnyNode(deps, existing, backup.id, { ...options, signal: lockedSignal });
+    for (const warning of readWarnings(result)) emit(warningProgress(app, warning));
+    await recordVerificationOutcome(deps.kv, app, { ...result, at: backup.at });
+    deps.logger.info({ app, by, ...result }, 'Verified the newest backup with a test restore');
+    emit({ outcome: { app, elapsedMs: result.took } });
+    return result;
+  } catch (thrown) {
+    // A cancellation is not a failure of the backup.
+    if (!lockedSignal.aborted)
+      await recordVerificationOutcome(deps.kv, app, { error: asCoveyError(thrown).message }).catch(
+        () => undefined, // the original error is thrown instead
+      );
+    throw thrown;
+  } finally {
+    await lock.release().catch(() => undefined); // the lock is also freed when its session expires
+  }
+}
+
+/** Errors: `locked` if another backup is being verified and `wait` is not set. */
+function acquireVerificationLock(
+  deps: Deps,
+  app: string,
+  { requestId, by, wait = false, signal, emit }: VerifyOptions,
+) {
+  const holder = { node: deps.node, operation: 'prove', requestId, since: new Date().toISOString(), by };
+  let waiting: Problem | undefined;
+  const emitWaiting = () => {
+    if (waiting) emit(warningProgress(app, waiting));
+  };
+  const onWaiting: Parameters<Deps['acquire']>[2]['onWaiting'] = (other) => {
+    const message = `Waiting for another test restore, which is ${describeLockHolder(other)}.`;
+    waiting = createWarning('waiting-for-lock', { subject: other?.requestId ?? '', message });
+    emitWaiting();
+  };
+  return withHeartbeat(emitWaiting, () =>
+    deps.acquire(BACKUP_VERIFICATION_LOCK, holder, { wait, signal, onWaiting }),
+  );
+}
+
+/**
+ * Runs the test restore on the first node that can. A node that lacks free space or cannot get an
+ * image is skipped.
+ */
+async function verifyOnAnyNode(
+  deps: Deps,
+  existing: ExistingRecord,
+  id: string,
+  options: VerifyOptions,
+): Promise<VerificationResult> {
+  const nodes = await candidateNodes(deps, existing);
+  for (const [index, node] of nodes.entries()) {
+    try {
+      return await verifyOnNode(deps, { node, app: existing.name, id }, options);
+    } catch (thrown) {
+      const { code, message } = asCoveyError(thrown);
+      const next = nodes[index + 1];
+      const isNodeSpecific = code === 'refused' || code === 'not-found';
+      if (!isNodeSpecific || next === undefined || options.signal.aborted) throw thrown;
+      const text = joinSentences([`${node} cannot run the test restore, so ${next} runs it: ${message}`]);
+      options.emit(
+        warningProgress(existing.name, createWarning('verify-node-skipped', { node, message: text })),
+      );
+    }
+  }
+  throw new CoveyError('refused', `No live node can run the test restore of ${existing.name}.`, {
+    hint: 'Run `covey nodes` to check the nodes.',
+  });
+}
+
+/**
+ * Returns the nodes to try, in order: the slave, which has the images, then the others by free
+ * space. The master comes last, so that the app's clients are not affected. A tenant's app is only
+ * restored on its own nodes.
+ */
+async function candidateNodes(deps: Deps, { record }: ExistingRecord): Promise<string[]> {
+  const live = liveMemberNames(await deps.members());
+  const { master, slave, owner } = record;
+  const free = new Map(
+    deps.memory.nodes().map(({ name, load }) => [name, Number(load?.storeFreeBytes ?? 0)]),
+  );
+  // Without certificates, nodes cannot exchange images.
+  const others =
+    owner || deps.insecure
+      ? []
+      : live
+          .filter((node) => node !== master && node !== slave)
+          .toSorted((a, b) => (free.get(b) ?? 0) - (free.get(a) ?? 0));
+  return [...(slave ? [slave] : []), ...others, master].filter((node) => live.includes(node));
+}
+
+async function verifyOnNode(
+  deps: Deps,
+  { node, ...backup }: { node: string; app: string; id: string },
+  { signal, emit }: VerifyOptions,
+): Promise<VerificationResult> {
+  const steps = Object.entries(VERIFICATION_PHASES).map(([part, title]) => ({
+    id: `${part}@${node}`,
+    node,
+    title,
+  }));
+  emit({ plan: { app: backup.app, operation: 'prove', steps } });
+  let current: { part: VerificationPhase; startedAt: number; detail: string } | undefined;
+  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) => {
+    if (current === undefined) return;
+    const step = { id: `${current.part}@${node}`, node, title: VERIFICATION_PHASES[current.part] };
+    emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - current.startedAt } });
+  };
+  const report = (part: VerificationPhase, detail: string) => {
+    if (current?.part !== part) {
+      emitStep('DONE', current?.detail ?? '');
+      current = { part, startedAt: Date.now(), detail };
+    }
+    current.detail = detail;
+    emitStep('RUNNING', detail);
+  };
+  try {
+    const result = await remoteTestRestore(deps.peer(node))(backup, { signal, report });
+    emitStep('DONE', current?.detail ?? '');
+    return result;
+  } catch (thrown) {
+    emitStep('FAILED', asCoveyError(thrown).message);
+    throw thrown;
+  }
+}

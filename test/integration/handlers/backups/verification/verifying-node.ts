@@ -1,0 +1,121 @@
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { COPY_PROJECT } from '../../../../../src/docker/compose/isolated-copy.ts';
+import { readPinnedModel } from '../../../../../src/docker/compose/release-files.ts';
+import type { Container, Engine } from '../../../../../src/docker/engine.ts';
+import { createBackupVerifier } from '../../../../../src/handlers/backups/verification/backup-verifier.ts';
+import { createLogger } from '../../../../../src/lib/logger.ts';
+import { createSecretFiles } from '../../../../../src/peer/secrets/secret-files.ts';
+import type { Machine } from '../../apps/fake-machine.ts';
+import type { createBackupCluster } from '../backup-cluster.ts';
+import { listen } from '../restic/stores.ts';
+
+type Cluster = Awaited<ReturnType<typeof createBackupCluster>>;
+
+interface Sealed {
+  volumes: { data: { driver_opts: { device: string } } };
+}
+
+/**
+ * A server that holds its port for the whole test: a port that is chosen first and bound later can
+ * be taken by another test in between. It drops connections until `text` is set.
+ */
+async function switchableServer() {
+  const site = { port: 0, text: undefined as (() => Promise<string>) | undefined };
+  const server = createServer((_, response) => {
+    if (site.text === undefined) return void response.destroy();
+    site.text().then(
+      (body) => response.end(body),
+      () => response.writeHead(500).end(),
+    );
+  });
+  site.port = await listen(server);
+  return site;
+}
+
+/**
+ * Sets up backup verification on a node with a fake Docker. A started copy is a server on `port`
+ * whose page title is the row in the copy's volume.
+ */
+export async function verifyingNode(
+  node: string,
+  { store, root }: Machine,
+  { where, restic, vault }: Cluster,
+) {
+  const [copy, live] = [await switchableServer(), await switchableServer()];
+  const { port } = copy;
+  const logger = createLogger({ level: 'silent' });
+  const docker = {
+    containers: [] as Container[],
+    removed: [] as string[],
+    /** If set, the copy exits with this log output instead of serving. */
+    fault: '',
+    /** The value of the secret that the copy received. */
+    secret: '',
+    /** Called after the copy has started. */
+    meanwhile: () => {},
+  };
+  const engine = {
+    version: async () => ({ version: '26.1.5', api: '1.45' }),
+    containers: async () => docker.containers,
+    volumes: async () => [],
+    removeNetworks: async (project: string) => void docker.removed.push(project),
+    removeContainer: async () => {
+      copy.text = undefined;
+      docker.containers = [];
+    },
+    imageNames: async () => [],
+    imageId: async () => undefined,
+    logs: async () => docker.fault,
+  } as unknown as Engine;
+  const up = async (folder: string) => {
+    const read = (await readPinnedModel(folder)) as Sealed;
+    const { device } = read.volumes.data.driver_opts;
+    docker.secret = await readFile(`${secrets.folder}/${COPY_PROJECT}/0-0-444/key`, 'utf8');
+    if (docker.fault === '')
+      copy.text = async () => `<title>${await readFile(join(device, 'row'), 'utf8')}</title>`;
+    const status = docker.fault === '' ? { state: 'running', exitCode: 0 } : { state: 'exited', exitCode: 1 };
+    const base = {
+      id: 'c',
+      name: `${COPY_PROJECT}-web-1`,
+      project: COPY_PROJECT,
+      service: 'web',
+      number: 1,
+      health: 'none',
+    };
+    const rest = {
+      networks: { [COPY_PROJECT]: '127.0.0.1' },
+      mounts: [],
+      restarts: 0,
+      startedAt: new Date(),
+    };
+    docker.containers = [{ ...base, ...status, ...rest, oneOff: false } as unknown as Container];
+    docker.meanwhile();
+  };
+  const run = `/dev/shm/covey-test-secrets-${port}`;
+  const secrets = createSecretFiles({
+    node,
+    run,
+    state: join(root, '..', 'state'),
+    vault,
+    view: () => undefined,
+    logger,
+    hasContainers: async () => false,
+  });
+  const proofs = createBackupVerifier({
+    node,
+    deployRoot: root,
+    engine,
+    store,
+    restic,
+    backupStore: where,
+    secrets,
+    logger,
+    compose: { up } as unknown as Parameters<typeof createBackupVerifier>[0]['compose'],
+    regainImage: async () => false,
+    health: { timeout: 10_000, steady: 0 },
+    edge: { address: '127.0.0.1', http: live.port, https: live.port },
+  });
+  return { ...proofs, docker, port, live, folder: secrets.folder };
+}
