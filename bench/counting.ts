@@ -5,8 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import { run } from '../lab/run.ts';
 import { createDockerEngine } from '../src/docker/engine.ts';
+import { createTrafficCounter } from '../src/handlers/usage/traffic-counter.ts';
 import { createLogger } from '../src/lib/logger.ts';
-import { createTrafficCounter } from '../src/peer/proxies/traffic.ts';
 import { markdown } from './markdown.ts';
 
 const APP = 'shop_main.11111';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createDockerEngine } from '../../src/docker/engine.ts';
-import { startImageTransfers } from '../../src/peer/images/image-transfers.ts';
+import { startImageTransfers } from '../../src/handlers/images/image-transfers.ts';
 import { listenOnPeerPort } from '../../src/rpc/listener.ts';
 import { loadNodeTls, logger, peakMemory, print } from './sides.ts';
 

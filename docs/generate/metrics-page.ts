@@ -1,4 +1,4 @@
-import { createMetrics } from '../../src/monitoring/metrics.ts';
+import { createMetrics } from '../../src/handlers/metrics/metrics.ts';
 import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
 const intro = `# Metrics

@@ -1,9 +1,9 @@
 import type { Follow } from '../../src/app/follow.ts';
+import type { Memory } from '../../src/cluster/memory.ts';
 import { type ClusterView, readApp } from '../../src/cluster/view.ts';
 import type { Member } from '../../src/consul/members.ts';
 import type { NodeStatus } from '../../src/generated/covey/v1/NodeStatus.ts';
 import type { BackupState } from '../../src/handlers/backups/backup-state.ts';
-import type { Memory } from '../../src/handlers/status/memory.ts';
 import type { ObservedLease } from '../../src/lease/observer.ts';
 import { createWatched } from '../../src/lib/watched.ts';
 

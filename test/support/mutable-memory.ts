@@ -1,6 +1,6 @@
+import type { Memory } from '../../src/cluster/memory.ts';
 import type { WatchCallbacks } from '../../src/consul/blocking.ts';
 import type { Kv, KvEntry } from '../../src/consul/kv.ts';
-import type { Memory } from '../../src/handlers/status/memory.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { createWatched } from '../../src/lib/watched.ts';
 import { createFeed, type Feed } from './feed.ts';

@@ -5,7 +5,7 @@ import type { KvEntry } from '../../src/consul/kv.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { createLogger } from '../../src/lib/logger.ts';
 import { createWatched } from '../../src/lib/watched.ts';
-import { type JobKind, runScheduler } from '../../src/peer/schedule/scheduler.ts';
+import { type JobKind, runScheduler } from '../../src/peer/scheduler.ts';
 import { createFeed } from './feed.ts';
 
 /**

@@ -1,6 +1,6 @@
+import type { Memory } from '../../src/cluster/memory.ts';
 import type { Problem } from '../../src/generated/covey/v1/Problem.ts';
 import type { StatusReply } from '../../src/generated/covey/v1/StatusReply.ts';
-import type { Memory } from '../../src/handlers/status/memory.ts';
 import { createProblemTimes } from '../../src/handlers/status/problem-times.ts';
 import { statusHandler } from '../../src/handlers/status/status.ts';
 

@@ -1,7 +1,7 @@
+import type { StatusReason } from '../../src/cluster/status-reasons.ts';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
-import type { StatusReason } from '../../src/handlers/status/reasons.ts';
 import type { UiAction } from '../actions.ts';
 import { isMasterLost } from '../facts.ts';
 

@@ -13,7 +13,7 @@ import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { LoginBinding } from '../../generated/covey/v1/LoginBinding.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { revokeTokens, userNotFoundError } from './user-store.ts';
 
 /** The limit of OpenID Connect for the claim `sub`. */

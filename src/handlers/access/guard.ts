@@ -9,6 +9,7 @@ import {
 } from '../../access/rules.ts';
 import { createTenantView, mapMessageStrings, type TenantView } from '../../access/tenant-view.ts';
 import { identify } from '../../app/identity.ts';
+import type { Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import {
   type AppRecords,
@@ -25,8 +26,7 @@ import { assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
-import { ifAvailable } from '../status/cluster-events.ts';
-import type { Memory } from '../status/memory.ts';
+import { ifAvailable } from '../events/cluster-events.ts';
 import { redactForTenant } from './tenant-redaction.ts';
 
 export interface GuardDeps {

@@ -1,6 +1,6 @@
 import { mapMessageStrings, type TenantView } from '../../access/tenant-view.ts';
+import { STATUS_REASONS } from '../../cluster/status-reasons.ts';
 import { WARNING_REASONS } from '../../lib/warnings.ts';
-import { STATUS_REASONS } from '../status/reasons.ts';
 
 const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
   ...Object.entries(STATUS_REASONS).flatMap(([reason, { kind, severity }]) => [reason, kind, severity]),

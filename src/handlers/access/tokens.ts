@@ -3,7 +3,7 @@ import { makeToken } from '../../access/token.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import {
   isTokenOf,
   loadToken,

@@ -18,7 +18,7 @@ import type {
 import type { User__Output as GivenUser, User as UserMessage } from '../../generated/covey/v1/User.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { bindingsForName, loadBindings, removeBindingOp, toLoginBindingMessage } from './bindings.ts';
 import {
   createTenantUsageReader,

@@ -4,15 +4,15 @@ import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
+import { lacksQuorum as lacksMembers } from '../../cluster/services.ts';
 import { buildResult } from '../../engine/actions/images.ts';
 import { type LocalStepRunner, prepareInBackground } from '../../engine/operations/background-preparation.ts';
 import { runAutomaticOperation } from '../../engine/operations/operation.ts';
 import { imageTransferTitle, pinningFieldsOf } from '../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
-import type { Deps } from '../deps.ts';
-import { ifAvailable } from '../status/cluster-events.ts';
-import { lacksQuorum as lacksMembers } from '../status/services.ts';
+import type { Deps } from '../core.ts';
+import { ifAvailable } from '../events/cluster-events.ts';
 import { lookUpArchitecture } from './deploy/architectures.ts';
 
 /**

@@ -9,10 +9,10 @@ import { planDestroy } from '../../engine/planner/destroy.ts';
 import type { DestroyRequest__Output } from '../../generated/covey/v1/DestroyRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
-import { createLostMasterCheck } from '../nodes/lost-master.ts';
-import { assertMasterAlive, assertMasterLost } from './placement.ts';
-import { surveyNode } from './survey.ts';
+import type { Deps } from '../core.ts';
+import { assertMasterAlive, assertMasterLost } from '../operations/placement.ts';
+import { surveyNode } from '../operations/survey.ts';
+import { createLostMasterCheck } from './lost-master.ts';
 
 /**
  * Handles `Destroy`, which removes an app from the cluster. Snapshots of its volumes are retained.

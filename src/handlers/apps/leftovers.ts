@@ -10,8 +10,8 @@ import { isFromOlderBackup, loadLastKnown } from '../../engine/operations/known-
 import { type AppOperation, runAutomaticOperation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { problemText } from '../../lib/problem.ts';
-import type { Deps } from '../deps.ts';
-import { surveyNode } from './survey.ts';
+import type { Deps } from '../core.ts';
+import { surveyNode } from '../operations/survey.ts';
 
 /**
  * Removes what this node still has of an app whose master is now another node. This happens if the

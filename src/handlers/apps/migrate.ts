@@ -15,11 +15,11 @@ import type { MigrateRequest__Output } from '../../generated/covey/v1/MigrateReq
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
+import { assertStoppable } from '../operations/on-master.ts';
+import { assertMasterAlive } from '../operations/placement.ts';
+import { surveyNode } from '../operations/survey.ts';
 import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
-import { assertStoppable } from './on-master.ts';
-import { assertMasterAlive } from './placement.ts';
-import { surveyNode } from './survey.ts';
 
 interface MigrationApps {
   source: ExistingRecord;

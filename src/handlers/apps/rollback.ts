@@ -11,7 +11,10 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
+import { skipCommit } from '../follow/follow.ts';
+import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
+import { assertMasterAlive } from '../operations/placement.ts';
 import {
   assertSnapshotsOnMaster,
   findRollbackTarget,
@@ -21,9 +24,6 @@ import {
 import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
 import { deployRelease } from './deploy/deploy-release.ts';
 import type { LockedAppState, ReleaseSpec } from './deploy/stages.ts';
-import { skipCommit } from './follow.ts';
-import { type MasterPlanInput, operateOnMaster } from './on-master.ts';
-import { assertMasterAlive } from './placement.ts';
 
 /** Handles `Rollback`, which returns an app to the code, the data or both of an earlier release. */
 export function rollbackHandler(deps: Deps): StreamHandler<RollbackRequest__Output, Progress> {

@@ -16,7 +16,7 @@ import {
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { backupsUntil } from './backup.ts';
 import { recordBackupOutcome } from './backup-state.ts';
 import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';

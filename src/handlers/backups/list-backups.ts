@@ -1,6 +1,6 @@
 import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { backupsUntil } from './backup.ts';
 import type { BackupState } from './backup-state.ts';
 

@@ -6,7 +6,7 @@ import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { assertMasterAlive } from '../apps/placement.ts';
+import { assertMasterAlive } from '../operations/placement.ts';
 
 /** Selects containers of an app. An empty `service` or `container` matches all. */
 export interface ContainerSelector {

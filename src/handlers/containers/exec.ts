@@ -7,7 +7,7 @@ import type { ExecInput, ExecInput__Output } from '../../generated/covey/v1/Exec
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { findAppContainers, resolveContainerNode } from './app-containers.ts';
 
 /** Runs a command in a container of an app, on the requested node or else on the app's master. */

@@ -4,7 +4,7 @@ import type { LogLine } from '../../docker/log-lines.ts';
 import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { findAppContainers, resolveContainerNode } from './app-containers.ts';
 import {
   type ContainerLogDeps,

@@ -4,7 +4,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import {
   assertNodeHasNoApps,
   assertNodeMayLeave,

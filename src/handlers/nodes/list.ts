@@ -1,7 +1,7 @@
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { clusterHealth } from '../status/outages.ts';
 
 export function nodesHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['Nodes'] {

@@ -2,22 +2,22 @@ import type { ServedRoutes } from '../../cluster/served.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { RunNodeChecks } from '../../doctor/check.ts';
 import type { GossipReplyMessage, GossipRequestMessage } from '../../gossip/gossip.ts';
 import { encodeGossipReply, parseGossipRequest } from '../../gossip/wire.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
+import type { RunNodeChecks } from '../../lib/check.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Purger } from '../../volumes/purge.ts';
 import type { readVolumePath } from '../../volumes/read-path.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { BackupContents } from '../backups/contents/contents.ts';
 import type { VerifyBackupCopy } from '../backups/verification/verification-state.ts';
-import type { Deps } from '../deps.ts';
+import type { CertificateHandlerDeps } from '../certificates/handlers.ts';
+import type { Deps } from '../core.ts';
+import type { CheckLocalImages } from '../images/outdated-handlers.ts';
+import type { InspectProxyConfig } from '../routes/render.ts';
 import type { SecretKeyDeps } from '../secrets/key-handler.ts';
-import type { CheckLocalImages } from '../status/outdated.ts';
-import type { InspectProxyConfig } from '../status/render.ts';
-import type { LocalSiteTraffic, nodeTrafficHandler } from '../status/traffic.ts';
-import type { CertificateHandlerDeps } from './certificates.ts';
+import type { LocalSiteTraffic, nodeTrafficHandler } from '../usage/traffic.ts';
 import type { Membership } from './membership.ts';
 
 export interface NodeDeps {

@@ -7,7 +7,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers, StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 
 /** How many of this peer's latest operations are retained. Each takes a few KB. */
 const MAX_OPERATIONS = 100;

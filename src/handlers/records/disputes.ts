@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { lockKey } from '../../app/keys.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
 import { type ClusterView, type RecordConflict, readApp } from '../../cluster/view.ts';
 import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
 import { prepareInBackground } from '../../engine/operations/background-preparation.ts';
@@ -19,9 +20,8 @@ import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { liveMember } from '../apps/placement.ts';
-import type { Deps } from '../deps.ts';
-import { statusProblem } from '../status/reasons.ts';
+import type { Deps } from '../core.ts';
+import { liveMember } from '../operations/placement.ts';
 
 /** How long a call waits until this node's view shows the resolved conflicts. */
 const VIEW_UPDATE_TIMEOUT_MS = 5_000;

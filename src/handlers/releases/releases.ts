@@ -21,7 +21,7 @@ import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackR
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 
 export function releasesHandler(deps: Deps): RpcHandlers['Cluster']['Releases'] {
   return async ({ app }, { signal }) => {

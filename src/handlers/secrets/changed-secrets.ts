@@ -1,6 +1,6 @@
 import { type AppRecord, parseDeployDate } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
-import type { Vault } from '../../secrets/vault.ts';
+import type { Vault } from './vault/vault.ts';
 
 /**
  * Adjusts a start-first release. A service that would keep running is marked as changed if one of

@@ -1,7 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { SecretKey } from '../../secrets/cipher.ts';
-import { assertPeersUseTls } from '../nodes/certificates.ts';
+import { assertPeersUseTls } from '../certificates/handlers.ts';
+import type { SecretKey } from './vault/cipher.ts';
 
 export interface SecretKeyDeps {
   /** False without TLS, in which case the caller is not authenticated and traffic can be read. */

@@ -9,10 +9,10 @@ import {
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
-import type { SecretHolder } from '../../secrets/cipher.ts';
-import { SECRET_NAME } from '../../secrets/stored-secret.ts';
-import { MAX_SECRET_BYTES } from '../../secrets/vault.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
+import type { SecretHolder } from './vault/cipher.ts';
+import { SECRET_NAME } from './vault/stored-secret.ts';
+import { MAX_SECRET_BYTES } from './vault/vault.ts';
 
 export type SecretHandlerDeps = Pick<Deps, 'kv' | 'logger' | 'vault' | 'openPlace'>;
 

@@ -3,9 +3,9 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { SecretHolder } from '../../secrets/cipher.ts';
-import type { Vault } from '../../secrets/vault.ts';
-import { GIT_SERVER_TOKEN_SECRET } from '../apps/follow.ts';
+import { GIT_SERVER_TOKEN_SECRET } from '../follow/follow.ts';
+import type { SecretHolder } from './vault/cipher.ts';
+import type { Vault } from './vault/vault.ts';
 
 /**
  * Compares the app's stored secrets with those that the release requests. Returns a warning for the

@@ -5,6 +5,8 @@ import { unreplicatedLocations } from '../../app/outside-resources.ts';
 import { siteUrls } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type AppRecords, appNotFoundError, recordsOf } from '../../cluster/records.ts';
+import { balancedRows, quorumRows } from '../../cluster/services.ts';
+import { type StatusReason, statusProblem } from '../../cluster/status-reasons.ts';
 import { parseLockHolder } from '../../consul/lock-holder.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import type { App } from '../../generated/covey/v1/App.ts';
@@ -14,13 +16,15 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import { siteCertificateProblems } from '../certificates/problems.ts';
+import type { Deps } from '../core.ts';
+import { ifAvailable } from '../events/cluster-events.ts';
+import { followProblems, toFollowingMessage } from '../follow/problems.ts';
+import { queryAppImages } from '../images/outdated-handlers.ts';
+import { toPastOperationMessage } from '../operations/history.ts';
 import { listAppReleases } from '../releases/releases.ts';
 import { replicationProblems } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
-import { ifAvailable } from './cluster-events.ts';
-import { followProblems, toFollowingMessage } from './following.ts';
-import { toPastOperationMessage } from './history.ts';
 import {
   appHealthState,
   type ClusterHealth,
@@ -29,10 +33,6 @@ import {
   lostSlaveProblems,
   unreachableNodeProblem,
 } from './outages.ts';
-import { queryAppImages } from './outdated.ts';
-import { type StatusReason, statusProblem } from './reasons.ts';
-import { balancedRows, quorumRows } from './services.ts';
-import { siteCertificateProblems } from './site-certificates.ts';
 import { runtimeProblems } from './status.ts';
 
 interface AppRow extends App {

@@ -1,8 +1,8 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { isStatusReason, statusProblem } from '../../cluster/status-reasons.ts';
 import type { Finding } from '../../generated/covey/v1/Finding.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { isStatusReason, statusProblem } from './reasons.ts';
 
 /** Returns a problem for each failed periodic check of a node, and a notice for each warning. */
 export function findingProblems(nodes: readonly NodeStatus[]): Problem[] {

@@ -1,7 +1,7 @@
 import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { statusProblem } from './reasons.ts';
 
 /** Returns a problem for each app that shares a host with an app on another node. */
 export function splitHostProblems(apps: readonly Pick<ExistingRecord, 'name' | 'record'>[]): Problem[] {

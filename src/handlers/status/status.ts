@@ -1,6 +1,8 @@
 import { additionalNodes } from '../../app/definition/balanced.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { type AppRecords, recordsOf } from '../../cluster/records.ts';
+import { balancedRows, containerProblems, quorumProblems, serviceProblems } from '../../cluster/services.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -11,7 +13,11 @@ import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { verificationRows } from '../backups/list-backups.ts';
 import { backupProblems, verificationProblems } from '../backups/problems.ts';
-import type { Deps } from '../deps.ts';
+import { siteCertificateProblems } from '../certificates/problems.ts';
+import type { Deps } from '../core.ts';
+import { ifAvailable } from '../events/cluster-events.ts';
+import { failoverNotices, missingReleaseNotices } from '../failover/readiness.ts';
+import { followNotices, followProblems } from '../follow/problems.ts';
 import { disputeProblems } from '../records/disputes.ts';
 import {
   clockProblems,
@@ -22,10 +28,7 @@ import {
   volumeProblems,
 } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
-import { ifAvailable } from './cluster-events.ts';
-import { failoverNotices, missingReleaseNotices } from './failover-readiness.ts';
 import { findingProblems } from './findings.ts';
-import { followNotices, followProblems } from './following.ts';
 import {
   clusterHealth,
   consulProblems,
@@ -34,9 +37,6 @@ import {
   nodeProblems,
   unreachableNodeProblems,
 } from './outages.ts';
-import { statusProblem } from './reasons.ts';
-import { balancedRows, containerProblems, quorumProblems, serviceProblems } from './services.ts';
-import { siteCertificateProblems } from './site-certificates.ts';
 import { splitHostProblems } from './split-hosts.ts';
 
 const POLL_INTERVAL_MS = 30_000;

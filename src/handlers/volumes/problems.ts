@@ -1,12 +1,12 @@
 import { parseDeployDate } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { REMOVED_LABEL, UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
-import { statusProblem } from '../status/reasons.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
 const MIN_LATE_AGE_MS = 60_000;

@@ -13,8 +13,8 @@ import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreReq
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { type MasterPlanInput, operateOnMaster } from '../apps/on-master.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
+import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import {
   assertVolumeNameUnused,
   assertVolumesNotShared,

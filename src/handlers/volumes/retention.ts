@@ -7,7 +7,7 @@ import type { Retention } from '../../generated/covey/v1/Retention.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 
 /**

@@ -14,7 +14,7 @@ import {
   parseSnapshotName,
   type SnapshotName,
 } from '../../volumes/snapshot-name.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { nodeNotFoundError } from '../nodes/membership.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 

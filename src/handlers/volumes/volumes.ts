@@ -6,7 +6,7 @@ import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volum
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../deps.ts';
+import type { Deps } from '../core.ts';
 import { volumeTroubleFix } from './problems.ts';
 import { queryRetention } from './retention.ts';
 

@@ -1,4 +1,4 @@
-import { CLOCK_ERROR_MS } from '../../doctor/peers.ts';
+import { CLOCK_ERROR_MS } from '../../handlers/doctor/checks/peers.ts';
 import { type Clock, sinceBootClock } from '../../lib/clock.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { ClockComparison } from '../../volumes/purge.ts';

@@ -1,8 +1,8 @@
+import type { Memory } from '../../cluster/memory.ts';
+import { isContainerCompleted } from '../../cluster/services.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { Memory } from '../../handlers/status/memory.ts';
-import { isContainerCompleted } from '../../handlers/status/services.ts';
 import type { LeaseObserver } from '../../lease/observer.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';

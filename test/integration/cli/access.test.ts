@@ -6,6 +6,7 @@ import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vi
 import { createKv } from '../../../src/consul/kv.ts';
 import { bindUserHandler } from '../../../src/handlers/access/bindings.ts';
 import { guardClusterHandlers } from '../../../src/handlers/access/guard.ts';
+import { type NodeAccess, startAccess } from '../../../src/handlers/access/node-access.ts';
 import { makeTokenHandler, removeTokenHandler, tokensHandler } from '../../../src/handlers/access/tokens.ts';
 import {
   removeUserHandler,
@@ -15,7 +16,6 @@ import {
 } from '../../../src/handlers/access/users.ts';
 import { appsHandler } from '../../../src/handlers/status/apps.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { type NodeAccess, startAccess } from '../../../src/peer/access.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';

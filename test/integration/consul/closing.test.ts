@@ -11,9 +11,9 @@ import { createKv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { createConsulMembers } from '../../../src/consul/members.ts';
 import { createServiceRegistry, type ServiceRegistry } from '../../../src/consul/registration.ts';
+import { reconcileRegistrations } from '../../../src/handlers/apps/registrations.ts';
 import { asCoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { reconcileRegistrations } from '../../../src/peer/registrations.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 import { recordOnFirstNode } from '../../support/records.ts';
 

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { createConsulClient } from '../../../src/consul/client.ts';
 import { createKv } from '../../../src/consul/kv.ts';
-import { updateJoinConfig } from '../../../src/peer/consul-bootstrap.ts';
+import { updateJoinConfig } from '../../../src/handlers/nodes/consul-bootstrap.ts';
 import { consulCommand } from '../../support/consul.ts';
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });

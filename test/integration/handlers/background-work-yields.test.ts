@@ -10,7 +10,7 @@ import { createStepTurns } from '../../../src/engine/guards/turns.ts';
 import { runOperation } from '../../../src/engine/operations/operation.ts';
 import type { Action, ActionKind } from '../../../src/engine/plan.ts';
 import { catchUpServices, syncSlaveRelease } from '../../../src/handlers/apps/catch-up.ts';
-import type { Deps } from '../../../src/handlers/deps.ts';
+import type { Deps } from '../../../src/handlers/core.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
 

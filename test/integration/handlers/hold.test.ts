@@ -8,7 +8,7 @@ import { planDeploy } from '../../../src/engine/planner/deploy.ts';
 import { planSnapshot } from '../../../src/engine/planner/snapshot.ts';
 import type { Performer } from '../../../src/engine/runner.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import type { Deps } from '../../../src/handlers/deps.ts';
+import type { Deps } from '../../../src/handlers/core.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../support/consul-fixture.ts';

@@ -10,7 +10,7 @@ import type { DeployRequest__Output } from '../../../src/generated/covey/v1/Depl
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { createGit } from '../../../src/git/git.ts';
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
-import type { Deps } from '../../../src/handlers/deps.ts';
+import type { Deps } from '../../../src/handlers/core.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';

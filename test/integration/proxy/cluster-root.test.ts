@@ -6,14 +6,14 @@ import { viewOf } from '../../../src/cluster/view.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 import type { ConsulMembers } from '../../../src/consul/members.ts';
 import {
+  createSiteCertificates,
+  type SiteCertificates,
+} from '../../../src/handlers/certificates/certificates.ts';
+import {
   certificatesHandler,
   internalRootHandler,
   rootCertificateHandler,
-} from '../../../src/handlers/nodes/certificates.ts';
-import {
-  createSiteCertificates,
-  type SiteCertificates,
-} from '../../../src/peer/certificates/certificates.ts';
+} from '../../../src/handlers/certificates/handlers.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';

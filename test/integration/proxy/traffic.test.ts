@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { createTrafficCounter } from '../../../src/handlers/usage/traffic-counter.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createTrafficCounter } from '../../../src/peer/proxies/traffic.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';

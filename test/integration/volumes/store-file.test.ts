@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { checkBackingFile } from '../../../src/doctor/disks.ts';
-import { readBackingFile } from '../../../src/peer/doctor/disk.ts';
+import { checkBackingFile } from '../../../src/handlers/doctor/checks/disks.ts';
+import { readBackingFile } from '../../../src/handlers/doctor/sources/disk.ts';
 import { ensureVolumePrograms, makeBtrfs } from '../../support/btrfs.ts';
 
 beforeAll(ensureVolumePrograms, 600_000);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
-import { STATUS_REASONS } from '../../../src/handlers/status/reasons.ts';
+import { STATUS_REASONS } from '../../../src/cluster/status-reasons.ts';
 
 test('the problems reference lists exactly the status reasons, with their kind and severity', () => {
   const page = readFileSync(`${root}docs/reference/problems.md`, 'utf8');

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
-import { CLUSTER_EVENT_KINDS } from '../../../src/occurrences/cluster-event.ts';
-import { diffObservations } from '../../../src/occurrences/diff.ts';
-import { operationFinishedEvent } from '../../../src/occurrences/operations.ts';
-import { member, observation } from '../occurrences/observations.ts';
+import { CLUSTER_EVENT_KINDS } from '../../../src/handlers/events/detect/cluster-event.ts';
+import { diffObservations } from '../../../src/handlers/events/detect/diff.ts';
+import { operationFinishedEvent } from '../../../src/handlers/events/detect/operations.ts';
+import { member, observation } from '../handlers/events/detect/observations.ts';
 
 const page = readFileSync(`${root}docs/guides/webhooks.md`, 'utf8');
 const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => JSON.parse(json));
@@ -17,7 +17,7 @@ test('the webhooks guide lists each event kind with its description', () => {
 });
 
 test('the webhooks guide lists the detail fields of each event kind', () => {
-  const source = readFileSync(`${root}src/occurrences/cluster-event.ts`, 'utf8');
+  const source = readFileSync(`${root}src/handlers/events/detect/cluster-event.ts`, 'utf8');
   const shapes = new Map(
     [...source.matchAll(/^type (\w+) = (?:(\w+) & )?\{(.*?)\};$/gms)].map(([, name, base, body]) => [
       name,

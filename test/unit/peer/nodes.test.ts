@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ClusterView } from '../../../src/cluster/view.ts';
+import { createReleaseFetcher } from '../../../src/handlers/releases/release-transfers.ts';
 import { assertSameAddress } from '../../../src/peer/address.ts';
 import { assertAppInView } from '../../../src/peer/proxies/proxies.ts';
-import { createReleaseFetcher } from '../../../src/peer/releases/release-transfers.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 

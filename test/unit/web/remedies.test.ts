@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { StatusReason } from '../../../src/cluster/status-reasons.ts';
 import type { Problem__Output as Problem } from '../../../src/generated/covey/v1/Problem.ts';
-import type { StatusReason } from '../../../src/handlers/status/reasons.ts';
 import { remedyOf } from '../../../web/cluster/remedies.ts';
 import { listProblems } from '../../../web/problems.ts';
 

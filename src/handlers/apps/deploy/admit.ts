@@ -9,8 +9,8 @@ import {
   tryProxyClaimsOf,
 } from '../../../engine/claims/conflicts.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
-import { checkOwnerQuotas } from '../ownership.ts';
-import { assertReplicas } from '../placement.ts';
+import { assertReplicas } from '../../operations/placement.ts';
+import { checkOwnerQuotas } from '../../tenants/ownership.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
 import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, SurveyedDeploy } from './stages.ts';

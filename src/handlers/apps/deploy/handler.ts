@@ -22,10 +22,10 @@ import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
-import type { Deps } from '../../deps.ts';
-import { createLostMasterCheck } from '../../nodes/lost-master.ts';
-import { resolveAppIdentity } from '../ownership.ts';
-import { assertMaster, liveMember, resolvePlacement } from '../placement.ts';
+import type { Deps } from '../../core.ts';
+import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
+import { resolveAppIdentity } from '../../tenants/ownership.ts';
+import { createLostMasterCheck } from '../lost-master.ts';
 import { deployRelease } from './deploy-release.ts';
 import { finishIfUpToDate } from './up-to-date.ts';
 

@@ -12,7 +12,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
-import { tenantPolicyUnsupportedError } from '../ownership.ts';
+import { tenantPolicyUnsupportedError } from '../../tenants/ownership.ts';
 
 type Fetch = Extract<Action, { kind: 'fetch' }>;
 

@@ -11,8 +11,8 @@ import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import type { Deps } from '../../deps.ts';
-import type { AppOwner } from '../ownership.ts';
+import type { Deps } from '../../core.ts';
+import type { AppOwner } from '../../tenants/ownership.ts';
 import type { ObtainReleaseInput } from './obtain.ts';
 
 export type DeployDeps = Pick<

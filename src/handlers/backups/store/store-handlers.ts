@@ -1,7 +1,7 @@
 import { formatHours, parseHoursChange } from '../../../app/hours.ts';
 import type { BackupStoreReply } from '../../../generated/covey/v1/BackupStoreReply.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import type { Deps } from '../../deps.ts';
+import type { Deps } from '../../core.ts';
 import type { BackupStoreSettings } from './store.ts';
 
 /**

@@ -7,7 +7,7 @@ import { BACKUP_STORE_KEY, parseKeyValue } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { parseInterval, parseRetention } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import type { Vault } from '../../../secrets/vault.ts';
+import type { Vault } from '../../secrets/vault/vault.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
 import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
 import { resticFailureOf } from '../restic/restic-errors.ts';

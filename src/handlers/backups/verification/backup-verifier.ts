@@ -21,10 +21,10 @@ import { ifExists } from '../../../lib/files.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning, warningFields } from '../../../lib/warnings.ts';
-import type { NodeSecretFiles } from '../../../peer/secrets/secret-files.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume } from '../../../volumes/btrfs.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
+import type { NodeSecretFiles } from '../../secrets/secret-files.ts';
 import type { Repository, Restic } from '../restic/restic.ts';
 import type { BackupStore } from '../store/store.ts';
 import {

@@ -10,7 +10,7 @@ import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../../lib/warnings.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import type { Deps } from '../../deps.ts';
+import type { Deps } from '../../core.ts';
 import { remoteTestRestore } from '../remote.ts';
 import { noBackupStore } from '../store/store.ts';
 import {

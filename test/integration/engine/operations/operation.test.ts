@@ -7,7 +7,7 @@ import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DestroyRequest__Output } from '../../../../src/generated/covey/v1/DestroyRequest.ts';
 import { obtainRelease } from '../../../../src/handlers/apps/deploy/obtain.ts';
 import { destroyHandler } from '../../../../src/handlers/apps/destroy.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';

@@ -6,7 +6,7 @@ import { newJournalEntry, readJournal } from '../../../../src/engine/journal.ts'
 import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';

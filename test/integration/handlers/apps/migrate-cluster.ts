@@ -9,7 +9,7 @@ import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { MigrateRequest__Output } from '../../../../src/generated/covey/v1/MigrateRequest.ts';
 import { migrateHandler } from '../../../../src/handlers/apps/migrate.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { useConsul } from '../../../support/consul-fixture.ts';
 import { useStore } from '../../../support/store-fixture.ts';
-import { followedApp } from './followed-app.ts';
+import { followedApp } from '../follow/followed-app.ts';
 import { call, REPO } from './rollback-cluster.ts';
 
 useConsul();

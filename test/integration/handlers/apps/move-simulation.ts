@@ -14,7 +14,7 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { Random } from '../../../../src/gossip/gossip.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { removeLeftovers } from '../../../../src/handlers/apps/leftovers.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { restoreSnapshotsHandler } from '../../../../src/handlers/volumes/restore.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { asCoveyError, CoveyError } from '../../../../src/lib/errors.ts';

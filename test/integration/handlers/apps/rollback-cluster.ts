@@ -8,7 +8,7 @@ import type { Container } from '../../../../src/docker/engine.ts';
 import { listArchivedReleases } from '../../../../src/docker/release-cleanup.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { runCommand } from '../../../../src/lib/command.ts';

@@ -18,12 +18,12 @@ import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/b
 import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
 import { clusterTag, createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
+import { generateSecretKey, type SecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
+import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { generateSecretKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
-import { createVault } from '../../../../src/secrets/vault.ts';
 import { disk } from '../../../support/disk-fixture.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';

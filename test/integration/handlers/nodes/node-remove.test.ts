@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createKv } from '../../../../src/consul/kv.ts';
 import { createConsulMembers, type Member } from '../../../../src/consul/members.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { forgetHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';

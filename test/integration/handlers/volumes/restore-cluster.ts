@@ -10,7 +10,7 @@ import type { CloneRequest__Output } from '../../../../src/generated/covey/v1/Cl
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import type { SnapshotRequest__Output } from '../../../../src/generated/covey/v1/SnapshotRequest.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import {
   cloneHandler,
   restoreSnapshotsHandler,

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { HostNeeds } from '../../../../src/app/definition/host-needs.ts';
 import { parseListeners } from '../../../../src/docker/connections.ts';
 import { surveyStep } from '../../../../src/engine/actions/survey.ts';
-import { listHostListeners } from '../../../../src/peer/doctor/ports.ts';
+import { listHostListeners } from '../../../../src/handlers/doctor/sources/ports.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
 const { signal } = new AbortController();

@@ -6,7 +6,7 @@ import {
 } from '../../../../src/engine/operations/coordinate.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { fakePeers } from '../../../support/peers.ts';
 

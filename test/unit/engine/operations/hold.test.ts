@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { formatHold, type Hold, type HoldState, parseHold } from '../../../../src/app/hold.ts';
 import { createRequestHold } from '../../../../src/engine/operations/hold.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 import { fakePeers } from '../../../support/peers.ts';
 

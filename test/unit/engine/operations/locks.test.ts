@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { acquireOperationLocks } from '../../../../src/engine/operations/locks.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 
 afterEach(() => vi.useRealTimers());
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { StaffRole } from '../../../../src/access/people.ts';
 import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/SetUserRequest.ts';
 import { bindUserHandler } from '../../../../src/handlers/access/bindings.ts';
-import { createLoginSessions } from '../../../../src/handlers/access/sessions.ts';
+import { createLoginSessions } from '../../../../src/handlers/access/login/sessions.ts';
 import { removeUserHandler, setUserHandler } from '../../../../src/handlers/access/users.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';

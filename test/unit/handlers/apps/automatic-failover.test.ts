@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { OperationEvent } from '../../../../src/engine/operations/log.ts';
 import { failOverAutomatically } from '../../../../src/handlers/apps/deploy/handler.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 
 const takeover = { after: '10s', max_age: '1h' };

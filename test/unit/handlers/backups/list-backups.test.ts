@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { backupsHandler } from '../../../../src/handlers/backups/list-backups.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { LogsRequest } from '../../../../src/generated/covey/v1/LogsRequest.ts';
 import { logsHandler } from '../../../../src/handlers/containers/logs.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' as const } };

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import { newJournalEntry } from '../../../../src/engine/journal.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { leaveHandler, nodeLeaveHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';

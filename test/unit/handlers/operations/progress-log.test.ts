@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { lockKey, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { createProgressLog, stepsHandler } from '../../../../src/handlers/operations/progress-log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';

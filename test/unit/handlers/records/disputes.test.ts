@@ -9,7 +9,7 @@ import { loadDestroyedRevision, restoreKnownRecord } from '../../../../src/engin
 import { recoverOperation } from '../../../../src/engine/operations/recover.ts';
 import type { Action, Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { recordsHandler, settleRecordsHandler } from '../../../../src/handlers/records/disputes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';

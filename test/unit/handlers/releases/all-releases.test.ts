@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { releasesHandler } from '../../../../src/handlers/releases/releases.ts';
 
 test('lists the releases of all apps without querying a node, even if one list is unreadable', async () => {

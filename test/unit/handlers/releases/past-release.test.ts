@@ -10,7 +10,7 @@ import {
 import { releasesAfter } from '../../../../src/engine/operations/change.ts';
 import type { StepResults } from '../../../../src/engine/results.ts';
 import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import {
   assertSnapshotsOnMaster,
   findRollbackTarget,

@@ -8,10 +8,10 @@ import {
   secretsHandler,
   setSecretHandler,
 } from '../../../../src/handlers/secrets/secret-handlers.ts';
+import { generateSecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
+import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
-import { createVault } from '../../../../src/secrets/vault.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 
 const call: CallContext = {

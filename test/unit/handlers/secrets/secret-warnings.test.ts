@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { secretWarnings } from '../../../../src/handlers/secrets/secret-warnings.ts';
+import type { StoredSecret } from '../../../../src/handlers/secrets/vault/stored-secret.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import type { StoredSecret } from '../../../../src/secrets/stored-secret.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const { signal } = new AbortController();

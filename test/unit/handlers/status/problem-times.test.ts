@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { statusProblem } from '../../../../src/cluster/status-reasons.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
-import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';

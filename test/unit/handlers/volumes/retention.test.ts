@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { queryRetention, retentionHandler } from '../../../../src/handlers/volumes/retention.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Purger } from '../../../../src/volumes/purge.ts';

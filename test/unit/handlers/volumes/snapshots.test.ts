@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeSnapshotsReply } from '../../../../src/generated/covey/v1/NodeSnapshotsReply.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import type { NodeDeps } from '../../../../src/handlers/nodes/node.ts';
 import { nodeSnapshotsHandler, snapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { fakePeers } from '../../../support/peers.ts';

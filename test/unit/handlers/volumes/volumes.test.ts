@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../src/handlers/core.ts';
 import { volumesHandler } from '../../../../src/handlers/volumes/volumes.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { node, onMaster, record } from '../volume-fixtures.ts';

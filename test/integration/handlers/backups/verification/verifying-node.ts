@@ -5,8 +5,8 @@ import { COPY_PROJECT } from '../../../../../src/docker/compose/isolated-copy.ts
 import { readPinnedModel } from '../../../../../src/docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../../../src/docker/engine.ts';
 import { createBackupVerifier } from '../../../../../src/handlers/backups/verification/backup-verifier.ts';
+import { createSecretFiles } from '../../../../../src/handlers/secrets/secret-files.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
-import { createSecretFiles } from '../../../../../src/peer/secrets/secret-files.ts';
 import type { Machine } from '../../apps/fake-machine.ts';
 import type { createBackupCluster } from '../backup-cluster.ts';
 import { listen } from '../restic/stores.ts';

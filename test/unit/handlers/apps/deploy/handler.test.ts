@@ -8,7 +8,7 @@ import type { Progress } from '../../../../../src/generated/covey/v1/Progress.ts
 import type { RollbackRequest__Output } from '../../../../../src/generated/covey/v1/RollbackRequest.ts';
 import { deployHandler } from '../../../../../src/handlers/apps/deploy/handler.ts';
 import { rollbackHandler } from '../../../../../src/handlers/apps/rollback.ts';
-import type { Deps } from '../../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../../src/handlers/core.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 

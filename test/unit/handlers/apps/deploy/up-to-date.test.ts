@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
 import { finishIfUpToDate } from '../../../../../src/handlers/apps/deploy/up-to-date.ts';
-import type { Deps } from '../../../../../src/handlers/deps.ts';
+import type { Deps } from '../../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 

@@ -14,8 +14,8 @@ import {
   type BackupStoreChange,
   createBackupStore,
 } from '../../../../../src/handlers/backups/store/store.ts';
-import { generateSecretKey } from '../../../../../src/secrets/cipher.ts';
-import { createVault } from '../../../../../src/secrets/vault.ts';
+import { generateSecretKey } from '../../../../../src/handlers/secrets/vault/cipher.ts';
+import { createVault } from '../../../../../src/handlers/secrets/vault/vault.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();

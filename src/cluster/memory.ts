@@ -1,0 +1,37 @@
+import type { Follow } from '../app/follow.ts';
+import type { Member } from '../consul/members.ts';
+import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
+import type { BackupState } from '../handlers/backups/backup-state.ts';
+import type { ObservedLease } from '../lease/observer.ts';
+import type { Fact } from '../observed/facts.ts';
+import type { ClusterView } from './view.ts';
+
+/** This peer's cached state of the cluster, from gossip and from Consul. Reading it never waits. */
+export interface Memory {
+  /**
+   * The last report of every member that has not left, by name. Until Consul lists the members, the
+   * stored ones are used. Errors: `unavailable` if none are stored either.
+   */
+  nodes(): NodeStatus[];
+  /** The members in Consul's last response. Errors: `unavailable` before the first response. */
+  members(): readonly Member[];
+  /** The newest records. Errors: `unavailable` before any were read. */
+  view(): ClusterView;
+  /** The apps that follow their branch, by name. Empty until they have been read from Consul. */
+  follows(): ReadonlyMap<string, Follow>;
+  /** Another node's lease for automatic failover, as this node has observed it. */
+  lease(node: string): ObservedLease | undefined;
+  /** The site certificates that a node has last reported as missing or overdue. */
+  faultyCertificates(node: string): readonly Fact<'certificate'>[];
+  /** The outcome of the last backups. Undefined until it has been read from Consul. */
+  backups(): BackupState | undefined;
+  /** Whether Consul is reachable. If not, members and records are as old as its last response. */
+  consulAnswers(): boolean;
+  /** Returns undefined if the local Consul agent cannot be queried. */
+  consulHasLeader(): boolean | undefined;
+  /**
+   * Yields immediately, and then whenever anything has changed since the previous value was
+   * consumed. Finishes when the signal aborts.
+   */
+  changes(signal: AbortSignal): AsyncIterable<void>;
+}

@@ -1,0 +1,102 @@
+import { singleLine } from '../lib/output-block.ts';
+import type { Problem } from '../lib/problem.ts';
+
+const error = (kind: string) => ({ kind, severity: 'error' }) as const;
+const notice = (kind: string) => ({ kind, severity: 'notice' }) as const;
+
+/**
+ * The kind and severity of every status problem and notice, by reason. Programs depend on these
+ * values, so never rename one. docs/reference/problems.md explains them.
+ */
+export const STATUS_REASONS = {
+  'consul-unreachable': error('consul'),
+  'consul-no-majority': error('consul'),
+  'consul-no-leader': error('consul'),
+  'record-conflict': error('records'),
+  'node-down': error('node'),
+  'peer-unreachable': error('node'),
+  'master-unreachable': error('node'),
+  'slave-unreachable': error('node'),
+  'app-node-unreachable': error('node'),
+  'master-down': error('master'),
+  'check-failed': error('finding'),
+  'cron-job-failed': error('finding'),
+  'update-failed': error('finding'),
+  'bind-address-missing': error('finding'),
+  'check-warning': notice('finding'),
+  'service-name-ambiguous': notice('finding'),
+  'master-not-member': error('member'),
+  'slave-not-member': error('member'),
+  'node-not-member': error('member'),
+  'peer-link-down': error('reach'),
+  'record-unreadable': error('service'),
+  'proxy-config-rejected': error('service'),
+  'swarm-key-invalid': error('service'),
+  'container-failing': error('service'),
+  'app-not-running': error('service'),
+  'service-down': error('service'),
+  'quorum-lost': error('service'),
+  'quorum-at-risk': error('service'),
+  'quorum-no-leader': error('service'),
+  'host-split': error('route'),
+  'certificate-missing': error('certificate'),
+  'certificate-not-renewed': error('certificate'),
+  'purge-paused': error('clock'),
+  'volume-blocked': error('volume'),
+  'volume-not-on-btrfs': error('volume'),
+  'volume-missing': notice('volume'),
+  'nested-subvolumes': notice('volume'),
+  'diverged-data': notice('snapshot'),
+  'removed-data': notice('snapshot'),
+  'undone-data': notice('snapshot'),
+  'replication-failed': error('replica'),
+  'replica-late': error('replica'),
+  'slave-lost': error('replica'),
+  'branch-unreadable': error('follow'),
+  'commit-not-deployed': error('follow'),
+  'preview-failed': error('follow'),
+  'commit-waiting': notice('follow'),
+  'backup-failing': error('backup'),
+  'backup-late': error('backup'),
+  'backup-not-scheduled': error('backup'),
+  'backup-check-failed': error('backup'),
+  'backup-prune-failing': error('backup'),
+  'verification-failed': error('backup'),
+  'verification-late': error('backup'),
+  'maintenance-restored': notice('maintenance'),
+  'failover-no-majority': notice('failover'),
+  'failover-no-slave': notice('failover'),
+  'failover-blocked': notice('failover'),
+  'release-missing': notice('failover'),
+  'releases-unknown': error('query'),
+  'lock-unknown': error('query'),
+  'history-unknown': error('query'),
+  'images-unknown': error('query'),
+} as const;
+
+export type StatusReason = keyof typeof STATUS_REASONS;
+
+export const isStatusReason = (reason: string): reason is StatusReason =>
+  Object.hasOwn(STATUS_REASONS, reason);
+
+/**
+ * Creates a status problem or notice. The message and the fix may end with text from another
+ * program or with an output block: `singleLine` joins them, and a missing final period is added.
+ */
+export function statusProblem(
+  reason: StatusReason,
+  { message, fix, ...objects }: Omit<Problem, 'kind' | 'reason' | 'severity'>,
+): Problem {
+  return {
+    ...STATUS_REASONS[reason],
+    reason,
+    ...objects,
+    message: asSentence(message),
+    ...(fix && { fix: asSentence(fix) }),
+  };
+}
+
+function asSentence(text: string): string {
+  const line = singleLine(text.trim());
+  return /[.!?…]$/.test(line) ? line : `${line}.`;
+}

@@ -1,0 +1,137 @@
+import { join } from 'node:path';
+import { z } from 'zod';
+import {
+  type AuthenticatedCaller,
+  authenticateCaller,
+  authenticateSignedIn,
+  type CallerCredentials,
+  nextTokenExpiry,
+  parseAccessData,
+} from '../../access/authenticate.ts';
+import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
+import type { Kv, KvEntry } from '../../consul/kv.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { logFailedWrite, logStateLoss, openStateFile } from '../../lib/state-file.ts';
+
+/** Authenticates callers against the current users and tokens. The peer uses it on each call. */
+export interface NodeAccess {
+  recognise(credentials: CallerCredentials): AuthenticatedCaller;
+  /**
+   * Authenticates a user who has signed in with the identity provider.
+   * @throws CoveyError the errors of `authenticateSignedIn`
+   */
+  authenticateSignedIn(user: Parameters<typeof authenticateSignedIn>[1]): AuthenticatedCaller;
+  /** Returns whether any token exists. */
+  takesTokens(): boolean;
+  /** Calls `listener` after each change to the users or tokens, and when a token expires. */
+  onRightsChanged(listener: () => void): void;
+  /** Resolves once the signal has aborted and the watches have stopped. */
+  done: Promise<void>;
+}
+
+const valuesSchema = z.record(z.string(), z.string());
+const accessFileSchema = z.object({
+  /** Missing until Consul has returned the users. An empty list makes every operator an admin. */
+  users: valuesSchema.optional(),
+  tokens: valuesSchema,
+});
+
+/** How long a starting peer waits for the changes that were made while it was down. */
+const INITIAL_LOAD_TIMEOUT_MS = 3_000;
+/** The longest delay that `setTimeout` accepts. */
+const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
+
+/**
+ * Watches the users and tokens in Consul and caches them on disk, so that a blocked user stays
+ * blocked on a node that starts without Consul. If no users are cached, only node certificates are
+ * accepted until Consul responds.
+ */
+export async function startAccess(deps: {
+  state: string;
+  kv: Pick<Kv, 'watch'>;
+  logger: Logger;
+  signal: AbortSignal;
+  patience?: number;
+}): Promise<NodeAccess> {
+  const { kv, logger, signal, patience: initialLoadTimeoutMs = INITIAL_LOAD_TIMEOUT_MS } = deps;
+  const file = await openStateFile(join(deps.state, 'access.json'), {
+    schema: accessFileSchema,
+    empty: { tokens: {} },
+    loss: logStateLoss(logger, 'only node certificates are accepted until Consul responds'),
+    sync: true,
+  });
+  const parseStored = () => {
+    const { users = {}, tokens } = file.value();
+    return parseAccessData({ users, tokens });
+  };
+  let accessData = parseStored();
+  const accessDataIfLoaded = () => (file.value().users === undefined ? undefined : accessData);
+  const listeners: (() => void)[] = [];
+  let timer: NodeJS.Timeout | undefined;
+  signal.addEventListener('abort', () => clearTimeout(timer));
+
+  function notifyListeners(): void {
+    for (const listener of listeners) listener();
+    clearTimeout(timer);
+    const now = Date.now();
+    const expiresAt = nextTokenExpiry(accessData, now);
+    if (expiresAt !== undefined && !signal.aborted)
+      timer = setTimeout(notifyListeners, Math.min(expiresAt - now, MAX_TIMER_DELAY_MS));
+  }
+
+  const loaded = { users: Promise.withResolvers<void>(), tokens: Promise.withResolvers<void>() };
+
+  async function watch(part: 'users' | 'tokens', prefix: string): Promise<void> {
+    for await (const { entries } of kv.watch(prefix, signal)) {
+      const current = valuesOf(prefix, entries);
+      // A removed user's key stays in Consul, so covey itself never empties the list.
+      const lost = part === 'users' && entries.length === 0 ? Object.keys(file.value().users ?? {}) : [];
+      if (lost.length > 0) {
+        logger.error(
+          `Consul has lost all users. This node uses its cached users (${lost.join(', ')}) until a user is added again.`,
+        );
+      } else {
+        const writing = file.set({ ...file.value(), [part]: current });
+        accessData = parseStored();
+        notifyListeners();
+        await logFailedWrite(logger, writing);
+      }
+      loaded[part].resolve();
+    }
+  }
+
+  /** Restarts the watch after any error, so that later revocations still take effect. */
+  async function watchWithRetry(part: 'users' | 'tokens', prefix: string): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await watch(part, prefix);
+      } catch (thrown) {
+        logger.error(`Cannot watch the ${part} in Consul, will retry: ${asCoveyError(thrown).message}`);
+        await sleep(1_000, signal);
+      }
+    }
+  }
+
+  const done = Promise.all([
+    watchWithRetry('users', USER_PREFIX),
+    watchWithRetry('tokens', TOKEN_PREFIX),
+  ]).then(() => undefined);
+  const waiting = new AbortController();
+  const timeout = sleep(initialLoadTimeoutMs, AbortSignal.any([signal, waiting.signal]));
+  await Promise.race([Promise.all([loaded.users.promise, loaded.tokens.promise]), timeout, done]);
+  waiting.abort();
+  notifyListeners();
+
+  return {
+    recognise: (credentials) => authenticateCaller(accessDataIfLoaded(), credentials, Date.now()),
+    authenticateSignedIn: (user) => authenticateSignedIn(accessDataIfLoaded(), user),
+    takesTokens: () => accessData.tokens.size > 0,
+    onRightsChanged: (listener) => listeners.push(listener),
+    done,
+  };
+}
+
+const valuesOf = (prefix: string, entries: readonly KvEntry[]): Record<string, string> =>
+  Object.fromEntries(entries.map(({ key, value }) => [key.slice(prefix.length), value]));

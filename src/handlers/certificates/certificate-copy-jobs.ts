@@ -1,0 +1,97 @@
+import { balancedServicesOn } from '../../app/definition/balanced.ts';
+import { validSiteHosts } from '../../app/definition/sites.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { JobKind } from '../../peer/scheduler.ts';
+
+export interface CertificateCopyDeps {
+  node: string;
+  fetchCertificates: CopyCertificatesFromNode;
+  /** Reloads Caddy's configuration, so that it uses the copied certificates. */
+  reload: () => void;
+  logger: Logger;
+  times?: typeof TIMES_MS;
+}
+
+/**
+ * `first` is the delay before the first copy, when the master may still be obtaining a certificate.
+ * The interval then doubles up to `every`. `retry` is the longest delay after a failure.
+ */
+const TIMES_MS = { first: 15_000, every: 60 * 60_000, retry: 5 * 60_000 };
+
+/** The sites of an app that this node serves, or may serve after a failover. */
+interface CertificateCopy {
+  app: string;
+  master: string;
+  hosts: string[];
+  isServed: boolean;
+}
+
+/**
+ * Copies site certificates from each app's master. A slave needs them so that none has to be issued
+ * during a failover. A node that serves a balanced app needs them because the CA's challenges are
+ * routed to the master. Certificates are only a few kilobytes, and copying does not wait for
+ * operations.
+ */
+export function certificateCopyJobs({
+  node,
+  fetchCertificates,
+  reload,
+  logger,
+  times = TIMES_MS,
+}: CertificateCopyDeps): JobKind {
+  /** The schedule of each copy. A different master or host list starts a new schedule. */
+  let next = new Map<string, { due: number; gap: number }>();
+
+  async function copyCertificates(
+    { app, master, hosts, isServed }: CertificateCopy,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const results = await fetchCertificates(master, hosts, signal);
+    const copiedHosts = results.filter(({ outcome }) => outcome === 'kept').map(({ host }) => host);
+    if (copiedHosts.length === 0) return;
+    logger.info({ app, master, hosts: copiedHosts }, "Copied the app's certificates from its master");
+    // Without a reload, Caddy would keep querying its CA for minutes before it finds the copy.
+    if (isServed) reload();
+  }
+
+  return {
+    failure: "Cannot copy the app's certificates from its master",
+    concurrency: 1,
+    jobs: (view) => {
+      const keyOf = ({ app, master, hosts }: CertificateCopy) => JSON.stringify([app, master, hosts]);
+      const keyed = certificateCopiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));
+      const initialSchedule = () => ({ due: Date.now() + times.first, gap: times.first });
+      // A clock that was set back must not postpone the copy. The capped time is stored, because a
+      // time that is recomputed from now would never be reached.
+      const latest = Date.now() + times.every;
+      const capped = ({ due, gap } = initialSchedule()) => ({ due: Math.min(due, latest), gap });
+      next = new Map(keyed.map(({ key }) => [key, capped(next.get(key))]));
+      return keyed.map(({ key, copy }) => {
+        const { due, gap } = next.get(key) ?? initialSchedule();
+        return {
+          key,
+          subject: { app: copy.app, master: copy.master },
+          givesWay: false,
+          due,
+          retry: { first: times.first, longest: times.retry },
+          run: async (signal) => {
+            await copyCertificates(copy, signal);
+            next.set(key, { due: Date.now() + gap, gap: Math.min(gap * 2, times.every) });
+            return 'done';
+          },
+        };
+      });
+    },
+  };
+}
+
+export function certificateCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
+  return recordedAppsIn(view).flatMap(({ name, record }) => {
+    const isServed = balancedServicesOn(node, record).length > 0;
+    if (record.master === node || (record.slave !== node && !isServed)) return [];
+    const hosts = validSiteHosts(name, record);
+    return hosts.length === 0 ? [] : [{ app: name, master: record.master, hosts, isServed }];
+  });
+}

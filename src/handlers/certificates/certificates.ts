@@ -1,0 +1,70 @@
+import type { Config } from '../../config/schema.ts';
+import type { Kv } from '../../consul/kv.ts';
+import type { ConsulMembers } from '../../consul/members.ts';
+import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { NodeProxies } from '../../peer/proxies/proxies.ts';
+import type { JobKind } from '../../peer/scheduler.ts';
+import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
+import type { PeerDirectory } from '../../rpc/peer-client.ts';
+import type { RootFingerprints } from '../doctor/checks/certificates.ts';
+import { certificateCopyJobs } from './certificate-copy-jobs.ts';
+import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
+import type { CertificateHandlerDeps } from './handlers.ts';
+import { createCertificateReissuer } from './reissue.ts';
+import { readRootFingerprints, runInternalRootSync } from './root.ts';
+
+/**
+ * Manages the site certificates in this node's Caddy storage and exchanges them with other nodes.
+ */
+export interface SiteCertificates {
+  here: CertificateHandlerDeps & { storage: CaddyStorage };
+  take: CopyCertificatesFromNode;
+  /** Returns the root CA fingerprints of this node and of the cluster. Undefined without TLS. */
+  roots: ((signal: AbortSignal) => Promise<RootFingerprints>) | undefined;
+  /**
+   * The jobs that copy the certificates of the apps whose slave this node is. Empty without TLS.
+   */
+  jobKinds: JobKind[];
+  run(signal: AbortSignal): Promise<void>;
+}
+
+interface SiteCertificatesDeps extends PeerDirectory {
+  config: Pick<Config, 'node' | 'caddyStorage'>;
+  /** False without TLS, in which case this node neither sends nor requests private keys. */
+  encrypted: boolean;
+  kv: Kv;
+  members: ConsulMembers;
+  proxies: Pick<NodeProxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
+  logger: Logger;
+}
+
+export function createSiteCertificates(deps: SiteCertificatesDeps): SiteCertificates {
+  const { config, encrypted, kv, members, proxies, logger } = deps;
+  const { node } = config;
+  const { reload, detour } = proxies;
+  const storage = openCaddyStorage(config.caddyStorage);
+  const client = createCertificateClient(deps);
+  const take = createCertificateFetcher({ storage, client });
+  return {
+    here: { storage, encrypted },
+    take,
+    roots: encrypted ? (signal) => readRootFingerprints({ kv, storage }, signal) : undefined,
+    jobKinds: encrypted ? [certificateCopyJobs({ node, fetchCertificates: take, reload, logger })] : [],
+    run: async (signal) => {
+      await storage
+        .sweep()
+        .catch((thrown) => logger.warn(`Cannot clean up Caddy's storage: ${asCoveyError(thrown).message}`));
+      if (!encrypted) return;
+      await proxies.waitForView(signal);
+      const listMembers = () => members.list();
+      const live = async () => (await proxies.show(undefined)).live.Caddyfile;
+      const reissue = createCertificateReissuer({ storage, detour, reload, logger });
+      await runInternalRootSync(
+        { node, kv, members: listMembers, storage, client, live, reload, reissue, logger },
+        signal,
+      );
+    },
+  };
+}

@@ -1,0 +1,126 @@
+import type { Memory } from '../../cluster/memory.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
+import type { ProblemTimes } from '../status/problem-times.ts';
+import { replicationProblems } from '../volumes/problems.ts';
+import { volumeRows } from '../volumes/volumes.ts';
+import type { ClusterEvent } from './detect/cluster-event.ts';
+import { diffObservations } from './detect/diff.ts';
+import {
+  type ClusterObservation,
+  fillFromPrevious,
+  hasReportedState,
+  type ObservedReplica,
+} from './detect/observation.ts';
+
+/** The longest time between two observations. A replica can become late without any change. */
+const OBSERVE_INTERVAL_MS = 5_000;
+
+export interface ObservedClusterEvent {
+  occurrence: ClusterEvent;
+  seen: ClusterObservation;
+}
+
+/**
+ * Yields the cluster events that this node observes from now on. Calls `ready` after the first
+ * observation, with which later ones are compared.
+ */
+export async function* watchClusterEvents(
+  deps: ClusterEventDeps,
+  signal: AbortSignal,
+  ready: () => void = () => undefined,
+): AsyncGenerator<ObservedClusterEvent, void, undefined> {
+  let previous: ClusterObservation | undefined;
+  for await (const _ of atLeastEvery(OBSERVE_INTERVAL_MS, deps.memory.changes, signal)) {
+    const current = observeCluster(deps, Date.now());
+    const seen = previous === undefined ? current : fillFromPrevious(previous, current);
+    const events = previous === undefined ? [] : diffObservations(previous, seen);
+    if (previous === undefined) ready();
+    previous = seen;
+    for (const occurrence of events) yield { occurrence, seen };
+  }
+}
+
+/** Yields after each change, and after `milliseconds` without a change. */
+async function* atLeastEvery(
+  milliseconds: number,
+  changes: (signal: AbortSignal) => AsyncIterable<void>,
+  signal: AbortSignal,
+): AsyncGenerator<void, void, undefined> {
+  const stop = new AbortController();
+  const watchSignal = AbortSignal.any([signal, stop.signal]);
+  const iterator = changes(watchSignal)[Symbol.asyncIterator]();
+  try {
+    let next = iterator.next();
+    while (!signal.aborted) {
+      const waiting = new AbortController();
+      const timer = sleep(milliseconds, waiting.signal); // A change cuts this delay short.
+      const result = await Promise.race([next, timer]).finally(() => waiting.abort());
+      if (result?.done || signal.aborted) return;
+      if (result) next = iterator.next();
+      yield;
+    }
+  } finally {
+    stop.abort();
+    await iterator.return?.();
+  }
+}
+
+export type ClusterEventDeps = {
+  /** The name of this node. */
+  node: string;
+  memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'consulAnswers' | 'changes'>;
+  /** If absent, there are no `problem.*` events. */
+  problemTimes?: Pick<ProblemTimes, 'lasting'>;
+};
+
+/** Returns the current state of the cluster according to this node's cache. */
+function observeCluster(
+  { node: self, memory, problemTimes }: ClusterEventDeps,
+  at: number,
+): ClusterObservation {
+  const nodes = ifAvailable(() => memory.nodes()) ?? [];
+  const view = ifAvailable(() => memory.view());
+  return {
+    at,
+    self,
+    nodes,
+    view,
+    problems: problemTimes?.lasting() ?? [],
+    consulAnswers: memory.consulAnswers(),
+    members: ifAvailable(() => memory.members()),
+    replicas: view === undefined ? [] : replicasOf(view, nodes, at),
+  };
+}
+
+/**
+ * Returns undefined if `read` throws `unavailable`, as it does on a peer that has just started and
+ * has not received the data yet.
+ */
+export function ifAvailable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (thrown) {
+    if (asCoveyError(thrown).code === 'unavailable') return undefined;
+    throw thrown;
+  }
+}
+
+function replicasOf(view: ClusterView, nodes: ClusterObservation['nodes'], at: number): ObservedReplica[] {
+  const records = recordedAppsIn(view);
+  // The replication state is unknown for a master that has not reported yet.
+  const reporting = nodes.filter((node) => node.reachable === true && hasReportedState(node));
+  const names = new Set(reporting.map(({ name }) => name));
+  const rows = volumeRows(records, reporting, at).filter(
+    ({ slave, intervalMs }) => slave !== '' && intervalMs > 0,
+  );
+  const problems = new Map(
+    replicationProblems(rows, records, reporting, at).map((each) => [`${each.app} ${each.volume}`, each]),
+  );
+  return rows.map(({ app, volume, master, slave }) => {
+    const { reason, message: text = '' } = problems.get(`${app} ${volume}`) ?? {};
+    const replicaState = reason === undefined ? 'well' : reason === 'replica-late' ? 'late' : 'failed';
+    return { app, volume, master, slave, text, state: names.has(master) ? replicaState : 'unknown' };
+  });
+}

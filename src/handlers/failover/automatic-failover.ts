@@ -1,0 +1,183 @@
+import { randomUUID } from 'node:crypto';
+import { LEASE_PREFIX } from '../../app/keys.ts';
+import type { Memory } from '../../cluster/memory.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
+import type { Kv } from '../../consul/kv.ts';
+import type { FenceAction } from '../../engine/actions/coordinator.ts';
+import { readJournal, startedStepsOf } from '../../engine/journal.ts';
+import { decideFailover } from '../../lease/decision.ts';
+import type { LeaseObserver } from '../../lease/observer.ts';
+import {
+  CONSUL_DETECTION_LAG_MS,
+  GOSSIP_DETECTION_LAG_MS,
+  LEASE_OVERDUE_AFTER_MS,
+} from '../../lease/timing.ts';
+import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
+import { type Clock, startDeadline } from '../../lib/clock.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { createLogFilter } from '../../lib/log-filter.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import { failoverSituationOf, nodesThatReach } from './readiness.ts';
+
+const CHECK_INTERVAL_MS = 500;
+
+/** The retry delay if the app is locked. The lock of a lost node is released after 15 to 30 s. */
+const RETRY_LOCKED_MS = 2_000;
+/**
+ * The retry delay after a failure. It is longer, because each attempt adds to the app's history.
+ */
+const RETRY_FAILED_MS = 20_000;
+
+/** How long Consul's leader has to report whether a lease was renewed. */
+const LEASE_READ_TIMEOUT_MS = 2_000;
+
+/** Starting an app puts a heavy load on the machine and its disks. */
+const MAX_CONCURRENT_FAILOVERS = 4;
+
+export interface FailoverDeps {
+  node: string;
+  kv: Pick<Kv, 'get' | 'watch'>;
+  memory: Memory;
+  signs: LeaseObserver;
+  /** The clock that `signs` uses. */
+  time: Clock;
+  /** Returns true if the machine at that address responds in any way. Never throws. */
+  answers(address: string): Promise<boolean>;
+  takeOver(
+    request: { app: string; requestId: string; fence: FenceAction },
+    signal: AbortSignal,
+  ): Promise<void>;
+  logger: Pick<Logger, 'warn' | 'error'>;
+}
+
+export async function watchLeases(
+  { kv, signs }: Pick<FailoverDeps, 'kv' | 'signs'>,
+  signal: AbortSignal,
+): Promise<void> {
+  for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) signs.updateLeases(entries);
+}
+
+/** Fails over this slave's apps when their master is lost. Runs until the signal aborts. */
+export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSignal): Promise<void> {
+  const { memory, node, logger } = deps;
+  const running = new Map<string, Promise<void>>();
+  /** Suppresses repeated log messages for an app. */
+  const logFilter = createLogFilter();
+  const probing = new Set<string>();
+
+  function checkMasters(): void {
+    const apps = recordedAppsIn(memory.view()).filter(({ record }) => record.takeover);
+    for (const master of new Set(apps.map(({ record }) => record.master))) {
+      recordSignsOfLife(deps, master);
+      void probeMaster(master);
+    }
+    for (const app of apps.filter(({ record }) => record.slave === node)) {
+      const situation = running.has(app.name) ? undefined : failoverSituationOf(memory, app, Date.now());
+      if (situation === undefined) continue;
+      const decision = decideFailover(situation);
+      if (decision.verdict !== 'take over')
+        warnOnce(app.name, decision.verdict === 'refuse' ? decision.why : '');
+      else if (running.size < MAX_CONCURRENT_FAILOVERS)
+        running.set(
+          app.name,
+          failOver(app).finally(() => running.delete(app.name)),
+        );
+    }
+  }
+
+  /** Probes a master whose lease is overdue. If the machine responds, only its peer has failed. */
+  async function probeMaster(master: string): Promise<void> {
+    const { signs, time } = deps;
+    const address = memory.members().find(({ name }) => name === master)?.address;
+    const silentFor = signs.leaseOf(master)?.silentFor ?? 0;
+    if (address === undefined || silentFor < LEASE_OVERDUE_AFTER_MS || probing.has(master)) return;
+    probing.add(master);
+    const now = time.now();
+    if (await deps.answers(address)) signs.markAlive(master, now);
+    probing.delete(master);
+  }
+
+  function warnOnce(app: string, reason: string): void {
+    // A message that differs only in a duration is a repeat.
+    const gist = reason.replaceAll(/\d+ \w+/g, '');
+    if (logFilter.isNew(gist, app) && gist !== '')
+      logger.warn({ app }, `Cannot fail over the app: ${reason}`);
+  }
+
+  /** Attempts the failover, and waits before it returns if that fails. Never throws. */
+  async function failOver(app: ExistingRecord): Promise<void> {
+    const { name, record } = app;
+    try {
+      const unfinishedOn = await unfinishedNode(deps, app, signal);
+      const situation = failoverSituationOf(memory, app, Date.now());
+      const decision = situation && decideFailover({ ...situation, unfinishedOn });
+      const observed = memory.lease(record.master);
+      if (situation === undefined || decision?.verdict !== 'take over' || observed === undefined) {
+        warnOnce(name, decision?.verdict === 'refuse' ? decision.why : '');
+        return;
+      }
+      const { incarnation, counter } = observed.lease;
+      // The observed lease may be outdated. A failover that found this out later would leave a
+      // failure in the history.
+      if (!(await isLeaseUnchanged(deps, record.master, observed.lease, signal))) return;
+      const notBefore = deps.time.now() + situation.after - observed.silentFor;
+      logger.warn({ app: name }, `Failing over the app because its master ${record.master} is lost`);
+      const fence = { kind: 'fence', holder: record.master, incarnation, counter, notBefore } as const;
+      await deps.takeOver({ app: name, requestId: randomUUID(), fence }, signal);
+    } catch (thrown) {
+      if (signal.aborted) return;
+      const { code, message, hint = '' } = asCoveyError(thrown);
+      warnOnce(name, joinSentences([message, hint]));
+      await deps.time.sleep(code === 'locked' ? RETRY_LOCKED_MS : RETRY_FAILED_MS, signal);
+    }
+  }
+
+  while (!signal.aborted) {
+    try {
+      checkMasters();
+    } catch (thrown) {
+      // There is nothing to decide until the records and members have been read from Consul.
+      if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
+    }
+    await deps.time.sleep(CHECK_INTERVAL_MS, signal);
+  }
+  await Promise.all(running.values());
+}
+
+/** Records signs of life from Consul and gossip. Both lag, so the signs are backdated. */
+function recordSignsOfLife({ memory, signs, time }: FailoverDeps, master: string): void {
+  const isAlive = memory.members().some(({ name, state }) => name === master && state === 'alive');
+  if (isAlive && memory.consulAnswers()) signs.markAlive(master, time.now() - CONSUL_DETECTION_LAG_MS);
+  if (nodesThatReach(memory, master).length > 0)
+    signs.markAlive(master, time.now() - GOSSIP_DETECTION_LAG_MS);
+}
+
+/** Returns true if Consul's leader has the same lease as the one that was last observed. */
+async function isLeaseUnchanged(
+  { kv, time }: FailoverDeps,
+  master: string,
+  { incarnation, counter }: Lease,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const deadline = startDeadline(time, LEASE_READ_TIMEOUT_MS, signal);
+  const entry = await kv
+    .get(leaseKey(master), { consistent: true, signal: deadline.signal })
+    .finally(deadline.done);
+  const lease = entry && parseLease(entry.value);
+  return lease?.incarnation === incarnation && lease.counter === counter;
+}
+
+/** Returns the master or a dead node, if an uncommitted operation has started a step there. */
+async function unfinishedNode(
+  { kv, memory }: FailoverDeps,
+  { name, record }: ExistingRecord,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const entry = (await readJournal(kv, name, signal))?.entry;
+  if (entry === undefined || entry.committed) return undefined;
+  const live = memory.members().flatMap((member) => (member.state === 'alive' ? [member.name] : []));
+  const nodes = startedStepsOf(entry).map(({ step }) => step.node);
+  return nodes.find((node) => node === record.master || !live.includes(node));
+}

@@ -1,0 +1,139 @@
+import { failoverLimits } from '../../app/definition/takeover.ts';
+import type { Memory } from '../../cluster/memory.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
+import type { Member } from '../../consul/members.ts';
+import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
+import type { Problem } from '../../lib/problem.ts';
+
+/** With fewer Consul servers, losing one leaves no majority, and a failover needs a majority. */
+const MIN_CONSUL_SERVERS = 3;
+
+/** Returns the other reachable nodes whose peers can reach the peer of `node`. */
+export function nodesThatReach(memory: Pick<Memory, 'nodes'>, node: string): string[] {
+  return memory
+    .nodes()
+    .filter(({ name, reachable }) => reachable && name !== node)
+    .filter(({ reach }) => reach?.some((it) => it.node === node && it.reached))
+    .map(({ name = '' }) => name);
+}
+
+/**
+ * Returns the facts on which an app's slave decides whether to fail over, as this node sees them.
+ * Returns undefined if the app has no automatic failover or no slave.
+ * @param now Unix milliseconds
+ */
+export function failoverSituationOf(
+  memory: Memory,
+  { name, record }: Pick<ExistingRecord, 'name' | 'record'>,
+  now: number,
+): FailoverSituation | undefined {
+  const { master, slave } = record;
+  const limits = failoverLimits(record);
+  if (limits === undefined || slave === null) return undefined;
+  const lease = memory.lease(master);
+  return {
+    master,
+    ...limits,
+    isConsulReachable: memory.consulAnswers(),
+    state: memory.members().find((member) => member.name === master)?.state,
+    reachedBy: nodesThatReach(memory, master),
+    lease: lease && {
+      covers: lease.lease.apps.includes(name),
+      guarded: lease.lease.guarded,
+      silentFor: lease.silentFor,
+      hasChanged: lease.hasChanged,
+      seenAfter: lease.seenAfter,
+    },
+    unfinishedOn: undefined,
+    volumes: record.volumes.map((volume) => ({
+      volume,
+      age: replicaAgeOf(memory, { ...record, slave }, volume, now),
+    })),
+  };
+}
+
+/** The tolerated error in measuring the difference between clocks. */
+const CLOCK_TOLERANCE_MS = 2_000;
+
+/**
+ * Returns the age of the slave's replica of a volume in milliseconds, or null if there is none.
+ *
+ * If nothing was written since the last replication, the master sends no new snapshot and only
+ * reports that both nodes are in sync. That time stays valid whatever happens to the master. The
+ * snapshot's date is used only if the master has reported nothing, because after a clock was ahead,
+ * snapshot names continue from that wrong time.
+ */
+function replicaAgeOf(
+  memory: Pick<Memory, 'nodes'>,
+  { master, slave }: { master: string; slave: string },
+  volume: string,
+  now: number,
+): number | null | 'unknown' {
+  const volumeOn = (node: string) =>
+    memory
+      .nodes()
+      .find(({ name }) => name === node)
+      ?.volumes?.find((each) => each.volume === volume);
+  const replica = volumeOn(slave);
+  if (!replica?.newest) return null;
+  const sent = volumeOn(master);
+  const at = Number((sent?.replicatedTo === slave ? sent.replicatedAt : replica.newestAt) ?? 0);
+  // A future date comes from a wrong clock, whose error is unknown.
+  return at === 0 || at > now + CLOCK_TOLERANCE_MS ? 'unknown' : Math.max(0, now - at);
+}
+
+/** Returns a notice for everything that would prevent a configured automatic failover. */
+export function failoverNotices(memory: Memory, records: readonly ExistingRecord[], now: number): Problem[] {
+  const automatic = records.filter(({ record }) => record.takeover);
+  const perApp = automatic.flatMap(({ name: app, record }) => {
+    const { master, slave } = record;
+    if (slave === null)
+      return statusProblem('failover-no-slave', {
+        app,
+        message: `${app} has automatic failover enabled, but no slave.`,
+        fix: 'Deploy the app with `--slave NODE`.',
+      });
+    const situation = failoverSituationOf(memory, { name: app, record }, now);
+    const cause = situation && failoverObstacle(situation);
+    if (situation === undefined || cause === undefined) return [];
+    const verb = situation.state === 'alive' ? 'would not' : 'will not';
+    return statusProblem('failover-blocked', {
+      app,
+      node: slave,
+      message: `${app} ${verb} fail over automatically from ${master} to ${slave}: ${cause}`,
+      fix: 'See docs/guides/failover.md, "Check that automatic failover is ready".',
+    });
+  });
+  return automatic.length === 0 ? [] : [...majorityNotices(memory.members()), ...perApp];
+}
+
+function majorityNotices(members: readonly Member[]): Problem[] {
+  const servers = members.filter(({ server, state }) => server && state !== 'left').length;
+  if (servers >= MIN_CONSUL_SERVERS) return [];
+  return [
+    statusProblem('failover-no-majority', {
+      message:
+        `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: ` +
+        'losing one leaves no majority.',
+      fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
+    }),
+  ];
+}
+
+/**
+ * Returns a notice for each slave that does not have its app's release. This is not a problem,
+ * because an older master sends no images and an upgrade continues only if there are no problems.
+ */
+export function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
+  return nodes.flatMap(({ name: node, reachable, lacking = [] }) =>
+    (reachable ? lacking : []).map(({ app, error }) =>
+      statusProblem('release-missing', {
+        app,
+        node,
+        message: `The slave ${node} does not have the release of ${app}, so a failover would need git or a registry: ${error}`,
+      }),
+    ),
+  );
+}

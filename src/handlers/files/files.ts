@@ -1,0 +1,97 @@
+import { projectOf } from '../../app/identity.ts';
+import { deployDirectory } from '../../app/record.ts';
+import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames, recordOf } from '../../cluster/view.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { VolumeEntry } from '../../volumes/read-path.ts';
+import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
+import { selectAppBackup } from '../backups/restore.ts';
+import type { Deps } from '../core.ts';
+import type { NodeDeps } from '../nodes/node.ts';
+import { assertMasterAlive } from '../operations/placement.ts';
+import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
+
+/**
+ * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.
+ */
+export function filesHandler(
+  deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
+): RpcHandlers['Cluster']['Files'] {
+  return async function* (request, { signal, caller }) {
+    const { app, path, release } = request;
+    if (request.fromBackup) {
+      if (release || request.snapshot)
+        throw new CoveyError('invalid', 'Cannot read a snapshot or a release directory from a backup.', {
+          hint: 'Specify only a volume, and use `--at` to choose the backup.',
+        });
+      deps.logger.info({ app, path, caller: caller.name }, 'Reading files from a backup');
+      return yield* readFromBackup(deps, request, signal);
+    }
+    const existing = findApp(await loadRecords(deps.kv, signal), app);
+    if (release && (request.volume || request.snapshot))
+      throw new CoveyError('invalid', 'Specify either the release directory or a volume, not both.');
+    const [volume = ''] = release ? [] : resolveAppVolumes(existing, [request.volume]);
+    const snapshot = fullSnapshotName(app, [volume], request.snapshot);
+    if (snapshot !== '' && parseSnapshotName(snapshot)?.volume !== volume) {
+      throw new CoveyError(
+        'not-found',
+        `${JSON.stringify(snapshot)} is not a snapshot of volume ${volume}.`,
+        {
+          hint: `Run \`covey snapshots ${app}\` to list the snapshots.`,
+        },
+      );
+    }
+    assertMasterAlive(existing, liveMemberNames(await deps.members()));
+    const location = { app, volume, snapshot, path, release };
+    deps.logger.info(
+      { ...location, caller: caller.name },
+      `Reading files from a ${release ? 'release' : 'volume'}`,
+    );
+    yield* deps.peer(existing.record.master).VolumeFiles(location, { signal });
+  };
+}
+
+/** Reads files from a backup. This also works for an app that has been destroyed. */
+async function* readFromBackup(
+  deps: Pick<Deps, 'backups'>,
+  { app, volume, path, at }: { app: string; volume: string; path: string; at: string },
+  signal: AbortSignal,
+) {
+  const backup = await selectAppBackup(deps, { app, at, snapshots: [] }, signal);
+  const fullName = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
+  const names = path.split('/').filter((name) => name !== '');
+  if (fullName === undefined || names.some((name) => name === '.' || name === '..'))
+    throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {
+      hint: `It contains the volumes ${backup.volumes.join(', ')}.`,
+    });
+  for await (const item of deps.backups.look(backup.id, [fullName, ...names].join('/'), signal))
+    yield toFilesMessage(item);
+}
+
+const toFilesMessage = (item: VolumeEntry | Buffer) =>
+  Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: ENTRY_KINDS[item.kind] } };
+
+const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
+
+/** Reads files from a volume, a snapshot or a release directory on this node. */
+export function volumeFilesHandler({
+  store,
+  lookAt,
+  view,
+  deployRoot,
+}: Pick<NodeDeps, 'store' | 'lookAt' | 'view' | 'deployRoot'>): RpcHandlers['Peer']['VolumeFiles'] {
+  const releaseRoot = (app: string) => {
+    const record = recordOf(view(), app);
+    if (record === undefined) throw appNotFoundError(app);
+    return deployDirectory(deployRoot, app, record);
+  };
+  return async function* ({ app, volume, snapshot, path, release }, { signal }) {
+    const volumeRoot = () => (snapshot === '' ? store.volumePath(volume) : store.snapshotPath(snapshot));
+    const root = release ? releaseRoot(app) : volumeRoot();
+    for await (const item of lookAt(root, path)) {
+      signal.throwIfAborted();
+      yield toFilesMessage(item);
+    }
+  };
+}

@@ -1,0 +1,35 @@
+import { recordedAppsIn } from '../../cluster/view.ts';
+import type { Kv } from '../../consul/kv.ts';
+import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
+import { followAsDeclared } from './follow.ts';
+import type { FollowWatcher } from './follow-watcher.ts';
+
+const RETRY_MS = { first: 5_000, longest: 60_000 };
+
+/** Applies the compose file's `follow` setting on the app's master after each deploy. */
+export function declaredFollowJobs(deps: {
+  node: string;
+  kv: Pick<Kv, 'get' | 'cas' | 'remove'>;
+  follows: Pick<FollowWatcher, 'get'>;
+}): JobKind {
+  const { node, kv, follows } = deps;
+  /** For each app, the ID of the last deploy whose setting was applied. */
+  const applied = new Map<string, string>();
+  return {
+    failure: 'Cannot apply the `follow` setting of the compose file',
+    concurrency: 3,
+    jobs: (view) =>
+      recordedAppsIn(view).flatMap((existing): ScheduledJob[] => {
+        const { name: app, record } = existing;
+        const { master, deploy_id: id = '' } = record;
+        const isRelevant = record.follow || follows.get().get(app)?.declared;
+        if (master !== node || !isRelevant || applied.get(app) === id) return [];
+        const run: ScheduledJob['run'] = async (signal) => {
+          await followAsDeclared(kv, existing, signal);
+          applied.set(app, id);
+          return 'done';
+        };
+        return [{ key: app, subject: { app }, givesWay: false, due: 0, retry: RETRY_MS, run }];
+      }),
+  };
+}

@@ -1,0 +1,78 @@
+import type { Follow } from '../../app/follow.ts';
+import { formatHours } from '../../app/hours.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
+import type { Following } from '../../generated/covey/v1/Following.ts';
+import type { Problem } from '../../lib/problem.ts';
+
+type Follows = ReadonlyMap<string, Follow>;
+
+/** Converts an app's follow settings to their API message. Returns null if it follows no branch. */
+export function toFollowingMessage(follow: Follow | undefined): Following | null {
+  if (follow === undefined) return null;
+  const { by, hours, waiting, trials = '', reportError } = follow;
+  return {
+    by,
+    notBetween: hours ? formatHours(hours) : '',
+    trials,
+    ...waiting,
+    ...(reportError && { reportError }),
+  };
+}
+
+/** Returns a problem for each failed automatic deploy and each failed merge request preview. */
+export function followProblems(apps: readonly ExistingRecord[], follows: Follows): Problem[] {
+  const deploys = waitingCommits(apps, follows).flatMap(
+    ({ app, branch, waiting: { commit, why, failed } }) => {
+      if (!failed) return [];
+      if (commit === '')
+        return statusProblem('branch-unreadable', {
+          app,
+          subject: branch,
+          message: `Cannot check branch ${branch} of ${app} for new commits: ${why}`,
+          fix: "Check that the branch exists and that the app's master can read the repository.",
+        });
+      return statusProblem('commit-not-deployed', {
+        app,
+        subject: commit,
+        message: `Commit ${shortCommit(commit)} of branch ${branch} was not deployed to ${app}: ${why}`,
+        fix: 'Correct the cause, then push a new commit or deploy the app manually.',
+      });
+    },
+  );
+  const previews = apps.flatMap(({ name: app }) =>
+    (follows.get(app)?.requests ?? [])
+      .filter(({ isOpen, why }) => isOpen && why)
+      .map(({ number, branch, why }) =>
+        statusProblem('preview-failed', {
+          app,
+          subject: String(number),
+          message: `The preview of merge request ${number} (branch ${branch}) of ${app} failed: ${why}`,
+          fix: 'Correct the cause, then push a new commit to the merge request.',
+        }),
+      ),
+  );
+  return [...deploys, ...previews];
+}
+
+/** Returns a notice for each new commit whose automatic deploy is delayed on purpose. */
+export function followNotices(apps: readonly ExistingRecord[], follows: Follows): Problem[] {
+  return waitingCommits(apps, follows)
+    .filter(({ waiting }) => !waiting.failed)
+    .map(({ app, branch, waiting: { commit, why } }) =>
+      statusProblem('commit-waiting', {
+        app,
+        subject: commit,
+        message: `Commit ${shortCommit(commit)} of branch ${branch} is not deployed to ${app} yet: ${why}`,
+      }),
+    );
+}
+
+const shortCommit = (commit: string): string => commit.slice(0, 10);
+
+function waitingCommits(apps: readonly ExistingRecord[], follows: Follows) {
+  return apps.flatMap(({ name: app, record: { branch } }) => {
+    const waiting = follows.get(app)?.waiting;
+    return waiting ? [{ app, branch, waiting }] : [];
+  });
+}

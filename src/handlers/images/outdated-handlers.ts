@@ -1,0 +1,71 @@
+import { findApp, recordsOf } from '../../cluster/records.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
+import type { AppImage, AppImage__Output } from '../../generated/covey/v1/AppImage.ts';
+import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { PeerClients } from '../../rpc/peer-client.ts';
+import type { Deps } from '../core.ts';
+
+/**
+ * Returns the images that an app runs on this node, its master, and the newest ones in their
+ * registries.
+ */
+export type CheckLocalImages = (
+  request: NodeOutdatedRequest__Output,
+  signal: AbortSignal,
+) => Promise<AppImage[]>;
+
+export function nodeOutdatedHandler(deps: { outdated: CheckLocalImages }): RpcHandlers['Peer']['Outdated'] {
+  return async (request, { signal }) => ({ images: await deps.outdated(request, signal) });
+}
+
+/** Time for a node's response, on top of the time that it may spend querying registries. */
+const RESPONSE_MARGIN_MS = 5_000;
+
+/** Returns the images that an app runs on its master, and the newest ones in their registries. */
+export async function queryAppImages(
+  peer: PeerClients,
+  master: string,
+  request: NodeOutdatedRequest__Output,
+  signal: AbortSignal,
+): Promise<AppImage__Output[]> {
+  const deadline = request.withinMs + RESPONSE_MARGIN_MS;
+  return (await peer(master).Outdated(request, { signal, deadline })).images;
+}
+
+/** The total time for registry queries while a client is waiting. */
+const REGISTRY_TIMEOUT_MS = 40_000;
+
+export function outdatedHandler({
+  memory,
+  peer,
+}: Pick<Deps, 'memory' | 'peer'>): RpcHandlers['Cluster']['Outdated'] {
+  return async ({ app }, { signal }) => {
+    const records = recordsOf(memory.view().apps);
+    const apps = app === '' ? records.readable : [findApp(records, app)];
+    const problems: Problem[] = [];
+    const queries = apps.map(async ({ name, record: { master } }) => {
+      try {
+        return await queryAppImages(
+          peer,
+          master,
+          { app: name, now: false, withinMs: REGISTRY_TIMEOUT_MS },
+          signal,
+        );
+      } catch (thrown) {
+        signal.throwIfAborted();
+        const message = `Cannot check the images of ${name} on ${master}: ${asCoveyError(thrown).message}`;
+        problems.push(statusProblem('images-unknown', { app: name, node: master, message }));
+        return [];
+      }
+    });
+    const images = (await Promise.all(queries)).flat();
+    const details = problems.toSorted(({ app: a = '' }, { app: b = '' }) => (a < b ? -1 : 1));
+    return { images: images.toSorted(byService), details, problems: details.map(problemText) };
+  };
+}
+
+const byService = (a: AppImage, b: AppImage): number =>
+  `${a.app} ${a.service} ${a.image}` < `${b.app} ${b.service} ${b.image}` ? -1 : 1;

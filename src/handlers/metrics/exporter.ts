@@ -1,0 +1,162 @@
+import { failedUpdateIn } from '../../app/cron-runs.ts';
+import { CRON_PREFIX } from '../../app/keys.ts';
+import type { Memory } from '../../cluster/memory.ts';
+import { localServiceStates } from '../../cluster/services.ts';
+import { type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
+import type { Config } from '../../config/schema.ts';
+import type { Kv } from '../../consul/kv.ts';
+import { emptyStamp, type NodeState } from '../../gossip/node-state.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { poll } from '../../lib/retry.ts';
+import { publishedFactsOf } from '../../observed/node-facts.ts';
+import type { NodeGossip } from '../../peer/gossip/gossip.ts';
+import type { NodeProxies } from '../../peer/proxies/proxies.ts';
+import { proxyPathsOf } from '../../peer/proxies/settings.ts';
+import type { AuthenticateCaller } from '../../rpc/handler.ts';
+import type { RpcServer } from '../../rpc/server.ts';
+import type { TlsMaterial } from '../../rpc/tls.ts';
+import { probeServedCertificate } from '../certificates/served.ts';
+import { createSiteCertificateMonitor } from '../certificates/site-monitor.ts';
+import { ifAvailable } from '../events/cluster-events.ts';
+import { hasLostSlave } from '../status/outages.ts';
+import { createMetrics, type PeerMetrics } from './metrics.ts';
+import type { ScrapeState } from './node-gauges.ts';
+import { backupHealth, memberHealth } from './protection.ts';
+import { evaluateReadiness, type MonitoringServer, serveMonitoring } from './server.ts';
+
+/**
+ * The components whose state is exported. They are created after the counters that they use, so
+ * they are passed to `serve`.
+ */
+interface MonitoredComponents {
+  gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'publish'>;
+  proxies: Pick<NodeProxies, 'view' | 'progress'>;
+  server: Pick<RpcServer, 'isServing'>;
+  memory: Pick<Memory, 'nodes' | 'backups' | 'consulHasLeader'>;
+  kv: Pick<Kv, 'get'>;
+  recognise?: AuthenticateCaller;
+}
+
+export interface PeerMonitoring extends Omit<PeerMetrics, 'registry'> {
+  /** Also starts the periodic checks of site certificates and updates, which `close` stops. */
+  serve(components: MonitoredComponents): Promise<MonitoringServer>;
+}
+
+const EMPTY_NODE_STATE: NodeState = { stamp: emptyStamp(''), entries: [] };
+
+const SCAN_INTERVAL_MS = 60_000;
+
+export function createPeerMonitoring(deps: {
+  config: Pick<Config, 'node' | 'metrics' | 'insecure' | 'state' | 'run'>;
+  tls: TlsMaterial | undefined;
+  version: string;
+  logger: Logger;
+}): PeerMonitoring {
+  const { config, tls, version, logger } = deps;
+  let components: MonitoredComponents | undefined;
+  let siteCertificates: ScrapeState['siteCertificates'] = [];
+  let updates: ScrapeState['updates'] = [];
+  const sockets = { directory: config.run, link: proxyPathsOf(config).haproxy.caddyHttps };
+  const checkSites = createSiteCertificateMonitor({
+    node: config.node,
+    probe: (host, signal) => probeServedCertificate(sockets, host, signal),
+    logger,
+  });
+  const ownApps = (view: ClusterView | undefined) =>
+    view ? recordedAppsIn(view).filter(({ record }) => record.master === config.node) : [];
+
+  async function scan({ gossip, proxies, kv }: MonitoredComponents, signal: AbortSignal): Promise<void> {
+    const view = proxies.view();
+    // Until the proxies have their configuration, Caddy serves no certificate.
+    if (view && proxies.progress().hasApplied) {
+      siteCertificates = await checkSites(view, signal);
+      const faulty = siteCertificates.filter(({ isFaulty }) => isFaulty);
+      gossip.publish('certificate', new Map(faulty.map((each) => [`${each.app}/${each.host}`, each])));
+    }
+    const updated = ownApps(view).filter(({ record }) => record.update);
+    updates = await Promise.all(
+      updated.map(async ({ name: app }) => {
+        const runs = await kv.get(`${CRON_PREFIX}${app}`, { signal });
+        return { app, hasFailed: runs !== undefined && failedUpdateIn(runs.value) !== undefined };
+      }),
+    );
+  }
+
+  async function keepScanning(provided: MonitoredComponents, signal: AbortSignal): Promise<void> {
+    await poll(
+      () => scan(provided, signal),
+      {
+        intervalMs: SCAN_INTERVAL_MS,
+        reportRepeats: true,
+        onError: ({ message }) => logger.warn(`Some metrics are stale: ${message}`),
+      },
+      signal,
+    );
+  }
+
+  function readState(): ScrapeState {
+    const now = Date.now();
+    const state = components?.gossip.states().get(config.node);
+    const view = components?.proxies.view();
+    const progress = components?.proxies.progress();
+    const behindSince = progress?.behindSince;
+    const facts = publishedFactsOf(state ?? EMPTY_NODE_STATE);
+    const backups = components?.memory.backups();
+    return {
+      now,
+      facts,
+      siteCertificates,
+      updates,
+      consulHasLeader: components?.memory.consulHasLeader(),
+      repositoryTasks: Object.entries(backups?.upkeep ?? {}).map(([task, { failed }]) => ({
+        task,
+        hasFailed: Boolean(failed),
+      })),
+      // These are getters because each gauge of a scrape builds this object and reads one field.
+      get backups() {
+        return backupHealth(backups, ownApps(view), now);
+      },
+      get quorumMembers() {
+        const nodes = ifAvailable(() => components?.memory.nodes());
+        return view && nodes ? memberHealth(recordedAppsIn(view), nodes) : [];
+      },
+      get appsWithLostSlave() {
+        return ownApps(view).flatMap(({ name, record }) => (hasLostSlave(record) ? [name] : []));
+      },
+      // The node's containers are unknown until it has published the generation that it serves.
+      services: facts.serving && view ? localServiceStates(config.node, view.apps, facts.containers) : [],
+      verifications: [...(backups?.proofs ?? [])].flatMap(([app, { good, failed }]) =>
+        recordOf(view, app)?.master === config.node ? [{ app, good, isFailing: Boolean(failed) }] : [],
+      ),
+      newestRecord: view && Math.max(0, ...view.apps.map(({ index }) => index)),
+      behindSince,
+      certificateExpiresAt: tls?.notAfter.getTime(),
+      checks: evaluateReadiness({
+        now,
+        isServing: components?.server.isServing() ?? false,
+        hasRecords: view !== undefined,
+        hasApplied: progress?.hasApplied ?? false,
+        behindSince,
+        isConsulReachable: components?.gossip.consulAnswers() ?? false,
+      }),
+    };
+  }
+
+  const { registry, ...counters } = createMetrics(version, readState);
+  return {
+    ...counters,
+    serve: async (provided) => {
+      components = provided;
+      const { recognise } = provided;
+      const checks = () => readState().checks;
+      const server = await serveMonitoring({ config, tls, registry, checks, logger, recognise });
+      const closing = new AbortController();
+      const scanning = keepScanning(provided, closing.signal);
+      const close = async () => {
+        closing.abort();
+        await Promise.all([scanning, server.close()]);
+      };
+      return { ...server, close };
+    },
+  };
+}

@@ -1,0 +1,245 @@
+import { z } from 'zod';
+import type { Tenant } from '../../access/people.ts';
+import { assertBelowAppLimit } from '../../access/rules.ts';
+import { PUSHED_PREFIX } from '../../app/keys.ts';
+import { formatPushed, isPushedRepo, type PushedBranch, parsePushed } from '../../app/pushed.ts';
+import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import type { Kv, KvOp } from '../../consul/kv.ts';
+import { formerOwnerWrite } from '../../engine/operations/ownership.ts';
+import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
+import { assertBranch, assertCommit } from '../../git/names.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
+import type { Deps } from '../core.ts';
+import { liveMember, resolvePlacement } from '../operations/placement.ts';
+import { resolveAppIdentity } from '../tenants/ownership.ts';
+
+type PushDeps = Pick<Deps, 'node' | 'kv' | 'members' | 'pushed' | 'logger'>;
+
+/** How long a push waits for other nodes to fetch the commit before it reports them as lacking. */
+const DISTRIBUTION_TIMEOUT_MS = 60_000;
+
+/**
+ * Handles `Push`, which receives commits from a client. The master and the slave then fetch them
+ * from this node.
+ */
+export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
+  const { node, kv, pushed, logger } = deps;
+  return async function* (inputs, call) {
+    const { signal, caller } = call;
+    const { start, pack } = await readStart(inputs);
+    const { commit, force } = start;
+    const { app, isNew, keepers, live } = await resolvePushTarget(deps, start, call);
+    const before = await loadPushed(kv, app, signal);
+    const hasPrevious = before !== undefined && (await tryObtainPrevious(deps, app, before, signal));
+    yield { there: { commit: before?.commit ?? '', known: hasPrevious, most: pushed.most } };
+
+    const recordPush = async () => {
+      const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
+      const next = { commit, at: Date.now(), by: caller.name, wanted: keepers };
+      await changePushed(
+        kv,
+        app,
+        signal,
+        (current) => {
+          if (current?.commit !== before?.commit) throw concurrentPushError(app);
+          const nodes = current?.commit === commit ? current.nodes : [];
+          return { ...next, nodes: [...new Set([...nodes, node])] };
+        },
+        extraOps,
+      );
+    };
+    const incoming = { commit, after: force ? undefined : before?.commit };
+    await pushed.add(app, pack, incoming, recordPush, signal);
+    logger.info({ app, commit, by: caller.name }, 'Commits were pushed');
+    const nodes = await waitForDistribution(
+      kv,
+      app,
+      { commit, to: keepers.filter((each) => live.includes(each)) },
+      signal,
+    );
+    yield { end: { app, nodes, lacking: keepers.filter((each) => !nodes.includes(each)) } };
+  };
+}
+
+/** Handles the Peer call `PushedBranch`, which sends another node the commits that it is missing. */
+export function pushedHandler({ pushed }: Pick<Deps, 'pushed'>): RpcHandlers['Peer']['Pushed'] {
+  return async function* ({ app, commit, known }, { signal }) {
+    for await (const pack of pushed.give(app, commit, known, signal)) yield { pack };
+  };
+}
+
+const startSchema = z.object({
+  repo: z
+    .string()
+    .refine(isPushedRepo, 'must be covey:NAME, and NAME may contain only a-z, 0-9, ".", "_" and "-"'),
+  branch: z.string(),
+  commit: z.string(),
+  master: z.string(),
+  slave: z.string(),
+  force: z.boolean(),
+});
+
+type Start = z.output<typeof startSchema>;
+
+/**
+ * Returns the first message, and the pack data of the following messages.
+ * @throws CoveyError `invalid`
+ */
+async function readStart(
+  inputs: AsyncIterable<PushInput__Output>,
+): Promise<{ start: Start; pack: AsyncIterable<Uint8Array> }> {
+  const iterator = inputs[Symbol.asyncIterator]();
+  const { value: first, done } = await iterator.next();
+  if (done || !first.start)
+    throw new CoveyError('invalid', 'The first message of a push must contain the `start` field.');
+  const { success, data: start, error } = startSchema.safeParse(first.start);
+  if (!success) {
+    const problems = error.issues.map(({ path, message }) => `${path.join('.')} ${message}`).join('; ');
+    throw new CoveyError('invalid', `Invalid push request: ${problems}.`);
+  }
+  assertBranch(start.branch);
+  assertCommit(start.commit);
+  async function* pack() {
+    for await (const { pack: bytes } of { [Symbol.asyncIterator]: () => iterator }) if (bytes) yield bytes;
+  }
+  return { start, pack: pack() };
+}
+
+/**
+ * Returns the app, which may be new, and the nodes that must store its commits: master and slave.
+ */
+async function resolvePushTarget(
+  { kv, members: list }: PushDeps,
+  start: Start,
+  { caller, signal }: CallContext,
+) {
+  const records = await loadRecords(kv, signal);
+  const { name: app } = resolveAppIdentity(caller.tenant, start, records);
+  assertRecordReadable(records, app);
+  const members = await list();
+  for (const role of ['master', 'slave'] as const)
+    if (start[role] !== '') liveMember(role, start[role], members);
+  const existing = records.readable.find(({ name }) => name === app);
+  const { master, slave } = resolvePlacement({ ...start, fromReplica: false }, existing);
+  if (caller.tenant && !existing) await assertAppLimit(kv, caller.tenant, { app, records }, signal);
+  // An existing app uses its current nodes. If the next deploy moves it, the new nodes fetch the
+  // commits from them.
+  const keepers = existing ? [existing.record.master, existing.record.slave ?? ''] : [master, slave];
+  const live = liveMemberNames(members);
+  return { app, isNew: existing === undefined, keepers: keepers.filter((each) => each !== ''), live };
+}
+
+/** Checks the tenant's app limit. A branch that is pushed but not deployed counts as an app. */
+async function assertAppLimit(
+  kv: Kv,
+  tenant: Tenant,
+  { app, records }: { app: string; records: AppRecords },
+  signal: AbortSignal,
+): Promise<void> {
+  const names = new Set(records.readable.map(({ name }) => name));
+  const own = records.readable.filter(({ record }) => record.owner === tenant.name);
+  const others = (await kv.list(PUSHED_PREFIX, { signal, consistent: true })).filter(({ key }) => {
+    const name = key.slice(PUSHED_PREFIX.length);
+    return name !== app && !names.has(name);
+  });
+  const formerOwners = await Promise.all(
+    others.map(({ key }) => {
+      const { key: ownerKey } = formerOwnerWrite(key.slice(PUSHED_PREFIX.length));
+      return kv.get(ownerKey, { signal });
+    }),
+  );
+  assertBelowAppLimit(
+    tenant,
+    own.length + formerOwners.filter((entry) => entry?.value === tenant.name).length,
+  );
+}
+
+/**
+ * Fetches the previously pushed commit onto this node. Returns false if no node can provide it, in
+ * which case the client sends the complete history again.
+ */
+async function tryObtainPrevious(
+  { pushed, logger }: PushDeps,
+  app: string,
+  before: PushedBranch,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    await pushed.obtain(app, before, signal);
+    return true;
+  } catch (thrown) {
+    const error = asCoveyError(thrown);
+    if (error.code !== 'unavailable') throw error;
+    logger.warn({ app }, error.message);
+    return false;
+  }
+}
+
+/**
+ * Waits until the nodes in `to` have the commit, or until the timeout. Returns the nodes that have
+ * it.
+ */
+async function waitForDistribution(
+  kv: Pick<Kv, 'watch'>,
+  app: string,
+  { commit, to }: { commit: string; to: readonly string[] },
+  signal: AbortSignal,
+): Promise<string[]> {
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(DISTRIBUTION_TIMEOUT_MS)]);
+  let nodes: string[] = [];
+  for await (const { entries } of kv.watch(`${PUSHED_PREFIX}${app}`, deadline)) {
+    const entry = entries.find(({ key }) => key === `${PUSHED_PREFIX}${app}`);
+    const current = entry && parsePushed(app, entry.value);
+    // A newer commit was pushed, and that push does the waiting.
+    if (current?.commit !== commit) break;
+    ({ nodes } = current);
+    if (to.every((each) => nodes.includes(each))) break;
+  }
+  signal.throwIfAborted();
+  return nodes;
+}
+
+const concurrentPushError = (app: string) =>
+  new CoveyError('locked', `Another push to ${app} finished while this one was in progress.`, {
+    hint: 'Push again. Your commit is then compared with the one that was just pushed.',
+  });
+
+/** Reads the state of a pushed branch from Consul's leader. Returns undefined if there is none. */
+export async function loadPushed(
+  kv: Pick<Kv, 'get'>,
+  app: string,
+  signal: AbortSignal | undefined,
+): Promise<PushedBranch | undefined> {
+  const entry = await kv.get(`${PUSHED_PREFIX}${app}`, { signal, consistent: true });
+  return entry && parsePushed(app, entry.value);
+}
+
+/**
+ * Updates the state of a pushed branch with compare-and-set. The key is deleted if no node has the
+ * branch.
+ * @param extraOps further writes for the same transaction
+ */
+export async function changePushed(
+  kv: Pick<Kv, 'get' | 'transaction'>,
+  app: string,
+  signal: AbortSignal,
+  change: (before: PushedBranch | undefined) => PushedBranch | undefined,
+  extraOps: readonly KvOp[] = [],
+): Promise<void> {
+  const key = `${PUSHED_PREFIX}${app}`;
+  for (;;) {
+    const entry = await kv.get(key, { signal, consistent: true });
+    const next = change(entry && parsePushed(app, entry.value));
+    const value = next && formatPushed(next);
+    if (value === entry?.value) return;
+    const index = entry?.modifyIndex ?? 0;
+    const op: KvOp =
+      value === undefined || next?.nodes.length === 0
+        ? { op: 'delete-cas', key, index }
+        : { op: 'cas', key, value, index };
+    if ((await kv.transaction([op, ...extraOps], signal)).ok) return;
+    signal.throwIfAborted();
+  }
+}

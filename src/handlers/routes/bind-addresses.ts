@@ -1,0 +1,78 @@
+import { once } from 'node:events';
+import { createServer, isIP } from 'node:net';
+import { SWARM_PREFIX } from '../../app/keys.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import {
+  type AppFinding,
+  type Check,
+  combineAppFindings,
+  defineChecks,
+  errorFinding,
+} from '../../lib/check.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { hasCode } from '../../lib/files.ts';
+import { specificHosts } from '../../render/haproxy/binds.ts';
+import { readHaproxy } from '../../render/haproxy/definition.ts';
+import { frontendBinds, type HaproxyDefinition } from '../../render/haproxy/sections.ts';
+
+const HINT =
+  'Restore the address (`ip address` lists those of the node), ' +
+  "or change `bind` in HAPROXY and deploy. For the address of Docker's bridge, " +
+  'write `ipv4@host.docker.internal:PORT`.';
+
+/**
+ * Reports apps that bind an IP address that this node does not have. HAProxy accepts such a bind,
+ * but no connection arrives there.
+ */
+export function bindAddressChecks(view: () => ClusterView | undefined): Check[] {
+  return defineChecks(HINT, {
+    'app addresses': async () => {
+      const findings: AppFinding[] = [];
+      for (const [name, definition] of definitionsIn(view())) {
+        const binds = Object.values(definition).flatMap(({ frontend = {} }) => frontendBinds(frontend));
+        for (const address of new Set(binds.flatMap(specificHosts).filter((host) => isIP(host) !== 0))) {
+          if (await isAssigned(address)) continue;
+          const finding = errorFinding(
+            `${name} is unreachable at ${address}: this node has no such address`,
+            HINT,
+          );
+          findings.push({ ...finding, app: name, reason: 'bind-address-missing', subject: address });
+        }
+      }
+      return combineAppFindings(findings, 'this node has every address that apps bind');
+    },
+  });
+}
+
+function* definitionsIn(
+  view: ClusterView | undefined,
+): Iterable<[name: string, definition: HaproxyDefinition]> {
+  if (view === undefined) return;
+  for (const { name, record } of recordedAppsIn(view)) {
+    try {
+      yield [name, readHaproxy(record.haproxy)];
+    } catch (thrown) {
+      // Status already reports an unreadable definition as a quarantine.
+      if (asCoveyError(thrown).code !== 'invalid') throw thrown;
+    }
+  }
+  for (const each of view.swarm ?? [])
+    if ('value' in each) yield [`${SWARM_PREFIX}${each.key}`, each.value.haproxy ?? {}];
+}
+
+/**
+ * Tries to bind the address; the peer shares the host's network. `os.networkInterfaces` would omit
+ * `docker0` while no container is attached to it.
+ */
+async function isAssigned(host: string): Promise<boolean> {
+  const server = createServer().listen({ host, port: 0 });
+  try {
+    await once(server, 'listening');
+    return true;
+  } catch (thrown) {
+    if (hasCode(thrown, 'EADDRNOTAVAIL') || hasCode(thrown, 'EAFNOSUPPORT')) return false;
+    throw thrown;
+  } finally {
+    server.close();
+  }
+}

@@ -1,0 +1,133 @@
+import { NO_LIMITS, parseUser, type Tenant } from '../../access/people.ts';
+import { findIdentity, type Identity, identify } from '../../app/identity.ts';
+import { USER_PREFIX } from '../../app/keys.ts';
+import type { Release } from '../../app/release.ts';
+import type { PastRelease } from '../../app/releases.ts';
+import { quotaExceededError } from '../../app/tenant/resources.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
+import { appNameTakenError } from '../../engine/operations/ownership.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import type { Deps } from '../core.ts';
+
+/** The tenant who owns an app. */
+export interface AppOwner extends Tenant {
+  /**
+   * Set if no new commit can be validated for this owner. Commits that have run stay deployable.
+   */
+  readonly fault?: CoveyError;
+}
+
+/**
+ * Returns the app's owner: the tenant who first deployed it, regardless of who deploys it now.
+ * Returns undefined if the app belongs to the operators.
+ * @param tenant the caller, if they are a tenant
+ */
+export async function loadAppOwner(
+  deps: Pick<Deps, 'kv'>,
+  existing: ExistingRecord | undefined,
+  tenant: Tenant | undefined,
+  signal: AbortSignal,
+): Promise<AppOwner | undefined> {
+  const name = existing ? existing.record.owner : tenant?.name;
+  if (!name) return undefined;
+  if (tenant?.name === name) return tenant;
+  const key = `${USER_PREFIX}${name}`;
+  const entry = await deps.kv.get(key, { signal, consistent: true });
+  const user = entry && parseUser(name, entry.value);
+  if (user?.role === 'tenant' && user.removed !== true) return { name, limits: user.limits ?? NO_LIMITS };
+  const fault = new CoveyError(
+    'refused',
+    `${existing?.name} belongs to ${name}, who is no longer a tenant.`,
+    {
+      hint: `To deploy a new commit, make ${name} a tenant again, with quotas. Commits that have already run can still be deployed and moved.`,
+    },
+  );
+  // Allow the fetch from any repository: `fault` is thrown once the commit is known to be new.
+  return { name, limits: { ...NO_LIMITS, repositories: ['**'] }, fault };
+}
+
+/** Returns the commits that have run while the app belonged to `owner`, and so were validated. */
+export function admittedCommitsOf(
+  owner: Tenant,
+  existing: ExistingRecord | undefined,
+  releases: readonly PastRelease[],
+): string[] {
+  if (!existing) return [];
+  const records = [...releases.map(({ record }) => record), existing.record];
+  const own = records.filter((record) => record.owner === owner.name);
+  return [...new Set(own.flatMap(({ commit }) => commit ?? []))];
+}
+
+/** Returns the container names through which the apps of other owners are reached. */
+export function foreignContainerNames(others: readonly ExistingRecord[], owner: Tenant): string[] {
+  const foreignApps = others.filter(({ record }) => record.owner !== owner.name);
+  return [...new Set(foreignApps.flatMap(({ record }) => Object.values(record.ct)))];
+}
+
+/**
+ * Checks a release against its owner's quotas. For a commit that has already run, an exceeded quota
+ * is returned as a warning.
+ * @throws CoveyError `refused` if the node has not checked the tenant policy, `denied` if the
+ * release exceeds a quota
+ */
+export function checkOwnerQuotas(
+  owner: Tenant,
+  options: { takes: Release['takes']; others: readonly ExistingRecord[]; hasRun: boolean; master: string },
+): Problem[] {
+  const { takes, others, hasRun, master } = options;
+  if (!takes) {
+    if (hasRun) return [];
+    throw tenantPolicyUnsupportedError(master);
+  }
+  const own = others.filter(({ record }) => record.owner === owner.name);
+  const fault = quotaExceededError(
+    owner,
+    takes,
+    own.map(({ record }) => record.takes),
+  );
+  if (fault && !hasRun) throw fault;
+  return fault
+    ? [createWarning('quota-exceeded', { message: fault.message, ...(fault.hint && { fix: fault.hint }) })]
+    : [];
+}
+
+/**
+ * Returns the error for a node whose peer would accept a tenant's release without validating it.
+ */
+export function tenantPolicyUnsupportedError(node: string): CoveyError {
+  return new CoveyError(
+    'refused',
+    `${node} runs an older version of covey, which cannot check a tenant's app against the tenant policy.`,
+    {
+      hint: `Upgrade ${node}, or deploy to another node.`,
+    },
+  );
+}
+
+/**
+ * Returns the identity of the requested app. If another owner has it, a tenant learns only that the
+ * name is taken.
+ * @throws CoveyError `conflict`, `invalid`
+ */
+export function resolveAppIdentity(
+  tenant: Tenant | undefined,
+  { repo, branch }: { repo: string; branch: string },
+  records: AppRecords,
+): Identity {
+  if (!tenant) return findIdentity(repo, branch, existingAppsOf(records));
+  const { name } = identify(repo, branch);
+  let identity: Identity;
+  try {
+    identity = findIdentity(repo, branch, existingAppsOf(records));
+  } catch (thrown) {
+    if (asCoveyError(thrown).code !== 'conflict') throw thrown;
+    throw appNameTakenError(name); // the original error would reveal the other app
+  }
+  const found = records.readable.find((each) => each.name === identity.name);
+  if (found && found.record.owner !== tenant.name) throw appNameTakenError(name);
+  if (records.unreadable.some((each) => each.name === identity.name)) throw appNameTakenError(name);
+  return identity;
+}

@@ -1,0 +1,130 @@
+import { projectOf } from '../../app/identity.ts';
+import { appNotFoundError } from '../../cluster/records.ts';
+import type { Engine } from '../../docker/engine.ts';
+import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
+import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
+import type { ServiceUse } from '../../generated/covey/v1/ServiceUse.ts';
+import type { SiteTraffic__Output as SiteSeries, SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { Deps } from '../core.ts';
+
+/**
+ * Returns an app's request counts and past resource usage on this node, as series with one value
+ * per interval. `since` is the start of the last interval.
+ */
+export type LocalSiteTraffic = (app: string) => { since: number; sites: SiteTraffic[]; past: PastUse[] };
+
+type SiteCertificate = Required<HeldCertificate>;
+
+/**
+ * Reports an app's traffic on this node. The containers' current usage is measured for each call.
+ */
+export function nodeTrafficHandler(deps: {
+  node: string;
+  engine: Pick<Engine, 'containers' | 'usage'>;
+  sites: LocalSiteTraffic;
+  /** Returns the certificates that this node's Caddy has for an app's sites. */
+  held: (app: string) => Promise<SiteCertificate[]>;
+}): RpcHandlers['Peer']['Traffic'] {
+  const { node, engine, sites, held } = deps;
+  return async ({ app }, { signal }) => {
+    const containers = await engine.containers({ project: projectOf(app), signal });
+    const running = containers.filter(({ state, oneOff }) => state === 'running' && !oneOff);
+    const measured = await Promise.all(
+      running.map(async ({ id, service }) => ({ service, used: await engine.usage(id, { signal }) })),
+    );
+    const at = Date.now();
+    const services = [...Map.groupBy(measured, ({ service }) => service)].flatMap(([service, all]) => {
+      const usages = all.flatMap(({ used }) => used ?? []);
+      const sum = (key: 'cpu' | 'memory') => Math.round(usages.reduce((total, each) => total + each[key], 0));
+      // A service is omitted if Docker cannot measure one of its containers, because the sum would
+      // be too low.
+      return usages.length < all.length
+        ? []
+        : [{ node, service, cpuMs: sum('cpu'), memoryBytes: sum('memory'), at }];
+    });
+    return { ...sites(app), services, certificates: await held(app) };
+  };
+}
+
+/**
+ * Merges the traffic of all live nodes, because a node that the app has left still has the counts
+ * for the requests that it served.
+ */
+export function trafficHandler(
+  deps: Pick<Deps, 'memory' | 'peer' | 'bounds'>,
+): RpcHandlers['Cluster']['Traffic'] {
+  return async ({ app }, { signal }) => {
+    if (!deps.memory.view().apps.some(({ name }) => name === app)) throw appNotFoundError(app);
+    const live = deps.memory.members().filter(({ state }) => state === 'alive');
+    const problems: string[] = [];
+    const replies = await Promise.all(
+      live.map(async ({ name }) => {
+        const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.observe)]);
+        try {
+          return [await deps.peer(name).Traffic({ app }, { signal: timeoutSignal })];
+        } catch (thrown) {
+          problems.push(`${name}: ${asCoveyError(thrown).message}`);
+          return [];
+        }
+      }),
+    );
+    const all = replies.flat();
+    const since = Math.max(0, ...all.map((each) => each.since));
+    const shifted = <Line extends object>(each: { since: number }, lines: readonly Line[]) =>
+      lines.map((line) => shiftSeries(line, (since - each.since) / INTERVAL_MS));
+    const sites = all.flatMap((each) => shifted(each, each.sites));
+    return {
+      since,
+      sites: [...Map.groupBy(sites, ({ host }) => host).values()]
+        .map((same) => same.reduce(mergeSiteSeries))
+        .toSorted((a, b) => sum(b.requests) - sum(a.requests)),
+      services: all.flatMap(({ services }): ServiceUse[] => services).toSorted(byNode),
+      problems: problems.toSorted(),
+      certificates: latestCertificates(all.flatMap(({ certificates }) => certificates)),
+      past: all.flatMap((each) => shifted(each, each.past)).toSorted((a, b) => (a.node < b.node ? -1 : 1)),
+    };
+  };
+}
+
+/** The time that one value of a series covers. */
+const INTERVAL_MS = 10 * 60_000;
+
+const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + Math.max(0, each), 0);
+
+/**
+ * Returns the certificate that expires last for each host. Previous masters may have older ones.
+ */
+const latestCertificates = (all: readonly SiteCertificate[]): SiteCertificate[] =>
+  [...Map.groupBy(all, ({ host }) => host).values()]
+    .map((same) => same.reduce((one, other) => (other.until > one.until ? other : one)))
+    .toSorted((a, b) => (a.host < b.host ? -1 : 1));
+
+const byNode = (a: ServiceUse, b: ServiceUse) =>
+  `${a.node} ${a.service}` < `${b.node} ${b.service}` ? -1 : 1;
+
+/**
+ * Aligns the series of `line` with those of a node that is `by` intervals ahead. The missing values
+ * at the end are -1.
+ */
+function shiftSeries<Line extends object>(line: Line, by: number): Line {
+  const moved = (value: unknown) =>
+    Array.isArray(value) ? [...value.slice(by), ...Array<number>(by).fill(-1)] : value;
+  return Object.fromEntries(Object.entries(line).map(([key, value]) => [key, moved(value)])) as Line;
+}
+
+function mergeSiteSeries(a: SiteSeries, b: SiteSeries): SiteSeries {
+  const combine = (key: 'requests' | 'errors' | 'slowMs', join: (one: number, other: number) => number) =>
+    a[key].map((one, at) => {
+      const other = b[key][at] ?? -1;
+      return one < 0 || other < 0 ? Math.max(one, other) : join(one, other);
+    });
+  const add = (one: number, other: number) => one + other;
+  return {
+    host: a.host,
+    requests: combine('requests', add),
+    errors: combine('errors', add),
+    slowMs: combine('slowMs', Math.max),
+  };
+}

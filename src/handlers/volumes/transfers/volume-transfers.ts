@@ -1,0 +1,142 @@
+import type { Config } from '../../../config/schema.ts';
+import type { Kv } from '../../../consul/kv.ts';
+import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
+import type { Fences } from '../../../engine/guards/fences.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { RawProtocol } from '../../../rpc/listener.ts';
+import { addressOf } from '../../../rpc/peer-client.ts';
+import { acceptStreams, openPeerStream, volumeProtocol } from '../../../rpc/streams.ts';
+import type { TlsMaterial } from '../../../rpc/tls.ts';
+import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
+import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../../volumes/store.ts';
+import { createVolumeGuard, type VolumeGuard } from '../../../volumes/transfer/guard.ts';
+import { handOff } from '../../../volumes/transfer/handoff.ts';
+import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/pins.ts';
+import type { TransferProgress } from '../../../volumes/transfer/progress.ts';
+import { createRateLimiter, type RateLimiter } from '../../../volumes/transfer/rate-limiter.ts';
+import { openVolumeReceiver } from '../../../volumes/transfer/receive.ts';
+import { replicateVolume } from '../../../volumes/transfer/replicate.ts';
+import type { ReplicateIfChanged } from '../jobs/replication-jobs.ts';
+import { createSnapshotAdmission } from './admission.ts';
+
+/** Sends volumes to other nodes and receives volumes from them. */
+export interface VolumeTransfers {
+  handOff: SendVolumeToNode;
+  replicate: ReplicateIfChanged;
+  /** Returns whether another node is known to have the snapshot too. */
+  isShared(snapshot: string, node: string): boolean;
+  /** Returns whether a running or future transfer needs the snapshot. */
+  isPinned(snapshot: string): boolean;
+  /** The snapshots that a purge must retain. `guard` keeps a purge from overlapping a transfer. */
+  pins: SnapshotPins;
+  guard: VolumeGuard;
+  /** The rate limit that all transfers to other nodes share. */
+  pace: RateLimiter;
+  /** The protocols that the peer's port serves in addition to gRPC. */
+  protocols: Record<string, RawProtocol>;
+  close(): Promise<void>;
+}
+
+export async function startVolumeTransfers(deps: {
+  config: Config;
+  store: VolumeStore;
+  fences: Fences;
+  kv: Pick<Kv, 'get'>;
+  /** Returns the IP address of a member, or undefined if there is no such member. */
+  address: (node: string) => Promise<string | undefined>;
+  tls: TlsMaterial | undefined;
+  logger: Logger;
+}): Promise<VolumeTransfers> {
+  const { config, store, fences, kv, address, tls, logger } = deps;
+  const pins = await openSnapshotPins(config.state, logger);
+  const guard = createVolumeGuard();
+  const pace = createRateLimiter(config.transfer.rate);
+  const receive = await openVolumeReceiver({
+    store,
+    pins,
+    guard,
+    log: logger,
+    keys: tls,
+    admit: createSnapshotAdmission({ node: config.node, kv, fences }),
+  });
+  const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
+
+  const open = async (name: string, signal: AbortSignal | undefined) => {
+    const host = await addressOf(name, address);
+    return openPeerStream(
+      { host, port: config.listen.port, name },
+      { tls, protocol: volumeProtocol, signal },
+    );
+  };
+
+  const common = { store, pins, log: logger, open, pace, keys: tls };
+  const withLock = createKeyedLock();
+  /**
+   * Serializes the transfers of a volume to a node. A concurrent one would resend the data that the
+   * first is still sending in parts.
+   */
+  const send = <T>(volume: string, to: string, signal: AbortSignal, work: () => Promise<T>) =>
+    guard.transfer(volume, () => withLock(`${volume} on its way to ${to}`, work, signal));
+
+  return {
+    handOff: (volume, to, { signal, report, mandate, snapshot, passing }) =>
+      send(volume, to, signal, () =>
+        handOff({
+          ...mandate,
+          ...common,
+          volume,
+          snapshot,
+          passing,
+          to,
+          signal,
+          onProgress: (progress) =>
+            report(transferPercent(progress), `${volume}: ${describeTransferProgress(progress)}`),
+        }),
+      ),
+    replicate: ({ mandate, ...job }, options) =>
+      send(job.volume, job.to, options.signal, () =>
+        replicateVolume({ ...mandate, ...job, ...options, ...common }),
+      ),
+    isShared: (snapshot, node) => pins.common(assertSnapshotName(snapshot).volume, node).includes(snapshot),
+    isPinned: pins.isPinned,
+    pins,
+    guard,
+    pace,
+    protocols: { [volumeProtocol]: acceptor.protocol },
+    close: acceptor.close,
+  };
+}
+
+const MEGABYTE = 1_000_000;
+
+/**
+ * Returns the progress of the current transfer as an integer of at most 99, or -1 if the total is
+ * unknown. Completion is reported separately.
+ */
+export function transferPercent({ bytes, total }: TransferProgress): number {
+  return total === null ? -1 : Math.min(99, Math.floor((100 * bytes) / Math.max(1, total)));
+}
+
+/**
+ * Formats progress as `512.0 of 2048.0 MB, 180.2 MB/s, 9 s left`. The total is an estimate, and is
+ * omitted once it has been reached.
+ */
+export function describeTransferProgress({ bytes, total, rate }: TransferProgress): string {
+  const megabytes = (count: number) => (count / MEGABYTE).toFixed(1);
+  const speed = `${megabytes(rate)} MB/s`;
+  if (total === null || bytes >= total) return `${megabytes(bytes)} MB sent, ${speed}`;
+  const left = rate > 0 ? `, ${formatTimeLeft((total - bytes) / rate)} left` : '';
+  return `${megabytes(bytes)} of ${megabytes(total)} MB, ${speed}${left}`;
+}
+
+/**
+ * Formats seconds in the two most significant units. Rounds up, so that it never reports that no
+ * time is left.
+ */
+function formatTimeLeft(exact: number): string {
+  const seconds = Math.ceil(exact);
+  if (seconds < 60) return `${seconds} s`;
+  if (seconds < 3_600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+  return `${Math.floor(seconds / 3_600)} h ${Math.floor((seconds % 3_600) / 60)} min`;
+}

@@ -1,0 +1,77 @@
+import { type ClusterView, type RecordedApp, recordedAppsIn } from '../cluster/view.ts';
+import type { Config } from '../config/schema.ts';
+import type { Kv } from '../consul/kv.ts';
+import type { Engine } from '../docker/engine.ts';
+import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import { createLeaseKeeper, type LeaseKeeper, openLeaseFile, type RestartApp } from './keeper.ts';
+import { createLeaseObserver, type LeaseObserver } from './observer.ts';
+import { createAppStopper } from './stopping.ts';
+
+export interface NodeLease {
+  keeper: LeaseKeeper;
+  /** Observes the leases of the other nodes, using the clock `time`. */
+  signs: LeaseObserver;
+  time: Clock;
+  /** Call once the records are available. `start` starts an app as after a boot. */
+  follow(view: () => ClusterView | undefined, start: RestartApp): void;
+  /** Call when the peer stops, before the connection to Consul is closed. */
+  close(): Promise<void>;
+}
+
+/**
+ * Starts the lease keeper immediately, because apps may have to stop even if Consul is unreachable.
+ */
+export async function startLease(deps: {
+  config: Pick<Config, 'node' | 'state'>;
+  kv: Kv;
+  engine: Engine;
+  logger: Logger;
+}): Promise<NodeLease> {
+  const { config, kv, engine, logger } = deps;
+  const { node } = config;
+  const keeper = createLeaseKeeper({
+    node,
+    kv,
+    stop: createAppStopper(engine, logger),
+    time: sinceBootClock,
+    logger,
+    file: await openLeaseFile(config.state, logger),
+    boot: await bootId(),
+  });
+  const running = keeper.run();
+  return {
+    keeper,
+    signs: createLeaseObserver(whileAwakeClock.now),
+    time: whileAwakeClock,
+    follow: (view, start) => {
+      let last: { view: ClusterView | undefined; own: string[] | undefined } = {
+        view: undefined,
+        own: undefined,
+      };
+      // Cached by view, because the keeper calls this for each of possibly thousands of apps.
+      const own = () => {
+        const current = view();
+        if (current !== last.view) last = { view: current, own: leasedAppsOf(node, current) };
+        return last.own;
+      };
+      keeper.trackApps(own, start);
+    },
+    close: async () => {
+      await keeper.close();
+      await running;
+    },
+  };
+}
+
+/** Returns this master's apps that have automatic failover and a slave to fail over to. */
+export function leasedAppsOf(node: string, view: ClusterView | undefined): string[] | undefined {
+  const isCovered = ({ record: { master, slave, takeover } }: RecordedApp) =>
+    master === node && slave !== null && takeover;
+  return (
+    view &&
+    recordedAppsIn(view)
+      .filter(isCovered)
+      .map(({ name }) => name)
+  );
+}

@@ -1,0 +1,52 @@
+import type { Config } from '../../../../src/config/schema.ts';
+import { createMetrics } from '../../../../src/handlers/metrics/metrics.ts';
+import type { ScrapeState } from '../../../../src/handlers/metrics/node-gauges.ts';
+import { serveMonitoring } from '../../../../src/handlers/metrics/server.ts';
+import type { Logger } from '../../../../src/lib/logger.ts';
+import type { AuthenticateCaller } from '../../../../src/rpc/handler.ts';
+import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
+import { populatedState } from '../../../unit/handlers/metrics/scrape-states.ts';
+import { createCleanup } from '../../peer/support.ts';
+
+export const cleanup = createCleanup();
+
+/** Returns a logger that records the level, text and hint of each message in `said`. */
+export function createRecordingLogger() {
+  const said: [level: 'warn' | 'error', text: string, hint?: string][] = [];
+  const logger = {
+    warn: (text: string) => said.push(['warn', text]),
+    error: ({ hint }: { hint: string }, text: string) => said.push(['error', text, hint]),
+  } as unknown as Logger;
+  return { said, logger };
+}
+
+/** Starts a real metrics server on a free port. By default it reports `populatedState`. */
+export async function startMetricsServer(
+  options: {
+    metrics?: Partial<Config['metrics']>;
+    insecure?: boolean;
+    tls?: TlsMaterial;
+    picture?: ScrapeState;
+    logger?: Logger;
+    recognise?: AuthenticateCaller;
+  } = {},
+) {
+  const {
+    insecure = false,
+    tls,
+    picture: state = populatedState,
+    logger = createRecordingLogger().logger,
+    recognise,
+  } = options;
+  const metrics = createMetrics('1.2.3', () => state);
+  const server = await serveMonitoring({
+    config: { metrics: { enabled: true, host: '127.0.0.1', port: 0, ...options.metrics }, insecure },
+    tls,
+    registry: metrics.registry,
+    checks: () => state.checks,
+    logger,
+    recognise,
+  });
+  cleanup.add(server.close);
+  return { ...server, metrics, url: `http://127.0.0.1:${server.port}` };
+}

@@ -1,0 +1,157 @@
+import { expect, it } from 'vitest';
+import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
+import type { Container } from '../../../../src/docker/engine.ts';
+import { createScheduledUpdate } from '../../../../src/handlers/images/scheduled-update.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
+
+const { signal } = new AbortController();
+const fields = {
+  repo_url: 'https://git.example.com/shop',
+  branch: 'main',
+  master: 'n1',
+  urls: 'http://shop.lab',
+};
+const record = recordSchema.parse({ ...fields, deployed_by: { name: 'alice', role: 'operator' } });
+const web = { state: 'running', exitCode: 0, oneOff: false } as Container;
+const newer = { image: 'node:24', newest: 'sha256:b', outdated: true };
+
+/** Runs a scheduled update of `shop`. The deploy throws `ends`, if that is set. */
+async function update(
+  options: {
+    images?: object[];
+    tried?: string;
+    containers?: Container[];
+    ends?: Error;
+    off?: boolean;
+    last?: string;
+    nobodys?: boolean;
+    step?: string;
+  } = {},
+) {
+  const { images = [newer], tried, containers = [web], ends, off, last, nobodys } = options;
+  const kv = fakeKv();
+  kv.write('app/shop', formatRecord(nobodys ? { ...record, deployed_by: null } : record));
+  if (off) kv.write('maintenance/shop', '');
+  if (last) {
+    const images = { node: 'n1', ids: {}, origins: { i: { 'node:24': 'sha256:b' } } };
+    kv.write('covey/releases/shop', JSON.stringify({ releases: [{ record, images, ended: null }] }));
+    const ended = {
+      id: 'r',
+      coordinator: 'n1',
+      by: 'alice',
+      begun: 1,
+      ended: 2,
+      pending: false,
+      outcome: 'done',
+    };
+    kv.write('covey/history/shop', JSON.stringify({ operations: [{ ...ended, operation: last }] }));
+  }
+  const deploys: unknown[] = [];
+  const run = createScheduledUpdate({
+    kv,
+    logger: createLogger({ level: 'silent' }),
+    engine: { containers: async () => containers },
+    outdated: async ({ now }) => (now ? [] : images),
+    recognise: (credentials) => {
+      if ('token' in credentials) throw new Error('it has none');
+      return { ...credentials.certificate, role: 'operator', user: credentials.certificate.name };
+    },
+    async *deploy({ repo, branch, sameCommit, newestImages, master }, { caller }) {
+      deploys.push({ repo, branch, sameCommit, newestImages, master, by: caller.name });
+      yield options.step ? { step: { id: options.step } } : {};
+      if (ends) throw ends;
+    },
+  });
+  return { outcome: await run('shop', tried, signal), asked: deploys };
+}
+
+it('redeploys the running commit as the user who deployed it', async () => {
+  const { outcome, asked: deploys } = await update();
+  expect(outcome).toBeUndefined();
+  const { repo_url: repo, branch } = fields;
+  const expected = { sameCommit: true, newestImages: true, master: '' };
+  expect(deploys).toEqual([{ repo, branch, ...expected, by: 'alice (update)' }]);
+});
+
+it.each([
+  ['there are no newer images', { images: [{ ...newer, outdated: false }] }],
+  ['a user has stopped the app', { containers: [] }],
+  ['the app is in maintenance', { off: true }],
+  ['the record does not name the user who deployed it', { nobodys: true }],
+  ['a user has rolled back from the newer images', { last: 'rollback' }],
+])('does nothing if %s', async (_, options) => {
+  expect(await update(options)).toEqual({ outcome: undefined, asked: [] });
+});
+
+it('deploys images of an earlier release if they were not rolled back', async () => {
+  expect((await update({ last: 'update' })).asked).toHaveLength(1);
+});
+
+it('does not retry images that failed to start, but retries after a transient error', async () => {
+  const broken = await update({ ends: new CoveyError('failed', 'web is unhealthy') });
+  expect(broken.outcome).toEqual({ error: 'update: web is unhealthy', tried: 'node:24@sha256:b' });
+  const again = await update({ tried: 'node:24@sha256:b' });
+  expect(again.outcome?.error).toBe(
+    'update: The newest images failed to start earlier. Waiting for newer ones.',
+  );
+  expect(again.asked).toEqual([]);
+  const unavailable = await update({ ends: new CoveyError('unavailable', 'no route') });
+  expect(unavailable.outcome).toEqual({ error: 'update: no route' });
+});
+
+const rejected = { image: 'postgres:17', newest: '', outdated: false, error: '429 Too Many Requests' };
+
+it.each(['429 Too Many Requests', '401 Unauthorized', 'the registry has not responded yet'])(
+  'fails if the registry check ends with "%s"',
+  async (error) => {
+    const images = [
+      { ...newer, outdated: false },
+      { ...rejected, error },
+    ];
+    expect(await update({ images })).toEqual({
+      outcome: { error: `update: Cannot check for newer images. postgres:17: ${error}.` },
+      asked: [],
+    });
+  },
+);
+
+it('reports a rejected check even if the other newer images were rolled back', async () => {
+  const { outcome } = await update({ images: [newer, rejected], last: 'rollback' });
+  expect(outcome?.error).toContain('postgres:17: 429');
+});
+
+it('does not fail for a release whose base images were never recorded', async () => {
+  const images = [
+    {
+      image: '',
+      newest: '',
+      outdated: false,
+      error: 'the running version is not recorded until the next deploy',
+    },
+  ];
+  expect(await update({ images })).toEqual({ outcome: undefined, asked: [] });
+});
+
+it.each([
+  [
+    'the pull is rate limited',
+    new CoveyError('failed', 'toomanyrequests: You have reached your pull rate limit'),
+  ],
+  ['the pull is unauthorized', new CoveyError('failed', 'unexpected status: 401 Unauthorized')],
+  ['another operation has the lock', new CoveyError('locked', 'shop is locked')],
+  ['the user is blocked', new CoveyError('denied', 'alice is blocked.')],
+])('does not give up on the newer images if %s', async (_, ends) => {
+  expect((await update({ ends })).outcome).toEqual({ error: `update: ${ends.message}` });
+});
+
+it('marks a transient failure after the app was stopped, so that it is not retried early', async () => {
+  const { outcome } = await update({ step: 'stop@n1', ends: new CoveyError('timeout', 'no health') });
+  expect(outcome).toEqual({ error: 'update: no health', disrupted: true });
+});
+
+it('gives up on images whose container fails with a text that resembles a registry error', async () => {
+  const { outcome } = await update({ step: 'start@n1', ends: new CoveyError('failed', '401 Unauthorized') });
+  expect(outcome?.tried).toBe('node:24@sha256:b');
+});

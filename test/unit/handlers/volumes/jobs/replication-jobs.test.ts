@@ -1,0 +1,180 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type AppRecord, parseRecord } from '../../../../../src/app/record.ts';
+import type { ClusterView, ViewedApp } from '../../../../../src/cluster/view.ts';
+import {
+  type ReplicateIfChanged,
+  replicationJobs,
+  volumesToReplicate,
+} from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
+import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../../src/lib/logger.ts';
+import { openReplicationStates } from '../../../../../src/volumes/replicas.ts';
+import { startSchedule } from '../../../../support/schedule.ts';
+
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+
+function record(more: Partial<AppRecord> = {}): AppRecord {
+  return {
+    ...parseRecord('x', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2' })),
+    volumes: ['db'],
+    schedules: [{ volume: 'db', replicate: '1s' }],
+    ...more,
+  };
+}
+
+const viewWith = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
+const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
+  name: 'shop',
+  index: 1,
+  record: record(more),
+});
+
+describe('volumesToReplicate', () => {
+  const job = { app: 'shop', index: 1, volume: 'db', to: 'node2', every: 1_000 };
+  it.each<[string, ViewedApp, unknown[]]>([
+    ['lists the volumes of an app whose master is this node', shop(), [job]],
+    [
+      'gives each volume its own interval',
+      shop({ volumes: ['db', 'files'] }),
+      [job, { ...job, volume: 'files', every: HOUR }],
+    ],
+    [
+      'skips a volume whose replication is off',
+      shop({ schedules: [{ volume: 'db', replicate: 'off' }] }),
+      [],
+    ],
+    ['skips an app of another master', shop({ master: 'node3' }), []],
+    ['skips an app without a slave', shop({ slave: null }), []],
+    ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
+  ])('%s', (_, app, jobs) => {
+    expect(volumesToReplicate('node1', viewWith(app))).toEqual(jobs);
+  });
+});
+
+describe('the next replication', () => {
+  const dueOf = async (options: { equalAt?: number; every?: string }) => {
+    const state = await mkdtemp(path.join(tmpdir(), 'covey-replication-'));
+    onTestFinished(() => rm(state, { recursive: true }));
+    const logger = createLogger({ level: 'silent' });
+    const replicas = await openReplicationStates(state, logger);
+    if (options.equalAt !== undefined)
+      await replicas.recordInSync('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
+    const replicate: ReplicateIfChanged = async () => Promise.reject(new Error('not now'));
+    const schedules = [{ volume: 'db', replicate: options.every ?? '1h' }];
+    const [job] = await replicationJobs({ node: 'node1', replicas, replicate, logger }).jobs(
+      viewWith(shop({ schedules })),
+    );
+    return { due: (job?.due ?? 0) - Date.now(), equalAt: replicas.of('db', 'node2').equalAt };
+  };
+
+  it('is due one interval after the last replicated state', async () => {
+    const { due } = await dueOf({ equalAt: Date.now() - 10 * MINUTE });
+    expect(Math.round(due / MINUTE)).toBe(50);
+  });
+
+  it('is due soon if the volume was never replicated, or if the sync time is in the future', async () => {
+    expect((await dueOf({})).due).toBeLessThanOrEqual(10_000);
+    const { due, equalAt } = await dueOf({ equalAt: Date.now() + 9 * HOUR });
+    expect(due).toBeLessThanOrEqual(10_000);
+    expect(equalAt).toBe(0);
+  });
+});
+
+/** Starts the scheduler of node1. `world.replicate` stands for the transfer. */
+async function setUp(view: ClusterView | undefined, directory?: string) {
+  const state = directory ?? (await mkdtemp(path.join(tmpdir(), 'covey-replication-')));
+  const replicas = await openReplicationStates(state, createLogger({ level: 'silent' }));
+  const sent: Parameters<ReplicateIfChanged>[0][] = [];
+  const world = {
+    replicate: (async () => {
+      const at = Date.now();
+      return { at, snapshot: `db@${at}`, bytes: 1, parent: null, durationMs: 1 };
+    }) as ReplicateIfChanged,
+  };
+  const replicate: ReplicateIfChanged = async (job, options) => {
+    sent.push(job);
+    return world.replicate(job, options);
+  };
+  const logger = createLogger({ level: 'silent' });
+  onTestFinished(() => rm(state, { recursive: true, force: true }));
+  const schedule = startSchedule([replicationJobs({ node: 'node1', replicas, replicate, logger })], view);
+  return { state, replicas, world, sent, ...schedule };
+}
+
+describe('scheduled replication', () => {
+  it('sends a new volume immediately and without a fencing number, then at its interval', async () => {
+    const { sent, replicas } = await setUp(viewWith(shop()));
+    await expect.poll(() => sent.length).toBe(1);
+    expect(sent[0]).toMatchObject({
+      volume: 'db',
+      to: 'node2',
+      pending: null,
+      mandate: { app: 'shop', fence: null },
+    });
+    const first = replicas.of('db', 'node2').equalAt;
+    await expect.poll(() => sent.length, { timeout: 5_000 }).toBe(2);
+    expect(Date.now() - first).toBeGreaterThanOrEqual(995);
+  });
+
+  it('continues the interval after a restart', async () => {
+    const hourly = viewWith(shop({ schedules: null }));
+    const before = await setUp(hourly);
+    await before.replicas.recordInSync('db', 'node2', { at: Date.now(), snapshot: 'db@1' });
+    await before.stop();
+    const { sent, replicas, change } = await setUp(hourly, before.state);
+    // A second volume is replicated immediately, which shows that the scheduler has run.
+    change(viewWith(shop({ schedules: [{ volume: 'files', replicate: '1s' }], volumes: ['db', 'files'] })));
+    await expect.poll(() => sent.map(({ volume }) => volume)).toEqual(['files']);
+    expect(replicas.of('db', 'node2').snapshot).toBe('db@1');
+  });
+
+  it('stores the error, and retries with the pending snapshot', async () => {
+    const { world, sent, replicas, change } = await setUp(undefined);
+    world.replicate = async (_, { onSnapshot }) => {
+      await onSnapshot({ snapshot: 'db@1', at: 1 });
+      throw new CoveyError('unavailable', 'node2 is away');
+    };
+    change(viewWith(shop()));
+    await expect.poll(() => replicas.of('db', 'node2').failure?.error).toBe('node2 is away');
+    world.replicate = async () => ({ at: 2, snapshot: 'db@1', bytes: 1, parent: null, durationMs: 1 });
+    await expect.poll(() => sent.length, { timeout: 5_000 }).toBeGreaterThanOrEqual(2);
+    expect(sent[1]?.pending).toEqual({ snapshot: 'db@1', at: 1 });
+    await expect
+      .poll(() => replicas.of('db', 'node2'))
+      .toEqual({ equalAt: 2, snapshot: 'db@1', failure: null, pending: null });
+  });
+
+  it('aborts the transfer and deletes the state when the app is destroyed', async () => {
+    const { world, sent, change, replicas } = await setUp(undefined);
+    let aborted = false;
+    world.replicate = (_, { signal }) =>
+      new Promise((_resolve, reject) =>
+        signal.addEventListener('abort', () => {
+          aborted = true;
+          reject(new CoveyError('cancelled', 'stopped'));
+        }),
+      );
+    await replicas.recordInSync('db', 'node9', { at: 1, snapshot: 'db@1' });
+    change(viewWith(shop()));
+    await expect.poll(() => sent.length).toBe(1);
+    change(viewWith());
+    await expect.poll(() => aborted).toBe(true);
+    await expect.poll(() => replicas.of('db', 'node9').equalAt).toBe(0);
+    expect(replicas.of('db', 'node2').failure).toBeNull();
+  });
+
+  it('applies a new slave or a new interval immediately', async () => {
+    const { sent, change, replicas } = await setUp(undefined);
+    await replicas.recordInSync('db', 'node2', { at: Date.now() - 10 * MINUTE, snapshot: 'db@1' });
+    const hourly = { schedules: null };
+    change(viewWith(shop(hourly)));
+    change(viewWith(shop({ ...hourly, slave: 'node3', schedules: [{ volume: 'db', replicate: '1s' }] })));
+    await expect.poll(() => sent.map(({ to }) => to)).toEqual(['node3']);
+    change(viewWith(shop({ schedules: [{ volume: 'db', replicate: '5m' }] })));
+    await expect.poll(() => sent.at(-1)?.to).toBe('node2');
+  });
+});
