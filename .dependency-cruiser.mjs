@@ -1,217 +1,202 @@
-// Which module may import which. docs/design/overview.md, "Directories", says what each folder is for.
+// The import rules. docs/design/overview.md describes the purpose of each directory.
 import biome from './biome.json' with { type: 'json' };
 
 /**
- * For each folder of src, which others it may import, types too. From the ground up: each names
- * only those above it.
+ * The directories of src from the lowest layer to the highest, each with the directories that it may
+ * import besides `lib`. Type imports count too.
  */
 const layers = {
+  lib: [],
   config: [],
   generated: [],
   access: ['generated'],
-  rpc: ['generated', 'access'],
   render: [],
+  app: ['access', 'render'],
   gossip: [],
   observed: ['gossip'],
-  app: ['render', 'access'],
-  consul: [],
-  docker: ['access'],
-  volumes: [],
-  secrets: ['app', 'consul'],
-  cluster: ['app', 'render', 'consul'],
-  proxy: ['app', 'render', 'consul', 'cluster'],
-  lease: ['app', 'consul', 'docker'],
-  doctor: ['consul'],
-  occurrences: ['app', 'consul', 'cluster', 'generated'],
-  backups: ['app', 'consul', 'secrets', 'docker', 'volumes', 'proxy'],
-  plan: ['app', 'volumes', 'consul', 'docker', 'cluster', 'proxy', 'access'],
-  handlers: [
-    'access',
-    'secrets',
-    'backups',
-    'rpc',
-    'plan',
-    'app',
-    'render',
-    'gossip',
-    'observed',
-    'volumes',
-    'consul',
-    'docker',
-    'cluster',
-    'proxy',
-    'doctor',
-    'lease',
-    'occurrences',
-    'generated',
-  ],
   drill: [],
-  ui: ['rpc', 'drill', 'generated'],
-  monitoring: ['rpc', 'gossip', 'observed', 'handlers', 'access'],
-  peer: [
-    'access',
-    'secrets',
-    'backups',
-    'rpc',
-    'handlers',
-    'monitoring',
-    'drill',
-    'ui',
-    'plan',
-    'doctor',
-    'lease',
-    'occurrences',
-    'cluster',
-    'proxy',
-    'app',
-    'render',
-    'gossip',
-    'observed',
-    'volumes',
-    'consul',
-    'docker',
+  rpc: ['generated', 'access'],
+  consul: [],
+  git: [],
+  docker: ['access', 'git'],
+  volumes: [],
+  lease: ['app', 'consul', 'docker'],
+  cluster: [
     'config',
     'generated',
+    'access',
+    'render',
+    'app',
+    'gossip',
+    'observed',
+    'rpc',
+    'consul',
+    'docker',
+    'volumes',
+    'lease',
   ],
-  cli: ['drill', 'ui', 'rpc', 'config', 'generated', 'access'],
+  proxy: ['config', 'render', 'app', 'cluster'],
+  engine: [
+    'generated',
+    'access',
+    'render',
+    'app',
+    'rpc',
+    'consul',
+    'git',
+    'docker',
+    'volumes',
+    'lease',
+    'cluster',
+    'proxy',
+  ],
+  workflows: ['generated', 'drill'],
+  ui: ['generated', 'rpc', 'workflows'],
 };
+// The features may import all of the above, and the peer may also import the features.
+layers.handlers = Object.keys(layers);
+layers.peer = Object.keys(layers);
+layers.cli = ['config', 'generated', 'access', 'drill', 'rpc', 'workflows', 'ui'];
 
 /**
- * `covey check` asks no peer: it judges a folder by the code that nodes judge it by, so it may
- * import that too.
+ * The features that other features import. Each may import only those before it, which rules out
+ * cycles between features. A feature that no other feature imports is not listed.
  */
-const CHECK = '^src/cli/apps/check-folder[.]ts$';
+const USED_FEATURES = [
+  'access',
+  'operations',
+  'certificates',
+  'tenants',
+  'secrets',
+  'volumes',
+  'push',
+  'follow',
+  'releases',
+  'images',
+  'doctor',
+  'apps',
+  'backups',
+  'status',
+  'metrics',
+];
 
-/** The files beside the folders, and which of them each may import. Folders may import them all. */
-const shared = {
-  'errors.ts': [],
-  'problem.ts': [],
-  'output-block.ts': [],
-  'warnings.ts': ['output-block.ts', 'problem.ts'],
-  'warning-schema.ts': ['problem.ts'],
-  'node-ports.ts': [],
-  'redact.ts': [],
-  'logger.ts': ['redact.ts'],
-  'version.ts': [],
-  'architecture.ts': [],
-  'commit.ts': [],
-  'json.ts': [],
-  'sleep.ts': [],
-  'watched.ts': [],
-  'durations.ts': ['errors.ts'],
-  'unless-aborted.ts': ['errors.ts'],
-  'command.ts': ['errors.ts', 'output-block.ts'],
-  'files.ts': ['errors.ts'],
-  'faults.ts': ['errors.ts', 'files.ts'],
-  'state-file.ts': ['errors.ts', 'files.ts', 'logger.ts'],
-};
+/** `covey check` runs without a peer, so it imports the code with which nodes validate an app. */
+const CHECK_COMMAND = '^src/cli/apps/check-directory[.]ts$';
 
-const escaped = (path) => path.replaceAll('.', '[.]');
-const folder = (name) => `^src/${name}/`;
-const file = (name) => `^src/${escaped(name)}$`;
-const folders = Object.keys(layers).map(folder);
-const files = Object.keys(shared).map(file);
+const directory = (name) => `^src/${name}/`;
+const feature = (name) => directory(`handlers/${name}`);
+const exceptTypes = { dependencyTypesNot: ['type-only'] };
 
-/**
- * Modules without input and output: those for which biome.json forbids globals that do some. They
- * import each other and `purePackages`, and of anything else no more than types.
- */
+/** The modules without I/O, as listed in biome.json. */
 const pure = biome.overrides
   .find(({ linter }) => linter.rules.style.noRestrictedGlobals)
-  .includes.map((glob) => (glob.endsWith('/**') ? `^${glob.slice(0, -2)}` : `^${escaped(glob)}$`));
+  .includes.map((glob) =>
+    glob.endsWith('/**') ? `^${glob.slice(0, -2)}` : `^${glob.replaceAll('.', '[.]')}$`,
+  );
 
-/** Of node:net it is only `isIP`, as biome.json says. */
+/** The packages that pure modules may import. biome.json limits node:net to `isIP`. */
 const purePackages = ['^node_modules/(zod|js-yaml|bcryptjs|diff|croner)/', '^(crypto|net|path|url|util)$'];
 
-/** What a module imports of src lies in its folder, in a lower one, or beside all folders. */
-const downwards = (name, from, allowed) => ({
+const importsDownwards = (name, from, allowed) => ({
   name: `${name}-imports-downwards`,
+  comment: 'Move the code to a layer that both sides may import, or pass it in.',
   from,
-  to: { path: '^src/', pathNot: [...allowed.map(folder), ...files] },
+  to: { path: '^src/', pathNot: ['lib', ...allowed].map(directory) },
 });
-
-const sharedImports = Object.entries(shared).map(([name, others]) => ({
-  name: `${name.replace('.ts', '')}-imports-little`,
-  from: { path: file(name) },
-  to: { path: '^src/', pathNot: others.map(file) },
-}));
-
-const notTypes = { dependencyTypesNot: ['type-only'] };
 
 const forbidden = [
   ...Object.entries(layers).map(([name, lower]) =>
-    downwards(name, { path: folder(name), pathNot: CHECK }, [name, ...lower]),
+    importsDownwards(name, { path: directory(name), pathNot: CHECK_COMMAND }, [name, ...lower]),
   ),
-  downwards('check', { path: CHECK }, ['cli', ...layers.cli, 'app', 'render', 'docker', 'consul']),
-  ...sharedImports,
+  importsDownwards('check', { path: CHECK_COMMAND }, [
+    'cli',
+    ...layers.cli,
+    'app',
+    'render',
+    'docker',
+    'consul',
+  ]),
   {
-    name: 'every-module-has-a-place',
-    comment: 'Give a new folder or file of src its line in this file and in docs/design/overview.md.',
-    from: { path: '^src/', pathNot: [...folders, ...files] },
+    name: 'every-directory-has-a-layer',
+    comment: 'Add a new directory of src to this file and to docs/design/overview.md.',
+    from: { path: '^src/', pathNot: Object.keys(layers).map(directory) },
     to: {},
   },
-  { name: 'no-circles', from: {}, to: { circular: true } },
+  { name: 'no-cycles', from: {}, to: { circular: true } },
+  ...USED_FEATURES.map((name, index) => ({
+    name: `${name}-imports-only-earlier-features`,
+    comment: 'Move the shared code to the earlier feature or to a lower layer, or reorder USED_FEATURES.',
+    from: { path: feature(name) },
+    to: { path: feature('[^/]+'), pathNot: USED_FEATURES.slice(0, index + 1).map(feature) },
+  })),
+  {
+    name: 'features-import-only-listed-features',
+    comment: 'Add the imported feature to USED_FEATURES.',
+    from: { path: feature('([^/]+)') },
+    to: { path: feature('[^/]+'), pathNot: ['$1', ...USED_FEATURES].map(feature) },
+  },
+  {
+    name: 'only-the-peer-creates-features',
+    comment: 'Take the other feature as an argument, and import only its type.',
+    from: { path: '^src/', pathNot: '^src/peer/peer[.]ts$' },
+    to: { path: '^src/handlers/[^/]+/feature[.]ts$', ...exceptTypes },
+  },
+  {
+    name: 'feature-contract-imports-no-feature',
+    from: { path: '^src/handlers/[^/]+[.]ts$' },
+    to: { path: '^src/handlers/[^/]+/' },
+  },
   { name: 'no-orphans', from: { orphan: true, path: '^(src|lab|bench|docs)/' }, to: {} },
   {
     name: 'pure-stays-pure',
-    comment: 'What reads or does anything is handed in by the caller, as a value or as a function.',
+    comment: 'Let the caller pass in the value, or a function that fetches it.',
     from: { path: pure },
-    to: { pathNot: [...pure, ...purePackages], ...notTypes },
+    to: { pathNot: [...pure, ...purePackages], ...exceptTypes },
   },
   {
-    name: 'types-of-consul-for-cluster-and-proxy',
-    from: { path: ['cluster', 'proxy'].map(folder) },
-    to: { path: folder('consul'), ...notTypes },
+    name: 'cluster-imports-only-types-of-adapters',
+    from: { path: directory('cluster') },
+    to: { path: ['rpc', 'consul', 'docker', 'volumes'].map(directory), ...exceptTypes },
   },
   {
-    name: 'types-of-proxy-for-plan',
-    from: { path: folder('plan') },
-    to: { path: folder('proxy'), ...notTypes },
+    name: 'engine-imports-only-types-of-proxy',
+    from: { path: directory('engine') },
+    to: { path: directory('proxy'), ...exceptTypes },
   },
   {
-    name: 'handlers-know-no-doing',
-    comment: 'A handler gets what does things in its `deps`; peer/peer.ts makes it.',
-    from: { path: folder('handlers') },
-    to: {
-      path: ['rpc', 'volumes', 'consul', 'docker', 'cluster', 'proxy'].map(folder),
-      pathNot: pure,
-      ...notTypes,
-    },
+    name: 'only-rpc-imports-grpc',
+    from: { path: '^src/', pathNot: [directory('rpc'), directory('generated')] },
+    to: { path: '^node_modules/(@grpc/|grpc-)', ...exceptTypes },
   },
+  { name: 'src-imports-no-tooling', from: { path: '^src/' }, to: { path: '^(lab|bench|docs|test)/' } },
   {
-    name: 'grpc-in-rpc-alone',
-    from: { path: '^src/', pathNot: [folder('rpc'), folder('generated')] },
-    to: { path: '^node_modules/(@grpc/|grpc-)', ...notTypes },
-  },
-  { name: 'src-stands-alone', from: { path: '^src/' }, to: { path: '^(lab|bench|docs|test)/' } },
-  {
-    name: 'types-for-the-pages',
-    comment: 'What runs in a browser has no more of covey than the shape of its answers.',
+    name: 'web-imports-only-types',
+    comment: 'Browser code may use only the types of the responses.',
     from: { path: '^web/' },
-    to: { path: '^(src|lab|bench|docs|test)/', ...notTypes },
+    to: { path: '^(src|lab|bench|docs|test)/', ...exceptTypes },
   },
-  { name: 'lab-knows-no-tests', from: { path: '^lab/' }, to: { path: '^(bench|docs|test)/' } },
+  { name: 'lab-imports-no-tests', from: { path: '^lab/' }, to: { path: '^(bench|docs|test)/' } },
   {
-    name: 'docs-know-little-of-src',
-    comment:
-      'What is made of the sources reads them as text, but for what each code becomes, the settings, and the command itself.',
+    name: 'docs-import-only-what-they-document',
+    comment: 'The generators import the CLI, the settings and the metrics. They read other sources as text.',
     from: { path: '^docs/' },
     to: {
       path: '^(src|lab|bench|test)/',
-      pathNot: '^src/(cli/(exit|program)|config/(caller|load)|monitoring/metrics)[.]ts$',
+      pathNot:
+        '^src/(cli/(exit|program)|config/(cli-environment|load)|handlers/metrics/(metrics|node-gauges))[.]ts$',
     },
   },
   {
-    name: 'bench-knows-no-tests',
-    comment: 'It may start real programs as tests do.',
+    name: 'bench-imports-no-tests',
+    comment: 'A benchmark may use test/support to start real programs.',
     from: { path: '^bench/' },
     to: { path: '^test/', pathNot: '^test/support/' },
   },
   {
-    name: 'src-imports-what-package-json-names',
-    comment: 'The build puts it into the package, in the version that stands there.',
+    name: 'src-imports-only-declared-packages',
+    comment: 'The build bundles the version that package.json specifies.',
     from: { path: '^src/' },
-    to: { dependencyTypes: ['npm-no-pkg'], ...notTypes },
+    to: { dependencyTypes: ['npm-no-pkg'], ...exceptTypes },
   },
   { name: 'imports-resolve', from: {}, to: { couldNotResolve: true } },
 ];

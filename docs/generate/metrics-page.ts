@@ -1,4 +1,5 @@
 import { createMetrics } from '../../src/handlers/metrics/metrics.ts';
+import { registerNodeGauges } from '../../src/handlers/metrics/node-gauges.ts';
 import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
 const intro = `# Metrics
@@ -27,7 +28,8 @@ interface Metric {
  * source.
  */
 export function listMetrics(): Metric[] {
-  const { registry } = createMetrics('', () => {
+  const { registry } = createMetrics('');
+  registerNodeGauges(registry, () => {
     throw new Error('The documentation generator must not scrape metrics.');
   });
   return registry

@@ -115,3 +115,6 @@ export const withSkippedCommit = (follow: Follow, commit: string): Follow => ({
   ...follow,
   passed: [...follow.passed.filter((each) => each !== commit), commit].slice(-MAX_SKIPPED_COMMITS),
 });
+
+/** The name of the app secret with which covey reports deploy statuses to the git server. */
+export const GIT_SERVER_TOKEN_SECRET = 'git-server-token';

@@ -1,7 +1,8 @@
+import { basename } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { type ImageOrigins, originsSchema } from './origins.ts';
-import { type AppRecord, recordSchema } from './record.ts';
+import { type AppRecord, deployDirectory, recordSchema } from './record.ts';
 
 const pastRelease = z.object({
   /** The record as it was committed. */
@@ -174,4 +175,20 @@ export function mergeImageOrigins(
 
 export function snapshotsOfReleases(all: readonly PastRelease[]): string[] {
   return all.flatMap(({ ended }) => Object.values(ended?.snapshots ?? {}));
+}
+
+/**
+ * Returns the directory names of the releases that a rollback can use without git. One directory
+ * per commit is enough, the newest, and the current commit has its own already.
+ */
+export function pastReleaseDirectories(
+  name: string,
+  records: readonly AppRecord[],
+  currentCommit: string | undefined,
+): string[] {
+  const directories = new Map<string, string>();
+  for (const record of records)
+    if (record.commit && record.commit !== currentCommit)
+      directories.set(record.commit, basename(deployDirectory('/', name, record)));
+  return [...directories.values()];
 }

@@ -1,8 +1,7 @@
-import type { Follow } from '../app/follow.ts';
 import type { Member } from '../consul/members.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
-import type { BackupState } from '../handlers/backups/backup-state.ts';
 import type { ObservedLease } from '../lease/observer.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import type { Fact } from '../observed/facts.ts';
 import type { ClusterView } from './view.ts';
 
@@ -17,14 +16,10 @@ export interface Memory {
   members(): readonly Member[];
   /** The newest records. Errors: `unavailable` before any were read. */
   view(): ClusterView;
-  /** The apps that follow their branch, by name. Empty until they have been read from Consul. */
-  follows(): ReadonlyMap<string, Follow>;
   /** Another node's lease for automatic failover, as this node has observed it. */
   lease(node: string): ObservedLease | undefined;
   /** The site certificates that a node has last reported as missing or overdue. */
   faultyCertificates(node: string): readonly Fact<'certificate'>[];
-  /** The outcome of the last backups. Undefined until it has been read from Consul. */
-  backups(): BackupState | undefined;
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */
   consulAnswers(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */
@@ -34,4 +29,17 @@ export interface Memory {
    * consumed. Finishes when the signal aborts.
    */
   changes(signal: AbortSignal): AsyncIterable<void>;
+}
+
+/**
+ * Returns undefined if `read` throws `unavailable`, as it does on a peer that has just started and
+ * has not received the data yet.
+ */
+export function ifAvailable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (thrown) {
+    if (asCoveyError(thrown).code === 'unavailable') return undefined;
+    throw thrown;
+  }
 }

@@ -101,3 +101,6 @@ export function existingAppsOf(records: AppRecords): ExistingApp[] {
     branch: record.branch,
   }));
 }
+
+export const nodeNotFoundError = (node: string): CoveyError =>
+  new CoveyError('not-found', `There is no node ${node}.`, { hint: 'Run `covey nodes` to list the nodes.' });

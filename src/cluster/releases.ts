@@ -1,8 +1,12 @@
 import { RELEASES_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
-import { type PastRelease, parseReleases, snapshotsOfReleases } from '../app/releases.ts';
+import {
+  type PastRelease,
+  parseReleases,
+  pastReleaseDirectories,
+  snapshotsOfReleases,
+} from '../app/releases.ts';
 import type { Kv } from '../consul/kv.ts';
-import { pastReleaseDirectories } from '../engine/planner/release-steps.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';

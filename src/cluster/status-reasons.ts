@@ -6,7 +6,8 @@ const notice = (kind: string) => ({ kind, severity: 'notice' }) as const;
 
 /**
  * The kind and severity of every status problem and notice, by reason. Programs depend on these
- * values, so never rename one. docs/reference/problems.md explains them.
+ * values, so never rename one. docs/reference/problems.md explains them. `covey status` lists the
+ * features' groups of problems in this order.
  */
 export const STATUS_REASONS = {
   'consul-unreachable': error('consul'),
@@ -44,18 +45,12 @@ export const STATUS_REASONS = {
   'purge-paused': error('clock'),
   'volume-blocked': error('volume'),
   'volume-not-on-btrfs': error('volume'),
-  'volume-missing': notice('volume'),
-  'nested-subvolumes': notice('volume'),
-  'diverged-data': notice('snapshot'),
-  'removed-data': notice('snapshot'),
-  'undone-data': notice('snapshot'),
   'replication-failed': error('replica'),
   'replica-late': error('replica'),
   'slave-lost': error('replica'),
   'branch-unreadable': error('follow'),
   'commit-not-deployed': error('follow'),
   'preview-failed': error('follow'),
-  'commit-waiting': notice('follow'),
   'backup-failing': error('backup'),
   'backup-late': error('backup'),
   'backup-not-scheduled': error('backup'),
@@ -64,10 +59,16 @@ export const STATUS_REASONS = {
   'verification-failed': error('backup'),
   'verification-late': error('backup'),
   'maintenance-restored': notice('maintenance'),
+  'diverged-data': notice('snapshot'),
+  'nested-subvolumes': notice('volume'),
+  'removed-data': notice('snapshot'),
+  'undone-data': notice('snapshot'),
+  'volume-missing': notice('volume'),
   'failover-no-majority': notice('failover'),
   'failover-no-slave': notice('failover'),
   'failover-blocked': notice('failover'),
   'release-missing': notice('failover'),
+  'commit-waiting': notice('follow'),
   'releases-unknown': error('query'),
   'lock-unknown': error('query'),
   'history-unknown': error('query'),

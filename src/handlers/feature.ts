@@ -1,155 +1,142 @@
+import type { Registry } from 'prom-client';
+import type { AccessRules } from '../access/rules.ts';
+import type { ClusterContext } from '../cluster/context.ts';
+import type { Memory } from '../cluster/memory.ts';
+import type { NodeGossip } from '../cluster/node-gossip.ts';
+import type { NodeLease } from '../cluster/node-lease.ts';
+import type { ExistingRecord } from '../cluster/records.ts';
+import type { ClusterView } from '../cluster/view.ts';
+import type { Config } from '../config/schema.ts';
+import type { ConsulClient } from '../consul/client.ts';
+import type { Kv } from '../consul/kv.ts';
+import type { Locks } from '../consul/lock.ts';
+import type { ConsulMembers } from '../consul/members.ts';
+import type { ServiceRegistry } from '../consul/registration.ts';
+import type { Container } from '../docker/containers.ts';
+import type { Engine } from '../docker/engine.ts';
+import type { BoundSteps } from '../engine/actions/group.ts';
+import type { NodeActions } from '../engine/actions/table.ts';
+import type { EngineContext } from '../engine/context.ts';
+import type { Fences } from '../engine/guards/fences.ts';
+import type { MountGuard } from '../engine/guards/mounts.ts';
+import type { OperationObserver } from '../engine/operations/log.ts';
+import type { Action } from '../engine/plan.ts';
+import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
+import type { Check } from '../lib/check.ts';
+import type { Problem } from '../lib/problem.ts';
+import type { Watched } from '../lib/watched.ts';
+import type { NodeProxies } from '../proxy/node-proxies.ts';
 import type { RpcHandlers } from '../rpc/handler.ts';
-import { bindUserHandler } from './access/bindings.ts';
-import { makeTokenHandler, removeTokenHandler, tokensHandler } from './access/tokens.ts';
-import { removeUserHandler, setUserHandler, usersHandler, whoAmIHandler } from './access/users.ts';
-import { deployHandler } from './apps/deploy/handler.ts';
-import { destroyHandler } from './apps/destroy.ts';
-import { migrateHandler } from './apps/migrate.ts';
-import { rollbackHandler } from './apps/rollback.ts';
-import { backupClusterHandler, restoreClusterHandler } from './backups/cluster-backup.ts';
-import { backupHandler } from './backups/create-backup.ts';
-import { backupsHandler } from './backups/list-backups.ts';
-import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './backups/node-handlers.ts';
-import { restoreHandler } from './backups/restore.ts';
-import { backupStoreHandler, setBackupStoreHandler } from './backups/store/store-handlers.ts';
-import { proveBackupHandler } from './backups/verification/verify.ts';
-import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './certificates/handlers.ts';
-import { containerExecHandler, execHandler } from './containers/exec.ts';
-import { containerLogsHandler, logsHandler } from './containers/logs.ts';
-import type { Deps } from './core.ts';
-import { doctorHandler, nodeDoctorHandler } from './doctor/handlers.ts';
-import { eventHandler, eventsHandler } from './event-bridge/handlers.ts';
-import { watchHandler } from './events/watch.ts';
-import { filesHandler, volumeFilesHandler } from './files/files.ts';
-import { followHandler } from './follow/follow.ts';
-import { nodeOutdatedHandler, outdatedHandler } from './images/outdated-handlers.ts';
-import { maintenanceHandler } from './maintenance/maintenance.ts';
-import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './nodes/leave.ts';
-import { nodesHandler } from './nodes/list.ts';
-import {
-  awaitGenerationHandler,
-  gossipHandler,
-  helloHandler,
-  type NodeDeps,
-  observeHandler,
-} from './nodes/node.ts';
-import { historyHandler } from './operations/history.ts';
-import { createProgressLog, nodeStepsHandler, stepsHandler } from './operations/progress-log.ts';
-import { runStepHandler, type StepDeps, undoStepHandler } from './operations/run-step.ts';
-import { planHandler } from './plans/plan.ts';
-import { pushedHandler, pushHandler } from './push/push.ts';
-import { recordsHandler, settleRecordsHandler } from './records/disputes.ts';
-import { releasesHandler } from './releases/releases.ts';
-import { type ReleaseDeps, releaseHandler } from './releases/send-release.ts';
-import { nodeRenderHandler, renderHandler } from './routes/render.ts';
-import { secretKeyHandler } from './secrets/key-handler.ts';
-import {
-  removeSecretHandler,
-  rotateSecretsHandler,
-  secretsHandler,
-  setSecretHandler,
-} from './secrets/secret-handlers.ts';
-import { appHandler, appsHandler } from './status/apps.ts';
-import { statusHandler } from './status/status.ts';
-import { nodeTrafficHandler, trafficHandler } from './usage/traffic.ts';
-import { cloneHandler, snapshotHandler } from './volumes/restore.ts';
-import { retentionHandler } from './volumes/retention.ts';
-import { nodeSnapshotsHandler, snapshotsHandler } from './volumes/snapshots.ts';
-import { volumesHandler } from './volumes/volumes.ts';
+import type { RawProtocol } from '../rpc/listener.ts';
+import type { PeerDirectory } from '../rpc/peer-client.ts';
+import type { LiveTls } from '../rpc/tls.ts';
+import type { VolumeStore } from '../volumes/store.ts';
+import type { JobKind } from './job.ts';
 
-/** Every operation that a peer answers. */
-export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders: ReleaseDeps): RpcHandlers {
-  const progressLog = createProgressLog();
-  // The others have no id that somebody else could ask by.
-  const { withProgressLog: remembered } = progressLog;
-  const operations = {
-    Deploy: remembered(deployHandler(cluster)),
-    Destroy: remembered(destroyHandler(cluster)),
-    Migrate: remembered(migrateHandler(cluster)),
-    Snapshot: snapshotHandler(cluster),
-    Restore: restoreHandler(cluster),
-    Rollback: remembered(rollbackHandler(cluster)),
-    Clone: cloneHandler(cluster),
+/**
+ * The contributions of a feature to the peer. Each directory of src/handlers has a `feature.ts`
+ * that creates one from the `Core`, and src/peer/peer.ts lists them.
+ */
+export interface Feature {
+  /** The handlers of gRPC calls. A peer starts only if every call has exactly one. */
+  handlers?: { [Service in keyof RpcHandlers]?: Partial<RpcHandlers[Service]> };
+  /** The access rules of the feature's `Cluster` calls. Every call needs exactly one. */
+  rules?: AccessRules;
+  /** The plan steps that the feature runs on this node. */
+  steps?: readonly BoundSteps[];
+  /** The protocols that the peer's port serves in addition to gRPC. They are closed after gRPC. */
+  streams?: { protocols: Record<string, RawProtocol>; close(): Promise<void> };
+  /** Creates the scheduler's jobs. It is called once the records have been read from Consul. */
+  jobs?: () => readonly JobKind[];
+  /** Background tasks, by their name in the log. A task that throws is restarted. */
+  tasks?: Record<string, (signal: AbortSignal) => Promise<unknown>>;
+  /** Checks that only `covey doctor` runs. */
+  checks?: readonly Check[];
+  /** Checks that also run once a minute, and whose findings appear in `covey status`. */
+  periodicChecks?: readonly Check[];
+  problems?: ProblemSource;
+  /** Is notified when an operation that this node coordinates starts or ends. */
+  observer?: OperationObserver;
+  /** The prefix of the feature's Consul keys `PREFIX + APP`, which are deleted with the app. */
+  appKeyPrefix?: string;
+  /** Is called when the peer stops, after all background tasks have finished. */
+  close?: () => Promise<unknown>;
+}
+
+/**
+ * Returns a feature's problems and notices for `covey status`, in groups. A group stays together,
+ * and is placed by the position of its first reason in `STATUS_REASONS`.
+ */
+export type ProblemSource = (cluster: {
+  memory: Memory;
+  view: ClusterView;
+  /** The apps whose record is readable. */
+  apps: readonly ExistingRecord[];
+  nodes: readonly NodeStatus[];
+  /** In Unix milliseconds. */
+  now: number;
+}) => Problem[][];
+
+/** The parts of a node that exist before any feature. */
+export interface Core {
+  config: Config;
+  /** Aborts when the peer stops. */
+  signal: AbortSignal;
+  metrics: Registry;
+  /** Direct access to Consul. Use `cluster.kv` to read records. */
+  consul: {
+    client: ConsulClient;
+    kv: Kv;
+    locks: Locks;
+    members: ConsulMembers;
+    registration: ServiceRegistry;
   };
-  return {
-    Cluster: {
-      ...operations,
-      Plan: planHandler(operations),
-      Push: pushHandler(cluster),
-      Maintenance: maintenanceHandler(cluster),
-      Follow: followHandler(cluster),
-      Records: recordsHandler(cluster),
-      SettleRecords: settleRecordsHandler(cluster),
-      Apps: appsHandler(cluster),
-      App: appHandler(cluster),
-      Nodes: nodesHandler(cluster),
-      Loads: async () => cluster.loads(),
-      Traffic: trafficHandler(cluster),
-      Steps: stepsHandler(cluster),
-      Leave: leaveHandler(cluster),
-      RemoveNode: removeNodeHandler(cluster),
-      WhoAmI: whoAmIHandler(cluster),
-      Users: usersHandler(cluster),
-      SetUser: setUserHandler(cluster),
-      RemoveUser: removeUserHandler(cluster),
-      BindUser: bindUserHandler(cluster),
-      Tokens: tokensHandler(cluster),
-      MakeToken: makeTokenHandler(cluster),
-      RemoveToken: removeTokenHandler(cluster),
-      Status: statusHandler(cluster),
-      Watch: watchHandler(cluster),
-      Volumes: volumesHandler(cluster),
-      Snapshots: snapshotsHandler(cluster),
-      Releases: releasesHandler(cluster),
-      Outdated: outdatedHandler(cluster),
-      History: historyHandler(cluster),
-      Event: eventHandler(cluster),
-      Events: eventsHandler(cluster),
-      Logs: logsHandler(cluster),
-      Exec: execHandler(cluster),
-      Files: filesHandler(cluster),
-      Render: renderHandler(cluster),
-      RootCertificate: rootCertificateHandler(cluster),
-      Doctor: doctorHandler({ ...cluster, examine: node.examine }),
-      Secrets: secretsHandler(cluster),
-      SetSecret: setSecretHandler(cluster),
-      RemoveSecret: removeSecretHandler(cluster),
-      RotateSecrets: rotateSecretsHandler(cluster),
-      BackupStore: backupStoreHandler(cluster),
-      SetBackupStore: setBackupStoreHandler(cluster),
-      Backup: backupHandler(cluster),
-      BackupCluster: backupClusterHandler(cluster),
-      RestoreCluster: restoreClusterHandler(cluster),
-      ProveBackup: proveBackupHandler(cluster),
-      Backups: backupsHandler(cluster),
-    },
-    Peer: {
-      RunStep: runStepHandler(step),
-      UndoStep: undoStepHandler(step),
-      AwaitGeneration: awaitGenerationHandler(node),
-      Release: releaseHandler(folders),
-      Pushed: pushedHandler(cluster),
-      Certificates: certificatesHandler(node.caddy),
-      InternalRoot: internalRootHandler(node.caddy),
-      Observe: observeHandler(cluster),
-      Retention: retentionHandler(node),
-      Snapshots: nodeSnapshotsHandler(node),
-      Steps: nodeStepsHandler(progressLog),
-      Traffic: nodeTrafficHandler(node),
-      Outdated: nodeOutdatedHandler(node),
-      VolumeFiles: volumeFilesHandler(node),
-      ContainerLogs: containerLogsHandler(node),
-      ContainerExec: containerExecHandler({ ...node, logger: cluster.logger }),
-      Render: nodeRenderHandler(node),
-      Doctor: nodeDoctorHandler(node),
-      Leave: nodeLeaveHandler(node),
-      Forget: forgetHandler(cluster),
-      Gossip: gossipHandler(node),
-      Hello: helloHandler(node),
-      SecretKey: secretKeyHandler(node.secretKeys),
-      SaveBackup: saveBackupHandler(node.backups),
-      LoadBackup: loadBackupHandler(node.backups),
-      TryBackup: tryBackupHandler(node.tryBackup),
-    },
+  docker: Engine;
+  store: VolumeStore;
+  /** The connections to other peers. `tls` is undefined if they are plaintext. */
+  peers: PeerDirectory & { tls: LiveTls | undefined };
+  gossip: NodeGossip;
+  proxies: NodeProxies;
+  watched: {
+    /** The records. Undefined if this node has never read them. */
+    view: Watched<ClusterView | undefined>;
+    /** Like `view`, but also set when the proxies start serving the records. */
+    routes: Watched<ClusterView | undefined>;
+    /** All containers on the machine. */
+    containers: Watched<readonly Container[]>;
+    /** Set when `view` or `containers` changes. */
+    apps: Watched<void>;
+    /** Set when a volume appears or disappears. */
+    volumes: Watched<void>;
+    /** Set when the comparison with the other nodes' clocks has a different result. */
+    clock: Watched<void>;
+    /** Set when anything changes in this node's cached state of the cluster. */
+    memory: Watched<void>;
   };
+  /** The safeguards that keep two nodes from writing to the same app's volumes. */
+  guards: {
+    lease: NodeLease;
+    fences: Fences;
+    mounts: MountGuard;
+    /** Call before a step runs or is undone on this node for the coordinator `by`. */
+    onStep(app: string, by: string, action: Action, undoes: boolean): void;
+    /** Returns true if an uncommitted operation has run a script of the app on this node. */
+    hasRunScript(app: string): boolean;
+  };
+  cluster: ClusterContext;
+  engine: EngineContext;
+  /**
+   * Returns the parts that are built from all features. Call it from a handler, a job or a task.
+   * @throws CoveyError `internal` while the features are still being created
+   */
+  assembled(): AssembledPeer;
+}
+
+export interface AssembledPeer {
+  features: readonly Feature[];
+  /** The handlers of the `Cluster` service, behind their access rules. */
+  calls: RpcHandlers['Cluster'];
+  actions: NodeActions;
+  /** The port on which the gRPC server listens. */
+  port: number;
 }

@@ -9,6 +9,11 @@ export interface Watched<T> {
    */
   changes(signal: AbortSignal): AsyncGenerator<T, void, undefined>;
   /**
+   * Calls `listener` synchronously on every `set`, so that it misses no value. If a value has been
+   * set already, it is also called at once.
+   */
+  subscribe(listener: (value: T) => void): void;
+  /**
    * Calls `select` with the current value and after each change, and resolves with its first result
    * that is not undefined.
    * @throws the signal's reason
@@ -53,6 +58,10 @@ export function createWatched<T>(initial: T): Watched<T> {
           yield value;
         }
       }
+    },
+    subscribe: (listener) => {
+      waiting.add(() => listener(value));
+      if (version > 0) listener(value);
     },
     until,
   };

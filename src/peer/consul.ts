@@ -1,18 +1,16 @@
 import type { Config } from '../config/schema.ts';
-import { claimSessionName, createClaims } from '../consul/claims.ts';
+import { claimSessionName } from '../consul/claims.ts';
 import { type ConsulClient, createConsulClient } from '../consul/client.ts';
-import { createConsulEvents } from '../consul/events.ts';
 import { createKv } from '../consul/kv.ts';
 import { createLocks, lockSessionName } from '../consul/lock.ts';
 import { createConsulMembers } from '../consul/members.ts';
-import { ensurePrefixToken } from '../consul/prefix-tokens.ts';
 import { createServiceRegistry } from '../consul/registration.ts';
 import { destroySessions } from '../consul/session.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
 /** Creates the peer's Consul adapters, which share one client. */
-export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node'>) {
+export function createNodeConsul({ consul }: Pick<Config, 'consul'>) {
   const client = createConsulClient(consul);
   return {
     client,
@@ -24,10 +22,7 @@ export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node
     urgentKv: createKv({ ...client, call: (run, options) => client.call(run, { ...options, urgent: true }) }),
     locks: createLocks(client),
     members: createConsulMembers(client),
-    claims: createClaims(client, node),
-    events: createConsulEvents(client),
     registration: createServiceRegistry(client),
-    openPlace: (name: string, signal: AbortSignal) => ensurePrefixToken(client, name, signal),
   };
 }
 

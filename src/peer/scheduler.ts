@@ -1,59 +1,12 @@
 import { lockKey } from '../app/keys.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import type { Kv } from '../consul/kv.ts';
+import type { JobKind, ScheduledJob } from '../handlers/job.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { BackoffRange } from '../lib/retry.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
 import { createBackoffTracker } from './back-off.ts';
-
-export interface ScheduledJob {
-  /** Identifies the job within its kind. A job never runs twice at the same time. */
-  key: string;
-  /**
-   * The job's log fields. If `app` is set, the job does not start while that app's lock is held or
-   * Consul is unavailable.
-   */
-  subject: { app?: string; volume?: string; to?: string; master?: string };
-  /** Set to false to run the job regardless of the app's lock. */
-  givesWay?: boolean;
-  /**
-   * Set to true to let a run finish even if the job is no longer listed. A job needs this if its
-   * own work removes it from the list.
-   */
-  isWhole?: boolean;
-  /** Changes with the job's input. A new version resets the back-off. */
-  version?: number;
-  /** When the job should start, in Unix milliseconds. */
-  due: number;
-  /**
-   * Runs the job once. It must advance `due` itself. After `later` or an error, the job is retried
-   * with a delay that grows within `retry`. After `soon`, which reports a brief obstacle, it is
-   * retried after `retry.first`.
-   */
-  run(signal: AbortSignal): Promise<'done' | 'soon' | 'later'>;
-  retry: BackoffRange;
-}
-
-export interface JobKind {
-  /** The log message for a failed job. The cause is appended. */
-  failure: string;
-  concurrency: number;
-  /** Lists all current jobs. Called after each change and whenever a job finishes. */
-  jobs(view: ClusterView): Promise<readonly ScheduledJob[]> | readonly ScheduledJob[];
-  /** Yields when another input of `jobs` changes, so that the jobs are listed again. */
-  changes?: (signal: AbortSignal) => AsyncIterable<unknown>;
-}
-
-export interface SchedulerDeps {
-  kinds: readonly JobKind[];
-  view: Pick<Watched<ClusterView | undefined>, 'get' | 'changes'>;
-  /** Set when a volume appears or disappears. Failed jobs are then retried immediately. */
-  volumes: Pick<Watched<void>, 'changes'>;
-  kv: Pick<Kv, 'watch'>;
-  logger: Pick<Logger, 'warn'>;
-}
 
 /** Node.js timers cannot wait longer than 24.8 days. */
 const MAX_WAIT_MS = 24 * 3_600_000;
@@ -66,7 +19,17 @@ const LIST_RETRY_MS = 5_000;
  * aborted, unless it sets `isWhole`. A job that missed runs while the peer was down runs once.
  * Returns after the signal has aborted and all jobs have finished.
  */
-export async function runScheduler(deps: SchedulerDeps, signal: AbortSignal): Promise<void> {
+export async function runScheduler(
+  deps: {
+    kinds: readonly JobKind[];
+    view: Pick<Watched<ClusterView | undefined>, 'get' | 'changes'>;
+    /** Set when a volume appears or disappears. Failed jobs are then retried immediately. */
+    volumes: Pick<Watched<void>, 'changes'>;
+    kv: Pick<Kv, 'watch'>;
+    logger: Pick<Logger, 'warn'>;
+  },
+  signal: AbortSignal,
+): Promise<void> {
   const { kinds, view, volumes, kv, logger } = deps;
   const running = new Map<
     string,

@@ -22,8 +22,14 @@ export interface MemoryState {
   backups?: BackupState;
 }
 
+/** A `Memory`, and the cached state of the follow and backups features. */
+export interface FakeMemory extends Memory {
+  follows(): ReadonlyMap<string, Follow>;
+  backups(): BackupState | undefined;
+}
+
 /** Returns a fake `Memory` with a fixed state. */
-export function fakeMemory({ nodes = [], members, records = {}, ...rest }: MemoryState): Memory {
+export function fakeMemory({ nodes = [], members, records = {}, ...rest }: MemoryState): FakeMemory {
   const view: ClusterView = {
     apps: Object.entries(records).map(([name, value], index) => readApp(name, value, index + 1)),
     maintenance: new Set(rest.maintenance),

@@ -18,10 +18,8 @@ export function mutableMemory(initial: MemoryState): Memory & { becomes(next: Me
     view: () => current.view(),
     consulAnswers: () => current.consulAnswers(),
     consulHasLeader: () => current.consulHasLeader(),
-    follows: () => current.follows(),
     lease: (node) => current.lease(node),
     faultyCertificates: (node) => current.faultyCertificates(node),
-    backups: () => current.backups(),
     changes: changed.changes,
     becomes: (next) => {
       current = fakeMemory(next);

@@ -2,10 +2,11 @@ import { onTestFinished } from 'vitest';
 import type { ClusterView } from '../../src/cluster/view.ts';
 import type { WatchCallbacks } from '../../src/consul/blocking.ts';
 import type { KvEntry } from '../../src/consul/kv.ts';
+import type { JobKind } from '../../src/handlers/job.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { createLogger } from '../../src/lib/logger.ts';
 import { createWatched } from '../../src/lib/watched.ts';
-import { type JobKind, runScheduler } from '../../src/peer/scheduler.ts';
+import { runScheduler } from '../../src/peer/scheduler.ts';
 import { createFeed } from './feed.ts';
 
 /**

@@ -1,17 +1,41 @@
 import type { Memory } from '../../src/cluster/memory.ts';
 import type { Problem } from '../../src/generated/covey/v1/Problem.ts';
 import type { StatusReply } from '../../src/generated/covey/v1/StatusReply.ts';
+import { verificationRows } from '../../src/handlers/backups/list-backups.ts';
+import { backupProblemSource } from '../../src/handlers/backups/problems.ts';
+import { certificateProblemSource } from '../../src/handlers/certificates/problems.ts';
+import { failoverProblemSource } from '../../src/handlers/failover/readiness.ts';
+import { followProblemSource } from '../../src/handlers/follow/problems.ts';
+import { maintenanceProblemSource } from '../../src/handlers/maintenance/maintenance.ts';
+import { recordProblemSource } from '../../src/handlers/records/disputes.ts';
 import { createProblemTimes } from '../../src/handlers/status/problem-times.ts';
 import { statusHandler } from '../../src/handlers/status/status.ts';
+import { volumeProblemSource } from '../../src/handlers/volumes/volumes.ts';
+import type { FakeMemory } from './memory.ts';
 
 /** Returns the reply of the Status handler on `node`. */
 export function statusFrom(
-  memory: Memory,
+  memory: Memory & Partial<FakeMemory>,
   node = 'n1',
   problemTimes = createProblemTimes(),
 ): Promise<StatusReply> {
   const { signal } = new AbortController();
-  return statusHandler({ node, memory, problemTimes })({}, { signal, caller: { name: node, role: 'peer' } });
+  const { follows = () => new Map(), backups = () => undefined } = memory;
+  // The order is irrelevant, because the handler sorts the problems.
+  const sources = () => [
+    backupProblemSource(backups),
+    certificateProblemSource,
+    failoverProblemSource,
+    followProblemSource(follows),
+    maintenanceProblemSource,
+    recordProblemSource,
+    volumeProblemSource,
+  ];
+  const verifications = () => verificationRows(backups());
+  return statusHandler({ node, memory, problemTimes, sources, verifications })(
+    {},
+    { signal, caller: { name: node, role: 'peer' } },
+  );
 }
 
 /** Returns "REASON APP NODE VOLUME SUBJECT" for each problem, without the empty fields. */

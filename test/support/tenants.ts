@@ -1,5 +1,5 @@
-import type { AccessData } from '../../src/access/authenticate.ts';
 import {
+  type AccessData,
   authenticateCaller,
   type CallerCredentials,
   parseAccessData,
@@ -8,6 +8,7 @@ import type { ClusterCallName } from '../../src/access/rules.ts';
 import { guardClusterHandlers } from '../../src/handlers/access/guard.ts';
 import type { CallContext, RpcHandlers } from '../../src/rpc/handler.ts';
 import { clusterMethods } from '../../src/rpc/proto.ts';
+import { ACCESS_RULES } from './access-rules.ts';
 import { fakeKv } from './fake-kv.ts';
 import { fakeMemory } from './memory.ts';
 
@@ -106,6 +107,7 @@ export function guardedCluster(
   const cluster = guardClusterHandlers(handlers as unknown as RpcHandlers['Cluster'], {
     kv,
     memory,
+    rules: ACCESS_RULES,
     methods: clusterMethods,
   });
   return { called, cluster };

@@ -1,4 +1,5 @@
 import { APP_PREFIX } from '../../app/keys.ts';
+import type { Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
@@ -60,7 +61,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   const hold = createRequestHold(deps, { app, lock, requestId: context.requestId, warn });
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
-    const writes = commitWrites(context, results, deps.appKeyPrefixes);
+    const writes = commitWrites(context, results, deps.appKeyPrefixes());
     const holdWrites = hold.endOps(change === 'unchanged' ? 'returned' : 'open');
     let committedIndex: number | undefined;
     try {
@@ -216,7 +217,7 @@ async function skipIfUnsupported(running: Promise<unknown>, report: ReportStepPr
  * the app's lock is lost.
  */
 export async function revokeLease(
-  deps: Pick<EngineContext, 'kv' | 'node' | 'memory'> & { time?: Clock },
+  deps: Pick<EngineContext, 'kv' | 'node'> & { memory: Pick<Memory, 'lease'> } & { time?: Clock },
   lock: Pick<Lock, 'guard' | 'key'>,
   { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
   signal: AbortSignal,

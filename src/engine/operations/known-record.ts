@@ -134,7 +134,7 @@ export async function acceptConsulRecord(
   if (said === null) {
     await write(deps, app, lock, [
       { op: 'check-not-exists', key },
-      ...removalWrites(app, before, deps.appKeyPrefixes),
+      ...removalWrites(app, before, deps.appKeyPrefixes()),
     ]);
     return;
   }

@@ -1,9 +1,8 @@
-import { basename } from 'node:path';
 import { externalVolumes, referencedVolumes } from '../../app/claims.ts';
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
-import { type AppRecord, deployDirectory } from '../../app/record.ts';
-import { releaseImageIds, retainedReleases } from '../../app/releases.ts';
+import type { AppRecord } from '../../app/record.ts';
+import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
@@ -167,22 +166,6 @@ export function addCleanupOn(
 function pastDirectoriesAfter({ identity, releases, release }: DeployInput, old: AppRecord): string[] {
   const records = [...retainedReleases(releases).map(({ record }) => record), old];
   return pastReleaseDirectories(identity.name, records, release.commit);
-}
-
-/**
- * Returns the directory names of the releases that a rollback can use without git. One directory
- * per commit is enough, the newest, and the current commit has its own already.
- */
-export function pastReleaseDirectories(
-  name: string,
-  records: readonly AppRecord[],
-  currentCommit: string | undefined,
-): string[] {
-  const directories = new Map<string, string>();
-  for (const record of records)
-    if (record.commit && record.commit !== currentCommit)
-      directories.set(record.commit, basename(deployDirectory('/', name, record)));
-  return [...directories.values()];
 }
 
 /**

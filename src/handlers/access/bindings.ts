@@ -9,11 +9,11 @@ import {
 } from '../../access/binding.ts';
 import { assertUserName, type StaffRole } from '../../access/people.ts';
 import { LOGIN_PREFIX, LOGIN_REVISION_KEY, USER_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { LoginBinding } from '../../generated/covey/v1/LoginBinding.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { revokeTokens, userNotFoundError } from './user-store.ts';
 
 /** The limit of OpenID Connect for the claim `sub`. */
@@ -119,7 +119,7 @@ export const toLoginBindingMessage = ({ issuer = '', subject = '' }: Binding): L
 export function bindUserHandler({
   kv,
   logger,
-}: Pick<Deps, 'kv' | 'logger'>): RpcHandlers['Cluster']['BindUser'] {
+}: Pick<ClusterContext, 'kv' | 'logger'>): RpcHandlers['Cluster']['BindUser'] {
   return async ({ name: requestedName, subject, next, disable }, { signal, caller }) => {
     assertUserName(requestedName);
     if ([subject !== '', next, disable].filter(Boolean).length !== 1)

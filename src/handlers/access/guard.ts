@@ -1,6 +1,7 @@
 import type { Tenant } from '../../access/people.ts';
 import {
-  ACCESS_RULES,
+  type AccessRule,
+  type AccessRules,
   assertRole,
   type ClusterCallName,
   type TargetApp,
@@ -9,11 +10,11 @@ import {
 } from '../../access/rules.ts';
 import { createTenantView, mapMessageStrings, type TenantView } from '../../access/tenant-view.ts';
 import { identify } from '../../app/identity.ts';
-import type { Memory } from '../../cluster/memory.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import {
   type AppRecords,
   appNotFoundError,
+  type ExistingRecord,
   findApp,
   findAppByRepo,
   loadRecords,
@@ -26,12 +27,12 @@ import { assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 import { redactForTenant } from './tenant-redaction.ts';
 
 export interface GuardDeps {
   kv: Kv;
   memory: Pick<Memory, 'view' | 'members'>;
+  rules: AccessRules;
   /** The methods of the Cluster service, as its proto file declares them. */
   methods: Readonly<Record<string, { requestStream: boolean; responseStream: boolean }>>;
 }
@@ -45,24 +46,28 @@ interface FilteredCall {
   filterError(thrown: unknown): unknown;
 }
 
+type CallRule = AccessRule<unknown, unknown>;
 type UnaryCall = (request: unknown, call: CallContext) => Promise<unknown>;
 type StreamingCall = (request: unknown, call: CallContext) => AsyncIterable<unknown>;
 
 /**
- * Wraps the handlers of the Cluster service in the access rules of src/access. The rules apply
- * however a handler is called, and the handlers do not check roles themselves.
+ * Wraps the handlers of the Cluster service in their access rules. The rules apply however a
+ * handler is called, and the handlers do not check roles themselves.
+ * @throws CoveyError `internal` if a call has no rule
  */
 export function guardClusterHandlers(
   handlers: RpcHandlers['Cluster'],
   deps: GuardDeps,
 ): RpcHandlers['Cluster'] {
   const guarded = Object.entries(deps.methods).map(([name, { requestStream, responseStream }]) => {
-    if (!Object.hasOwn(ACCESS_RULES, name))
-      throw new CoveyError('internal', `No access rule is defined for the call ${name}.`);
     const call = name as ClusterCallName;
+    // The cast is safe, because a request has the type that the proto file declares for the call.
+    const rule = Object.hasOwn(deps.rules, name) ? (deps.rules[call] as CallRule | undefined) : undefined;
+    if (rule === undefined)
+      throw new CoveyError('internal', `No access rule is defined for the call ${name}.`);
     const handler = handlers[call] as unknown as UnaryCall & StreamingCall;
     const wrap: (
-      name: ClusterCallName,
+      rule: CallRule,
       handler: UnaryCall & StreamingCall,
       deps: GuardDeps,
     ) => UnaryCall | StreamingCall = requestStream
@@ -70,9 +75,9 @@ export function guardClusterHandlers(
       : responseStream
         ? guardResponseStream
         : guardUnary;
-    const filtered = wrap(call, handler, deps);
+    const filtered = wrap(rule, handler, deps);
     const checked = (request: unknown, context: CallContext) => {
-      assertRole(ACCESS_RULES[call], context.caller);
+      assertRole(rule, context.caller);
       return (isUnfiltered(context.caller) ? handler : filtered)(request, context);
     };
     return [name, checked];
@@ -84,9 +89,9 @@ const isUnfiltered = ({ role }: Caller): boolean =>
   role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
 
 const guardUnary =
-  (name: ClusterCallName, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
+  (rule: CallRule, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
   async (request, call) => {
-    const admitted = await admit(name, request, call, deps);
+    const admitted = await admit(rule, request, call, deps);
     try {
       return admitted.filterMessage(await handler(admitted.request, call));
     } catch (thrown) {
@@ -94,13 +99,13 @@ const guardUnary =
     }
   };
 
-const guardResponseStream = (name: ClusterCallName, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
+const guardResponseStream = (rule: CallRule, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
   async function* (request, call) {
-    yield* filterStream(await admit(name, request, call, deps), (rewritten) => handler(rewritten, call));
+    yield* filterStream(await admit(rule, request, call, deps), (rewritten) => handler(rewritten, call));
   };
 
 /** Guards a call with a request stream. Access is decided by the first request message. */
-const guardRequestStream = (name: ClusterCallName, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
+const guardRequestStream = (rule: CallRule, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
   async function* (requests, call) {
     const iterator = (requests as AsyncIterable<unknown>)[Symbol.asyncIterator]();
     const first = await iterator.next();
@@ -115,7 +120,7 @@ const guardRequestStream = (name: ClusterCallName, handler: StreamingCall, deps:
       return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
     };
     const replayed = { [Symbol.asyncIterator]: () => replaying };
-    yield* filterStream(await admit(name, first.value ?? {}, call, deps), () => handler(replayed, call));
+    yield* filterStream(await admit(rule, first.value ?? {}, call, deps), () => handler(replayed, call));
   };
 
 async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) => AsyncIterable<unknown>) {
@@ -134,12 +139,12 @@ async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) 
  * @throws CoveyError `denied`, or `not-found` for an app that the tenant does not own
  */
 async function admit(
-  name: ClusterCallName,
+  rule: CallRule,
   request: unknown,
   { caller, signal }: CallContext,
   deps: GuardDeps,
 ): Promise<FilteredCall> {
-  if (caller.role === 'tenant') return await admitTenant(name, request, tenantOf(caller), signal, deps);
+  if (caller.role === 'tenant') return await admitTenant(rule, request, tenantOf(caller), signal, deps);
   const withoutSecrets = (message: unknown) => mapMessageStrings(message, redactText);
   return { request, filterMessage: withoutSecrets, filterError: (thrown) => thrown };
 }
@@ -150,15 +155,14 @@ function tenantOf({ name, tenant }: Caller): Tenant {
 }
 
 async function admitTenant(
-  name: ClusterCallName,
+  { staff, tenant: tenantRule }: CallRule,
   request: unknown,
   tenant: Tenant,
   signal: AbortSignal,
   deps: GuardDeps,
 ): Promise<FilteredCall> {
-  const { staff, tenant: tenantRule } = ACCESS_RULES[name];
-  // The cast is safe, because the request has the type that the proto file declares for the call.
-  const rule = tenantRule as unknown as TenantAccessRule<unknown, unknown>;
+  // `assertRole` has rejected tenants if the call has no rule for them.
+  const rule = tenantRule as TenantAccessRule<unknown, unknown>;
   const isRead = staff.some((role) => role === 'viewer');
   const tenantCaller = await loadTenantApps(rule.about(request), { tenant, isRead, signal }, deps);
   rule.within?.(request, tenantCaller);

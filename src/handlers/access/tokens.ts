@@ -1,9 +1,9 @@
 import type { TokenRecord } from '../../access/people.ts';
 import { makeToken } from '../../access/token.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import {
   isTokenOf,
   loadToken,
@@ -17,7 +17,7 @@ import {
 const MAX_LIFETIME_SECONDS = 100 * 366 * 86_400;
 const MAX_NOTE_LENGTH = 200;
 
-export function tokensHandler({ kv }: Pick<Deps, 'kv'>): RpcHandlers['Cluster']['Tokens'] {
+export function tokensHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['Tokens'] {
   return async ({ user }, { signal }) => {
     const all = (await loadTokens(kv, signal)).filter((token) => user === '' || isTokenOf(token, user));
     return {
@@ -31,7 +31,10 @@ export function makeTokenHandler({
   kv,
   logger,
   authority,
-}: Pick<Deps, 'kv' | 'logger' | 'authority'>): RpcHandlers['Cluster']['MakeToken'] {
+}: Pick<ClusterContext, 'kv' | 'logger'> & {
+  /** Returns the certificate of the cluster's CA as PEM, or an empty string without TLS. */
+  authority: () => string;
+}): RpcHandlers['Cluster']['MakeToken'] {
   return async ({ user, note, seconds }, { signal, caller }) => {
     assertTokenRequest(note, seconds);
     const found = await loadUser(kv, user, signal);
@@ -93,7 +96,7 @@ function assertTokenRequest(note: string, seconds: number): void {
 export function removeTokenHandler({
   kv,
   logger,
-}: Pick<Deps, 'kv' | 'logger'>): RpcHandlers['Cluster']['RemoveToken'] {
+}: Pick<ClusterContext, 'kv' | 'logger'>): RpcHandlers['Cluster']['RemoveToken'] {
   return async ({ id }, { signal, caller }) => {
     const found = id === '' ? undefined : await loadToken(kv, id, signal);
     if (found === undefined) {

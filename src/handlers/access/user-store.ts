@@ -1,15 +1,12 @@
-import type { TokenRecord, User } from '../../access/people.ts';
-import { parseToken, parseUser } from '../../access/people.ts';
+import { parseToken, parseUser, type TokenRecord, type User } from '../../access/people.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import { sumResourceTotals } from '../../app/tenant/resources.ts';
-import type { Memory } from '../../cluster/memory.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { recordsOf } from '../../cluster/records.ts';
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import { type ExistingRecord, recordsOf } from '../../cluster/records.ts';
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import type { TenantUse } from '../../generated/covey/v1/TenantUse.ts';
 import type { Token } from '../../generated/covey/v1/Token.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 
 /** A Consul entry with its modify index, and either its parsed value or the parse error. */
 type ParsedEntry<T> = { name: string; index: number } & ({ value: T } | { error: string });

@@ -10,6 +10,7 @@ import {
 } from '../../access/people.ts';
 import { assertRepositoryPattern } from '../../access/repositories.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type {
   Limits__Output as GivenLimits,
@@ -18,7 +19,6 @@ import type {
 import type { User__Output as GivenUser, User as UserMessage } from '../../generated/covey/v1/User.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { bindingsForName, loadBindings, removeBindingOp, toLoginBindingMessage } from './bindings.ts';
 import {
   createTenantUsageReader,
@@ -33,10 +33,10 @@ import {
   userNotFoundError,
 } from './user-store.ts';
 
-type UserDeps = Pick<Deps, 'kv' | 'logger' | 'memory' | 'members'>;
+type UserDeps = Pick<ClusterContext, 'kv' | 'logger' | 'memory' | 'members'>;
 
 /** Returns the caller's name and role, and for a tenant also their limits, apps and usage. */
-export function whoAmIHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['WhoAmI'] {
+export function whoAmIHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHandlers['Cluster']['WhoAmI'] {
   return async (_, { caller }) => {
     const { name, role, user = name, tokenId: token = '', tenant } = caller;
     return {
@@ -52,7 +52,10 @@ export function whoAmIHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cl
   };
 }
 
-export function usersHandler({ kv, memory }: Pick<Deps, 'kv' | 'memory'>): RpcHandlers['Cluster']['Users'] {
+export function usersHandler({
+  kv,
+  memory,
+}: Pick<ClusterContext, 'kv' | 'memory'>): RpcHandlers['Cluster']['Users'] {
   return async (_, { signal }) => {
     const [all, tokens] = await Promise.all([loadUsers(kv, signal), loadTokens(kv, signal)]);
     const usageOf = createTenantUsageReader(memory);

@@ -2,17 +2,17 @@ import { releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
 import { lacksQuorum as lacksMembers } from '../../cluster/services.ts';
 import { buildResult } from '../../engine/actions/images.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import { type LocalStepRunner, prepareInBackground } from '../../engine/operations/background-preparation.ts';
 import { runAutomaticOperation } from '../../engine/operations/operation.ts';
 import { imageTransferTitle, pinningFieldsOf } from '../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
-import type { Deps } from '../core.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 import { lookUpArchitecture } from './deploy/architectures.ts';
 
 /**
@@ -23,7 +23,7 @@ import { lookUpArchitecture } from './deploy/architectures.ts';
  * Errors: `locked` during another operation on the app, `cancelled` if one has started meanwhile,
  * and those of the steps. The caller retries.
  */
-export async function catchUpServices(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
+export async function catchUpServices(deps: EngineContext, app: string, signal: AbortSignal): Promise<void> {
   const { node, kv, memory } = deps;
   const assignment = await loadAssignment(deps, app, signal);
   const services = [...(assignment?.needs.runs ?? [])];
@@ -79,7 +79,7 @@ export async function catchUpServices(deps: Deps, app: string, signal: AbortSign
  * if it was aborted or has to yield to another operation.
  */
 async function tryPrepareWithoutLock(
-  deps: Deps,
+  deps: EngineContext,
   { app, index }: Assignment,
   prepare: (step: LocalStepRunner) => Promise<unknown>,
   signal: AbortSignal,
@@ -103,7 +103,7 @@ async function tryPrepareWithoutLock(
  * or undefined if this node is not the slave. Errors: as for `catchUpServices`.
  */
 export async function syncSlaveRelease(
-  deps: Deps,
+  deps: EngineContext,
   app: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -123,7 +123,7 @@ export async function syncSlaveRelease(
  * needs its images. Returns undefined if it is unknown, or while Consul is unavailable.
  */
 export async function releaseArchitecture(
-  deps: Deps,
+  deps: EngineContext,
   app: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -136,14 +136,22 @@ export async function releaseArchitecture(
   }
 }
 
-async function masterArchitecture({ peer }: Deps, { record, images }: Assignment, signal: AbortSignal) {
+async function masterArchitecture(
+  { peer }: EngineContext,
+  { record, images }: Assignment,
+  signal: AbortSignal,
+) {
   return images?.architecture ?? (await lookUpArchitecture(peer, record.master, signal));
 }
 
 type Assignment = NonNullable<Awaited<ReturnType<typeof loadAssignment>>>;
 
 /** Returns what the app's record requires of this node, or undefined if it requires nothing. */
-async function loadAssignment({ node, kv, logger, deployRoot }: Deps, app: string, signal: AbortSignal) {
+async function loadAssignment(
+  { node, kv, logger, deployRoot }: EngineContext,
+  app: string,
+  signal: AbortSignal,
+) {
   const existing = await loadRecord(kv, app, signal);
   const needs = existing && releaseNeedsOf(node, existing.record);
   if (!needs) return undefined;
@@ -169,7 +177,7 @@ async function loadAssignment({ node, kv, logger, deployRoot }: Deps, app: strin
 
 /** Fetches the release's directory and images from the master. Returns the image IDs. */
 async function fetchFromMaster(
-  deps: Deps,
+  deps: EngineContext,
   step: LocalStepRunner,
   assignment: Assignment,
   buildOptions: { services: string[] } | { giverOnly: boolean },
@@ -210,7 +218,7 @@ async function pruneImages(
 
 /** Errors: `cancelled` if the app's record has changed since `index`. */
 async function assertRecordUnchanged(
-  kv: Deps['kv'],
+  kv: EngineContext['kv'],
   app: string,
   index: number,
   signal: AbortSignal,

@@ -2,6 +2,7 @@ import { protectedVolumes, withoutOthersVolumes } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { findAppByRepo, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
@@ -9,7 +10,6 @@ import { planDestroy } from '../../engine/planner/destroy.ts';
 import type { DestroyRequest__Output } from '../../generated/covey/v1/DestroyRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { assertMasterAlive, assertMasterLost } from '../operations/placement.ts';
 import { surveyNode } from '../operations/survey.ts';
 import { createLostMasterCheck } from './lost-master.ts';
@@ -17,7 +17,7 @@ import { createLostMasterCheck } from './lost-master.ts';
 /**
  * Handles `Destroy`, which removes an app from the cluster. Snapshots of its volumes are retained.
  */
-export function destroyHandler(deps: Deps): StreamHandler<DestroyRequest__Output, Progress> {
+export function destroyHandler(deps: EngineContext): StreamHandler<DestroyRequest__Output, Progress> {
   return (request, call) =>
     streamMessages(async (emit) => {
       const baseRequest = commonRequestFields(call, request, emit);

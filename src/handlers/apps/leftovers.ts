@@ -3,14 +3,13 @@ import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { loadRecords } from '../../cluster/records.ts';
+import { type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import { isFromOlderBackup, loadLastKnown } from '../../engine/operations/known-record.ts';
 import { type AppOperation, runAutomaticOperation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { problemText } from '../../lib/problem.ts';
-import type { Deps } from '../core.ts';
 import { surveyNode } from '../operations/survey.ts';
 
 /**
@@ -20,7 +19,7 @@ import { surveyNode } from '../operations/survey.ts';
  * snapshot labeled `diverged`. On the master, only the directories of other releases are removed.
  * Errors: `locked` during another operation on the app.
  */
-export async function removeLeftovers(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
+export async function removeLeftovers(deps: EngineContext, app: string, signal: AbortSignal): Promise<void> {
   const { node } = deps;
   await runAutomaticOperation(deps, { app, kind: 'leave', signal }, async (operation) => {
     const { readable } = await loadRecords(deps.kv, operation.signal);
@@ -73,7 +72,7 @@ export async function removeLeftovers(deps: Deps, app: string, signal: AbortSign
   });
 }
 
-const releasesOf = ({ kv, logger }: Deps, { app, signal }: AppOperation) =>
+const releasesOf = ({ kv, logger }: EngineContext, { app, signal }: AppOperation) =>
   loadReleasesOrEmpty(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
 
 /**
@@ -82,7 +81,7 @@ const releasesOf = ({ kv, logger }: Deps, { app, signal }: AppOperation) =>
  * conflict.
  */
 async function clearOtherReleases(
-  deps: Deps,
+  deps: EngineContext,
   { name, record }: ExistingRecord,
   operation: AppOperation,
 ): Promise<void> {

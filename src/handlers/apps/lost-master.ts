@@ -1,6 +1,6 @@
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Deps } from '../core.ts';
 
 /** A failover from a master that is really lost is delayed by at most this long. */
 const PROBE_TIMEOUT_MS = 2_000;
@@ -19,7 +19,7 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
  * @throws CoveyError `refused`, from the check, if the app still runs on its master
  */
 export function createLostMasterCheck(
-  { peer, logger }: Pick<Deps, 'peer' | 'logger'>,
+  { peer, logger }: Pick<ClusterContext, 'peer' | 'logger'>,
   signal: AbortSignal,
 ): (app: ExistingRecord, live: readonly string[]) => Promise<void> {
   const queried = new Set<string>();

@@ -2,9 +2,15 @@ import { commonVolumes } from '../../app/definition/common-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
 import { assertNoVolumeLost, deployDirectory, formatDeployDate } from '../../app/record.ts';
 import { releaseSchema } from '../../app/release.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { type AppRecords, findApp, findAppByRepo, loadRecords } from '../../cluster/records.ts';
+import {
+  type AppRecords,
+  type ExistingRecord,
+  findApp,
+  findAppByRepo,
+  loadRecords,
+} from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -15,7 +21,6 @@ import type { MigrateRequest__Output } from '../../generated/covey/v1/MigrateReq
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { assertStoppable } from '../operations/on-master.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { surveyNode } from '../operations/survey.ts';
@@ -27,7 +32,7 @@ interface MigrationApps {
 }
 
 /** Handles `Migrate`, which copies the data of one app to another. */
-export function migrateHandler(deps: Deps): StreamHandler<MigrateRequest__Output, Progress> {
+export function migrateHandler(deps: EngineContext): StreamHandler<MigrateRequest__Output, Progress> {
   return (request, call) =>
     streamMessages(async (emit) => {
       const baseRequest = commonRequestFields(call, request, emit);
@@ -71,7 +76,7 @@ function findByRef(records: AppRecords, app: AppRef__Output): ExistingRecord {
 }
 
 async function runMigration(
-  deps: Deps,
+  deps: EngineContext,
   request: MigrateRequest__Output,
   names: { source: string; target: string },
   operation: AppOperation,
@@ -115,7 +120,7 @@ async function runMigration(
 
 /** Returns the app's running release and a survey of its master. */
 async function inspectApp(
-  deps: Deps,
+  deps: EngineContext,
   operation: AppOperation,
   { name, record }: ExistingRecord,
   source?: string,

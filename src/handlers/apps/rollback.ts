@@ -11,7 +11,6 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { skipCommit } from '../follow/follow.ts';
 import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
@@ -23,10 +22,10 @@ import {
 } from '../releases/releases.ts';
 import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
 import { deployRelease } from './deploy/deploy-release.ts';
-import type { LockedAppState, ReleaseSpec } from './deploy/stages.ts';
+import type { DeployDeps, LockedAppState, ReleaseSpec } from './deploy/stages.ts';
 
 /** Handles `Rollback`, which returns an app to the code, the data or both of an earlier release. */
-export function rollbackHandler(deps: Deps): StreamHandler<RollbackRequest__Output, Progress> {
+export function rollbackHandler(deps: DeployDeps): StreamHandler<RollbackRequest__Output, Progress> {
   return (request, call) => {
     const { app, codeOnly, dataOnly, wait, planOnly } = request;
     if (codeOnly && dataOnly)
@@ -59,7 +58,7 @@ export function rollbackHandler(deps: Deps): StreamHandler<RollbackRequest__Outp
  * data.
  */
 async function resolveRollbackSpec(
-  deps: Deps,
+  deps: DeployDeps,
   request: RollbackRequest__Output,
   { app, records, live, signal }: LockedAppState & { app: string; signal: AbortSignal },
 ): Promise<ReleaseSpec> {
@@ -87,7 +86,7 @@ async function resolveRollbackSpec(
  * release.
  */
 async function planDataRollback(
-  deps: Deps,
+  deps: DeployDeps,
   request: RollbackRequest__Output,
   input: MasterPlanInput,
 ): Promise<Plan> {

@@ -4,7 +4,7 @@ import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
+import type { JobKind, ScheduledJob } from '../job.ts';
 import type { BackupState } from './backup-state.ts';
 import { CLUSTER_APP_NAME } from './store/store.ts';
 import { isRetentionPending, upkeepDue } from './store/upkeep.ts';

@@ -13,16 +13,17 @@ import {
   TOKEN_PREFIX,
   USER_PREFIX,
 } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { backupsUntil } from './backup.ts';
 import { recordBackupOutcome } from './backup-state.ts';
+import type { BackupDeps } from './catalog.ts';
 import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';
 import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from './store/store.ts';
 
-type ClusterDeps = Pick<Deps, 'backups' | 'kv' | 'vault' | 'logger'>;
+type ClusterDeps = Pick<BackupDeps, 'backups' | 'kv' | 'vault' | 'logger'>;
 
 export function backupClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['BackupCluster'] {
   return async (_, { signal }) => {
@@ -35,7 +36,7 @@ export function backupClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster'][
 export async function backUpCluster(
   { backups, kv }: Pick<ClusterDeps, 'backups' | 'kv'>,
   signal: AbortSignal,
-): ReturnType<Deps['backups']['own']['save']> {
+): ReturnType<BackupDeps['backups']['own']['save']> {
   try {
     const saved = await backups.own.save(signal);
     await recordBackupOutcome(kv, CLUSTER_APP_NAME, saved);
@@ -92,7 +93,7 @@ export function restoreClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']
 
 /** Returns the backup with the given ID, or else the newest one up to `at`. Errors: `not-found`. */
 async function selectClusterBackup(
-  { backups }: Pick<Deps, 'backups'>,
+  { backups }: Pick<BackupDeps, 'backups'>,
   { at, id }: { at: string; id: string },
   signal: AbortSignal,
 ): Promise<ClusterBackup> {
@@ -185,7 +186,7 @@ function tryRead<T>(read: () => T): T | undefined {
  * webhook's secret is derived. A new cluster never has that key.
  */
 async function withoutUnusableWebhook(
-  vault: Pick<Deps['vault'], 'derive'>,
+  vault: Pick<BackupDeps['vault'], 'derive'>,
   app: string,
   value: string,
   signal: AbortSignal,
@@ -267,7 +268,7 @@ async function scheduleParts(
  * that would create apps without their data.
  */
 async function missingAppParts(
-  { kv }: Pick<Deps, 'kv'>,
+  { kv }: Pick<ClusterContext, 'kv'>,
   { entries }: ClusterData,
   signal: AbortSignal,
 ): Promise<ClusterPart[]> {

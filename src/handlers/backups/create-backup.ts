@@ -15,10 +15,10 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import type { Deps } from '../core.ts';
 import { planOnMaster } from '../operations/on-master.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { recordBackupOutcome, recordUploadStart } from './backup-state.ts';
+import type { BackupDeps } from './catalog.ts';
 import type { BackupContents, SavedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
 import { noBackupStore } from './store/store.ts';
@@ -26,7 +26,7 @@ import { noBackupStore } from './store/store.ts';
 type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
 /** Handles `Backup`, which uploads a backup of an app now. */
-export function backupHandler(deps: Deps): RpcHandlers['Cluster']['Backup'] {
+export function backupHandler(deps: BackupDeps): RpcHandlers['Cluster']['Backup'] {
   return ({ app, wait }, call) =>
     streamMessages(async (emit) => {
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
@@ -40,7 +40,7 @@ export function backupHandler(deps: Deps): RpcHandlers['Cluster']['Backup'] {
  * phase holds the app's lock. The outcome is recorded for `covey status`.
  * Errors: those of a snapshot and of the backup store.
  */
-export async function backUpApp(deps: Deps, app: string, options: BackupOptions): Promise<SavedBackup> {
+export async function backUpApp(deps: BackupDeps, app: string, options: BackupOptions): Promise<SavedBackup> {
   const { signal, emit } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   try {
@@ -74,7 +74,11 @@ interface BackupSnapshots {
 /**
  * Creates the snapshots and sends them to the slave. If that is not possible, the master uploads.
  */
-async function createSnapshots(deps: Deps, app: string, options: BackupOptions): Promise<BackupSnapshots> {
+async function createSnapshots(
+  deps: BackupDeps,
+  app: string,
+  options: BackupOptions,
+): Promise<BackupSnapshots> {
   const existing = findApp(await loadRecords(deps.kv, options.signal), app);
   const { master, slave, deploy_id: deployId = '' } = existing.record;
   const volumes = volumesBackedUp(existing.record);
@@ -101,7 +105,7 @@ async function createSnapshots(deps: Deps, app: string, options: BackupOptions):
 }
 
 async function runSnapshot(
-  deps: Deps,
+  deps: BackupDeps,
   app: string,
   { node, to, ...options }: BackupOptions & { node: string; to?: string },
 ): Promise<BackupSnapshots> {
@@ -127,7 +131,11 @@ async function runSnapshot(
  * Returns the images that the master has pulled. Only the master can report this, because other
  * nodes get their images from it.
  */
-async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promise<Record<string, string>> {
+async function pulledImages(
+  deps: BackupDeps,
+  app: string,
+  signal: AbortSignal,
+): Promise<Record<string, string>> {
   const { record } = findApp(await loadRecords(deps.kv, signal), app);
   const releases = await loadReleasesOrEmpty(deps.kv, app, { signal, warn: () => undefined });
   const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
@@ -147,7 +155,7 @@ const uploadStep = (node: string) => ({
 });
 
 async function upload(
-  deps: Deps,
+  deps: BackupDeps,
   { node, ...contents }: { node: string } & Parameters<BackupContents['save']>[0],
   { signal, emit }: BackupOptions,
 ): Promise<SavedBackup> {

@@ -1,84 +1,161 @@
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import type { Config } from '../../config/schema.ts';
-import type { Kv } from '../../consul/kv.ts';
 import { gitSshCommand } from '../../git/call.ts';
-import { createWatched, type Watched } from '../../lib/watched.ts';
-import type { Deps } from '../core.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
-import { appBackupsOf } from './backup.ts';
+import { createWatched } from '../../lib/watched.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { CertificatesFeature } from '../certificates/feature.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { ImagesFeature } from '../images/feature.ts';
+import type { ReleasesFeature } from '../releases/feature.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
+import type { BackupClockCheck } from './backup.ts';
+import { backupJobs, backupUpkeepJobs, clusterBackupJobs } from './backup-jobs.ts';
 import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from './backup-state.ts';
+import { type BackupCatalog, createBackupCatalog } from './catalog.ts';
+import { backUpCluster, backupClusterHandler, restoreClusterHandler } from './cluster-backup.ts';
 import { createClusterBackups } from './contents/cluster-data.ts';
-import { type BackupContents, type BackupContentsDeps, createBackupContents } from './contents/contents.ts';
-import { createRestic, type Restic } from './restic/restic.ts';
+import { createBackupContents } from './contents/contents.ts';
+import { backUpApp, backupHandler } from './create-backup.ts';
+import { backupsHandler } from './list-backups.ts';
+import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './node-handlers.ts';
+import { backupProblemSource } from './problems.ts';
+import { createRestic } from './restic/restic.ts';
+import { restoreHandler } from './restore.ts';
+import { BACKUP_ACCESS_RULES } from './rules.ts';
 import { createBackupRetention } from './store/retention.ts';
-import { type BackupStore, clusterTag, createBackupStore } from './store/store.ts';
-import { createUpkeep, type RunUpkeep } from './store/upkeep.ts';
+import { createBackupStore } from './store/store.ts';
+import { backupStoreHandler, setBackupStoreHandler } from './store/store-handlers.ts';
+import { createUpkeep } from './store/upkeep.ts';
+import { createBackupVerifier } from './verification/backup-verifier.ts';
+import { verificationJobs } from './verification/verification-jobs.ts';
+import { proveBackupHandler, verifyNewestBackup } from './verification/verify.ts';
 
 /** A tmpfs on every Linux system. Each container has its own. */
 const TMPFS_DIR = '/dev/shm';
 
-export interface NodeBackups {
-  /** Backs up and restores the data on this node. */
-  here: BackupContents;
-  /** The backup operations that any node can run. */
-  cluster: Deps['backups'];
-  /** The restic client that `here` and `cluster` share. */
-  restic: Restic;
-  backupStore: Pick<BackupStore, 'open'>;
-  /** Checks or prunes the repository. */
-  upkeep: RunUpkeep;
-  /** The backup state in Consul. Undefined until it has been read. */
-  state: Watched<BackupState | undefined>;
-  run(signal: AbortSignal): Promise<void>;
+export interface BackupsFeature extends Feature {
+  handlers: NonNullable<Feature['handlers']> & { Cluster: Pick<RpcHandlers['Cluster'], 'Restore'> };
+  catalog: BackupCatalog;
+  /** Returns the outcome of the last backups. Undefined until it has been read from Consul. */
+  backupState: () => BackupState | undefined;
 }
 
-export function createNodeBackups({
-  config,
-  ...deps
-}: Pick<BackupContentsDeps, 'store' | 'certificates' | 'engine' | 'registry' | 'doubt'> & {
-  config: Config;
-  kv: Kv;
-  vault: Vault;
-}): NodeBackups {
-  const { node, deploy: deployRoot, git } = config;
-  const workDir = join(deps.store.root, 'backups');
+/** Off-cluster backups of apps and of Consul's data, their verification, and restores. */
+export function backupsFeature(
+  { config, docker, store, cluster, engine }: Core,
+  { vault, files }: SecretsFeature,
+  { doubtClock }: VolumesFeature,
+  { compose }: ReleasesFeature,
+  { registry, regainImage }: ImagesFeature,
+  { storage }: CertificatesFeature,
+): BackupsFeature {
+  const { node, kv, members, deployRoot, logger } = cluster;
+  const workDir = join(store.root, 'backups');
+  const doubt: BackupClockCheck = (volumes) =>
+    ['', ...volumes].map((volume) => doubtClock(volume, [])).find(Boolean) ?? null;
   const restic = createRestic({
     workDir,
-    ssh: () => gitSshCommand(git.ssh),
-    isClockWrong: () => deps.doubt([]) !== null,
+    ssh: () => gitSshCommand(config.git.ssh),
+    isClockWrong: () => doubt([]) !== null,
   });
-  const backupStore = createBackupStore({ ...deps, node, restic, workDir });
-  const state = createWatched<BackupState | undefined>(undefined);
-  return {
+  const backupStore = createBackupStore({ node, kv, vault, restic, workDir });
+  const repository = { node, kv, vault, restic, backupStore, doubt, memory: TMPFS_DIR };
+  const contents = createBackupContents({
+    ...repository,
+    store,
+    deployRoot,
+    certificates: storage,
+    engine: docker,
+    registry,
+  });
+  const catalog = createBackupCatalog(backupStore, restic, createClusterBackups(repository));
+  const upkeep = createUpkeep({ ...repository, retention: createBackupRetention(repository) });
+  const verifier = createBackupVerifier({
+    node,
+    deployRoot,
+    engine: docker,
+    compose,
+    store,
+    regainImage,
+    health: config.health,
     restic,
     backupStore,
-    here: createBackupContents({ ...deps, node, deployRoot, restic, backupStore, memory: TMPFS_DIR }),
-    cluster: {
-      find: backupStore.find,
-      set: backupStore.set,
-      own: createClusterBackups({ ...deps, node, restic, backupStore, memory: TMPFS_DIR }),
-      list: async (app, signal) => {
-        const { settings, repository } = await backupStore.open(signal);
-        const tag = clusterTag(settings);
-        const snapshots = await restic.list(repository, signal, app === '' ? tag : `${app},${tag}`);
-        return appBackupsOf(snapshots, settings);
+    secrets: files,
+    logger,
+    edge: { address: '127.0.0.1', http: 80, https: 443 },
+  });
+  const state = createWatched<BackupState | undefined>(undefined);
+  const backupState = state.get;
+  const deps = { ...engine, vault, backups: catalog };
+  /** Returns the options of a backup or a verification that no client waits for. */
+  const scheduled = (app: string, signal: AbortSignal): Parameters<typeof backUpApp>[2] => ({
+    requestId: randomUUID(),
+    by: 'covey: schedule',
+    signal,
+    emit: ({ warning }) => {
+      if (warning) logger.warn({ app }, warning);
+    },
+  });
+  return {
+    catalog,
+    backupState,
+    rules: BACKUP_ACCESS_RULES,
+    handlers: {
+      Cluster: {
+        Backup: backupHandler(deps),
+        Backups: backupsHandler({ backups: catalog, backupState }),
+        BackupStore: backupStoreHandler(deps),
+        SetBackupStore: setBackupStoreHandler(deps),
+        BackupCluster: backupClusterHandler(deps),
+        RestoreCluster: restoreClusterHandler(deps),
+        ProveBackup: proveBackupHandler(deps),
+        Restore: restoreHandler(deps),
       },
-      async *look(id, path, signal) {
-        const { repository } = await backupStore.open(signal);
-        yield* restic.readPath(repository, { id, path: `/volumes/${path}` }, signal);
+      Peer: {
+        SaveBackup: saveBackupHandler(contents),
+        LoadBackup: loadBackupHandler(contents),
+        TryBackup: tryBackupHandler(verifier.verify),
       },
     },
-    upkeep: createUpkeep({
-      node,
-      kv: deps.kv,
-      restic,
-      backupStore,
-      retention: createBackupRetention({ ...deps, restic, backupStore }),
-    }),
-    state,
-    run: async (signal) => {
-      for await (const { entries } of deps.kv.watch(BACKUP_KEYS_PREFIX, signal))
-        state.set(parseBackupState(entries));
+    jobs: () => [
+      {
+        ...backupJobs({
+          node,
+          backupState,
+          backUp: (app, signal) => backUpApp(deps, app, scheduled(app, signal)),
+        }),
+        changes: state.changes,
+      },
+      backupUpkeepJobs({
+        node,
+        members,
+        backupState: state,
+        run: (task, signal) => upkeep(task, engine.acquire, signal),
+      }),
+      clusterBackupJobs({
+        node,
+        members,
+        backupState,
+        digest: catalog.own.digest,
+        backUp: (signal) => backUpCluster(deps, signal),
+      }),
+      {
+        ...verificationJobs({
+          node,
+          backupState,
+          verify: (app, signal) => verifyNewestBackup(deps, app, scheduled(app, signal)),
+        }),
+        changes: state.changes,
+      },
+    ],
+    tasks: {
+      backups: async (signal) => {
+        for await (const { entries } of kv.watch(BACKUP_KEYS_PREFIX, signal))
+          state.set(parseBackupState(entries));
+      },
+      'test restore cleanup': verifier.sweep,
     },
+    problems: backupProblemSource(backupState),
   };
 }

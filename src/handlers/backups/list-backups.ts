@@ -1,8 +1,8 @@
 import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { backupsUntil } from './backup.ts';
 import type { BackupState } from './backup-state.ts';
+import type { BackupCatalog } from './catalog.ts';
 
 /**
  * Handles `Backups`, which lists the backups of one app or the newest backup of each app, with the
@@ -10,15 +10,18 @@ import type { BackupState } from './backup-state.ts';
  */
 export function backupsHandler({
   backups: store,
-  memory,
-}: Pick<Deps, 'backups'> & { memory: Pick<Deps['memory'], 'backups'> }): RpcHandlers['Cluster']['Backups'] {
+  backupState,
+}: {
+  backups: Pick<BackupCatalog, 'list'>;
+  backupState: () => BackupState | undefined;
+}): RpcHandlers['Cluster']['Backups'] {
   return async ({ app, at }, { signal }) => {
     const all = backupsUntil(await store.list(app, signal), at);
     const newest = [...Map.groupBy(all, (each) => each.app).values()].flatMap((ofApp) => ofApp.slice(-1));
     const shown = app === '' ? newest.toSorted((a, b) => (a.app < b.app ? -1 : 1)) : all;
     return {
       backups: shown.map((each) => ({ ...each, bytes: each.bytes ?? 0 })),
-      proofs: verificationRows(memory.backups()).filter((proof) => app === '' || proof.app === app),
+      proofs: verificationRows(backupState()).filter((proof) => app === '' || proof.app === app),
     };
   };
 }

@@ -5,6 +5,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
+import type { ProblemSource } from '../feature.ts';
 import type { BackupState, LastBackups } from './backup-state.ts';
 import { CLUSTER_APP_NAME } from './store/store.ts';
 import type { UpkeepState } from './store/upkeep-state.ts';
@@ -116,3 +117,7 @@ export function verificationProblems(
 
 const lastError = (failed: { error: string } | null | undefined): string =>
   failed ? ` Last error: ${failed.error}` : '';
+
+export const backupProblemSource =
+  (state: () => BackupState | undefined): ProblemSource =>
+  ({ apps, now }) => [[...backupProblems(state(), apps, now), ...verificationProblems(state(), apps, now)]];

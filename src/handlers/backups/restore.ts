@@ -1,9 +1,8 @@
 import { projectOf } from '../../app/identity.ts';
-import { parseMoment } from '../../app/moment.ts';
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { assertRecordReadable, loadRecords } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { assertRecordReadable, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { type EmitProgress, streamMessages } from '../../engine/operations/progress.ts';
@@ -16,18 +15,18 @@ import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
-import type { Deps } from '../core.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { fullSnapshotName, resolveReplaceableVolumes } from '../volumes/app-volumes.ts';
 import { restoreSnapshotsHandler } from '../volumes/restore.ts';
 import { type AppBackup, backupSnapshotNames } from './backup.ts';
+import { type BackupDeps, selectAppBackup } from './catalog.ts';
 import type { LoadedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
 
 /**
  * Handles `Restore`, which restores an app's volumes from snapshots on its master or from a backup.
  */
-export function restoreHandler(deps: Deps): RpcHandlers['Cluster']['Restore'] {
+export function restoreHandler(deps: BackupDeps): RpcHandlers['Cluster']['Restore'] {
   const fromSnapshots = restoreSnapshotsHandler(deps);
   return (request, call) =>
     request.fromBackup ? restoreFromBackup(deps, request, call) : fromSnapshots(request, call);
@@ -38,7 +37,7 @@ export function restoreHandler(deps: Deps): RpcHandlers['Cluster']['Restore'] {
  * restores those snapshots. Only that second phase holds the app's lock.
  */
 async function* restoreFromBackup(
-  deps: Deps,
+  deps: BackupDeps,
   request: RestoreRequest__Output,
   call: CallContext,
 ): AsyncGenerator<Progress> {
@@ -88,24 +87,6 @@ function withBackupContents(
   });
 }
 
-/** Returns the backup that the request selects by time or by snapshot name. Errors: `not-found`. */
-export async function selectAppBackup(
-  { backups }: Pick<Deps, 'backups'>,
-  { app, at, snapshots }: Pick<RestoreRequest__Output, 'app' | 'at' | 'snapshots'>,
-  signal: AbortSignal,
-): Promise<AppBackup> {
-  const until = at === '' ? Number.POSITIVE_INFINITY : parseMoment(at, Date.now()) / 1_000;
-  const [snapshotTime] = snapshots.map((name) => (assertSnapshotName(name).at ?? 0) / 1_000);
-  const matches = (backup: AppBackup) =>
-    snapshotTime === undefined ? backup.at <= until : backup.at === snapshotTime;
-  const found = (await backups.list(app, signal)).findLast(matches);
-  if (found) return found;
-  const timeLimit = at === '' ? '' : ` from ${new Date(until).toISOString()} or earlier`;
-  throw new CoveyError('not-found', `There is no backup of ${app}${timeLimit}.`, {
-    hint: 'Run `covey backups` to list the newest backup of each app, or `covey backups APP` to list all backups of one app.',
-  });
-}
-
 /** Returns the volumes of the backup that are to be restored. Errors: `refused`. */
 function volumesToRestore(
   existing: ExistingRecord,
@@ -147,7 +128,7 @@ interface DownloadOptions {
 }
 
 async function download(
-  deps: Deps,
+  deps: BackupDeps,
   { node, backup, volumes, whole, images = false }: DownloadOptions,
   signal: AbortSignal,
   emit: EmitProgress,
@@ -174,7 +155,7 @@ async function download(
 
 /** Restores an app that no longer exists, as a first deploy of the contents of the backup. */
 async function restoreMissingApp(
-  deps: Deps,
+  deps: BackupDeps,
   options: { request: RestoreRequest__Output; backup: AppBackup; call: CallContext },
   emit: EmitProgress,
 ): Promise<void> {
@@ -250,7 +231,7 @@ const dataFromBackup = (backup: AppBackup) => ({
  * @throws CoveyError `refused` for a tenant's app, which only that tenant may deploy
  */
 function specFromRecord(
-  { deployRoot }: Pick<Deps, 'deployRoot'>,
+  { deployRoot }: Pick<ClusterContext, 'deployRoot'>,
   { app, node, record, live }: { app: string; node: string; record: AppRecord; live: readonly string[] },
 ) {
   const { repo_url: repoUrl, branch, commit = '', owner } = record;

@@ -3,7 +3,7 @@ import { validSiteHosts } from '../../app/definition/sites.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { JobKind } from '../../peer/scheduler.ts';
+import type { JobKind } from '../job.ts';
 
 export interface CertificateCopyDeps {
   node: string;

@@ -4,16 +4,15 @@ import type { ConsulMembers } from '../../consul/members.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { NodeProxies } from '../../peer/proxies/proxies.ts';
-import type { JobKind } from '../../peer/scheduler.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
+import type { NodeProxies } from '../../proxy/node-proxies.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
-import type { RootFingerprints } from '../doctor/checks/certificates.ts';
+import type { JobKind } from '../job.ts';
 import { certificateCopyJobs } from './certificate-copy-jobs.ts';
 import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
 import { createCertificateReissuer } from './reissue.ts';
-import { readRootFingerprints, runInternalRootSync } from './root.ts';
+import { type RootFingerprints, readRootFingerprints, runInternalRootSync } from './root.ts';
 
 /**
  * Manages the site certificates in this node's Caddy storage and exchanges them with other nodes.
@@ -30,17 +29,17 @@ export interface SiteCertificates {
   run(signal: AbortSignal): Promise<void>;
 }
 
-interface SiteCertificatesDeps extends PeerDirectory {
-  config: Pick<Config, 'node' | 'caddyStorage'>;
-  /** False without TLS, in which case this node neither sends nor requests private keys. */
-  encrypted: boolean;
-  kv: Kv;
-  members: ConsulMembers;
-  proxies: Pick<NodeProxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
-  logger: Logger;
-}
-
-export function createSiteCertificates(deps: SiteCertificatesDeps): SiteCertificates {
+export function createSiteCertificates(
+  deps: PeerDirectory & {
+    config: Pick<Config, 'node' | 'caddyStorage'>;
+    /** False without TLS, in which case this node neither sends nor requests private keys. */
+    encrypted: boolean;
+    kv: Kv;
+    members: ConsulMembers;
+    proxies: Pick<NodeProxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
+    logger: Logger;
+  },
+): SiteCertificates {
   const { config, encrypted, kv, members, proxies, logger } = deps;
   const { node } = config;
   const { reload, detour } = proxies;

@@ -1,9 +1,9 @@
 import { parseInternalRoot } from '../../app/internal-root.ts';
 import { INTERNAL_ROOT_KEY } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
 export interface CertificateHandlerDeps {
   storage: Pick<CaddyStorage, 'certificates' | 'root'>;
@@ -52,7 +52,9 @@ export function assertPeersUseTls(encrypted: boolean): void {
  * Returns the root certificate of the internal CA that all nodes share. The certificate is public.
  * Its key is available only to peers.
  */
-export function rootCertificateHandler({ kv }: Pick<Deps, 'kv'>): RpcHandlers['Cluster']['RootCertificate'] {
+export function rootCertificateHandler({
+  kv,
+}: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['RootCertificate'] {
   return async (_, { signal }) => {
     const entry = await kv.get(INTERNAL_ROOT_KEY, { signal });
     if (entry !== undefined) return parseInternalRoot(entry.value);

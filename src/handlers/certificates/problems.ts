@@ -3,6 +3,7 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import { recordOf } from '../../cluster/view.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
+import type { ProblemSource } from '../feature.ts';
 
 /** Returns a problem for each site certificate that its master reports as missing or overdue. */
 export function siteCertificateProblems(
@@ -28,3 +29,7 @@ export function siteCertificateProblems(
       }),
   );
 }
+
+export const certificateProblemSource: ProblemSource = ({ memory, nodes, now }) => [
+  siteCertificateProblems(memory, nodes, { now }),
+];

@@ -9,7 +9,6 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { poll } from '../../lib/retry.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { RootKeyPair } from '../../proxy/certificates/x509.ts';
-import type { RootFingerprints } from '../doctor/checks/certificates.ts';
 import { assertCaddyStorageMounted, type CertificateClient } from './fetch.ts';
 
 export interface InternalRootDeps {
@@ -120,4 +119,14 @@ async function fetchRoot(
       `Start ${publisher} or another node that has the root CA. Until then, ` +
       'this node issues internal certificates with its own.',
   });
+}
+
+/** The fingerprints of the node's internal root CA and of the cluster's. */
+export interface RootFingerprints {
+  /** False if the peer cannot access Caddy's storage. */
+  isSeen: boolean;
+  /** The node's root. Undefined until Caddy has created one. */
+  own: string | undefined;
+  /** The cluster's root. Undefined until a node has published it. */
+  agreed: string | undefined;
 }

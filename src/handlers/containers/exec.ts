@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -7,12 +8,11 @@ import type { ExecInput, ExecInput__Output } from '../../generated/covey/v1/Exec
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { findAppContainers, resolveContainerNode } from './app-containers.ts';
 
 /** Runs a command in a container of an app, on the requested node or else on the app's master. */
 export function execHandler(
-  deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger'>,
+  deps: Pick<ClusterContext, 'kv' | 'members' | 'peer' | 'logger'>,
 ): RpcHandlers['Cluster']['Exec'] {
   return async function* (inputs, { signal, caller }) {
     const { start, first, rest } = await readExecStart(inputs);
@@ -32,14 +32,12 @@ async function* prepend(first: ExecInput, rest: AsyncIterable<ExecInput>): Async
   yield* rest;
 }
 
-export interface ContainerExecDeps {
+/** Runs a command in a container on this node. */
+export function containerExecHandler(deps: {
   node: string;
   engine: Pick<Engine, 'containers' | 'openExec'>;
   logger: Logger;
-}
-
-/** Runs a command in a container on this node. */
-export function containerExecHandler(deps: ContainerExecDeps): RpcHandlers['Peer']['ContainerExec'] {
+}): RpcHandlers['Peer']['ContainerExec'] {
   const { node, engine, logger } = deps;
   return async function* (inputs, { signal, caller }) {
     const { start, rest } = await readExecStart(inputs);

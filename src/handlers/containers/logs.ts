@@ -1,10 +1,10 @@
+import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
 import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { findAppContainers, resolveContainerNode } from './app-containers.ts';
 import {
   type ContainerLogDeps,
@@ -23,7 +23,9 @@ const LOG_IDLE_TIMEOUT_MS = 60_000;
  * `follow`, the stream switches to the new master when the app moves. If a node was requested, the
  * stream continues as long as that node runs services of the app.
  */
-export function logsHandler(deps: Pick<Deps, 'kv' | 'members' | 'peer'>): RpcHandlers['Cluster']['Logs'] {
+export function logsHandler(
+  deps: Pick<ClusterContext, 'kv' | 'members' | 'peer'>,
+): RpcHandlers['Cluster']['Logs'] {
   return async function* (request, { signal }) {
     parseLogRange(request);
     let nodeRequest = request;

@@ -21,7 +21,8 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { singleLine } from '../../lib/output-block.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
+import type { RunScheduledUpdate } from '../images/scheduled-update.ts';
+import type { JobKind, ScheduledJob } from '../job.ts';
 
 interface StoredRuns {
   index: number;
@@ -35,17 +36,6 @@ interface CronJobDeps {
   logger: Logger;
   update: RunScheduledUpdate;
 }
-
-/**
- * Deploys an app's newer images, unless they are the ones in `tried`, which failed to start before.
- * Returns the failure, if any: `tried` names the images that failed to start, and `disrupted` means
- * that the app was interrupted. A failure with neither is retried before the next scheduled time.
- */
-export type RunScheduledUpdate = (
-  app: string,
-  tried: string | undefined,
-  signal: AbortSignal,
-) => Promise<{ error: string; tried?: string; disrupted?: boolean } | undefined>;
 
 /** The first delay is the time for which `createDigestCache` caches a failed registry request. */
 const UPDATE_RETRY_MS = { first: 15 * 60_000, longest: 6 * 3_600_000 };

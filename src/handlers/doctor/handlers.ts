@@ -1,10 +1,10 @@
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { Finding } from '../../generated/covey/v1/Finding.ts';
 import type { RunNodeChecks } from '../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
-type DoctorDeps = Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & { examine: RunNodeChecks };
+type DoctorDeps = Pick<ClusterContext, 'node' | 'members' | 'peer' | 'bounds'> & { examine: RunNodeChecks };
 
 /**
  * Collects the results of the checks that each node runs on itself. This node's checks are called

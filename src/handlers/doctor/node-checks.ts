@@ -26,11 +26,11 @@ import {
 
 /**
  * Returns a function that runs all checks of this node, in display order.
- * @param extraChecks the checks that other components provide
+ * @param extraChecks returns the checks that other features provide
  */
 export function createNodeCheckRunner(
   deps: NodeCheckDeps,
-  extraChecks: readonly Check[] = [],
+  extraChecks: () => readonly Check[] = () => [],
 ): RunNodeChecks {
   const checks = [
     ...storeChecks(createStoreSource(deps)),
@@ -46,9 +46,8 @@ export function createNodeCheckRunner(
     ...internalRootChecks(deps.certificates.roots),
     ...portChecks(createPortSource(deps)),
     ...gitChecks(createGitSource(deps)),
-    ...extraChecks,
   ];
-  return (signal) => runChecks(checks, signal);
+  return (signal) => runChecks([...checks, ...extraChecks()], signal);
 }
 
 /** The checks that a peer runs periodically and whose findings it publishes by gossip. */

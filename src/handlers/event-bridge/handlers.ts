@@ -1,11 +1,15 @@
 import { appsOfEvent, readEvent } from '../../app/event.ts';
-import type { ClaimRecord } from '../../consul/claims.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import type { ClaimRecord, Claims } from '../../consul/claims.ts';
+import type { ConsulEvents } from '../../consul/events.ts';
 import type { FiredEvent } from '../../generated/covey/v1/FiredEvent.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
-type EventDeps = Pick<Deps, 'node' | 'logger' | 'events'>;
+interface EventDeps extends Pick<ClusterContext, 'node' | 'logger'> {
+  /** Consul's events and their claims. `enabled` is false if this peer processes no events. */
+  events: Pick<ConsulEvents, 'fire'> & Pick<Claims, 'list' | 'watch'> & { enabled: boolean };
+}
 
 const DEFAULT_EVENT_LIMIT = 20;
 const MAX_EVENT_LIMIT = 1_000;
@@ -55,7 +59,7 @@ async function* watchEventStates(
 
 export function eventsHandler({
   events: { list, enabled },
-}: Pick<Deps, 'events'>): RpcHandlers['Cluster']['Events'] {
+}: Pick<EventDeps, 'events'>): RpcHandlers['Cluster']['Events'] {
   return async ({ limit }, { signal }) => {
     if (limit < 0 || limit > MAX_EVENT_LIMIT) {
       throw new CoveyError('invalid', `Cannot list ${limit} events: the limit is out of range.`, {

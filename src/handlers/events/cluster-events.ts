@@ -1,6 +1,5 @@
-import type { Memory } from '../../cluster/memory.ts';
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { ProblemTimes } from '../status/problem-times.ts';
 import { replicationProblems } from '../volumes/problems.ts';
@@ -92,19 +91,6 @@ function observeCluster(
     members: ifAvailable(() => memory.members()),
     replicas: view === undefined ? [] : replicasOf(view, nodes, at),
   };
-}
-
-/**
- * Returns undefined if `read` throws `unavailable`, as it does on a peer that has just started and
- * has not received the data yet.
- */
-export function ifAvailable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (thrown) {
-    if (asCoveyError(thrown).code === 'unavailable') return undefined;
-    throw thrown;
-  }
 }
 
 function replicasOf(view: ClusterView, nodes: ClusterObservation['nodes'], at: number): ObservedReplica[] {

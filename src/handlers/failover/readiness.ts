@@ -1,11 +1,12 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
-import type { Memory } from '../../cluster/memory.ts';
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';
+import type { ProblemSource } from '../feature.ts';
 
 /** With fewer Consul servers, losing one leaves no majority, and a failover needs a majority. */
 const MIN_CONSUL_SERVERS = 3;
@@ -85,7 +86,7 @@ function replicaAgeOf(
 }
 
 /** Returns a notice for everything that would prevent a configured automatic failover. */
-export function failoverNotices(memory: Memory, records: readonly ExistingRecord[], now: number): Problem[] {
+function failoverNotices(memory: Memory, records: readonly ExistingRecord[], now: number): Problem[] {
   const automatic = records.filter(({ record }) => record.takeover);
   const perApp = automatic.flatMap(({ name: app, record }) => {
     const { master, slave } = record;
@@ -126,7 +127,7 @@ function majorityNotices(members: readonly Member[]): Problem[] {
  * Returns a notice for each slave that does not have its app's release. This is not a problem,
  * because an older master sends no images and an upgrade continues only if there are no problems.
  */
-export function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
+function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
   return nodes.flatMap(({ name: node, reachable, lacking = [] }) =>
     (reachable ? lacking : []).map(({ app, error }) =>
       statusProblem('release-missing', {
@@ -137,3 +138,7 @@ export function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
     ),
   );
 }
+
+export const failoverProblemSource: ProblemSource = ({ memory, apps, nodes, now }) => [
+  [...(ifAvailable(() => failoverNotices(memory, apps, now)) ?? []), ...missingReleaseNotices(nodes)],
+];

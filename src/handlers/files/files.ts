@@ -1,14 +1,12 @@
-import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
-import { liveMemberNames, recordOf } from '../../cluster/view.ts';
+import { type ClusterView, liveMemberNames, recordOf } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { VolumeEntry } from '../../volumes/read-path.ts';
+import type { readVolumePath, VolumeEntry } from '../../volumes/read-path.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { selectAppBackup } from '../backups/restore.ts';
-import type { Deps } from '../core.ts';
-import type { NodeDeps } from '../nodes/node.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import { type BackupDeps, readBackupFiles } from '../backups/catalog.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
 
@@ -16,7 +14,7 @@ import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
  * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.
  */
 export function filesHandler(
-  deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
+  deps: Pick<BackupDeps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
 ): RpcHandlers['Cluster']['Files'] {
   return async function* (request, { signal, caller }) {
     const { app, path, release } = request;
@@ -26,7 +24,8 @@ export function filesHandler(
           hint: 'Specify only a volume, and use `--at` to choose the backup.',
         });
       deps.logger.info({ app, path, caller: caller.name }, 'Reading files from a backup');
-      return yield* readFromBackup(deps, request, signal);
+      for await (const item of readBackupFiles(deps, request, signal)) yield toFilesMessage(item);
+      return;
     }
     const existing = findApp(await loadRecords(deps.kv, signal), app);
     if (release && (request.volume || request.snapshot))
@@ -52,23 +51,6 @@ export function filesHandler(
   };
 }
 
-/** Reads files from a backup. This also works for an app that has been destroyed. */
-async function* readFromBackup(
-  deps: Pick<Deps, 'backups'>,
-  { app, volume, path, at }: { app: string; volume: string; path: string; at: string },
-  signal: AbortSignal,
-) {
-  const backup = await selectAppBackup(deps, { app, at, snapshots: [] }, signal);
-  const fullName = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
-  const names = path.split('/').filter((name) => name !== '');
-  if (fullName === undefined || names.some((name) => name === '.' || name === '..'))
-    throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {
-      hint: `It contains the volumes ${backup.volumes.join(', ')}.`,
-    });
-  for await (const item of deps.backups.look(backup.id, [fullName, ...names].join('/'), signal))
-    yield toFilesMessage(item);
-}
-
 const toFilesMessage = (item: VolumeEntry | Buffer) =>
   Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: ENTRY_KINDS[item.kind] } };
 
@@ -80,7 +62,12 @@ export function volumeFilesHandler({
   lookAt,
   view,
   deployRoot,
-}: Pick<NodeDeps, 'store' | 'lookAt' | 'view' | 'deployRoot'>): RpcHandlers['Peer']['VolumeFiles'] {
+}: {
+  store: Pick<VolumeStore, 'volumePath' | 'snapshotPath'>;
+  lookAt: typeof readVolumePath;
+  view: () => ClusterView | undefined;
+  deployRoot: string;
+}): RpcHandlers['Peer']['VolumeFiles'] {
   const releaseRoot = (app: string) => {
     const record = recordOf(view(), app);
     if (record === undefined) throw appNotFoundError(app);

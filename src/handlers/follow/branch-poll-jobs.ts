@@ -13,27 +13,13 @@ import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
 import type { AuthenticateCaller, Caller, RpcHandlers } from '../../rpc/handler.ts';
+import type { JobKind, ScheduledJob } from '../job.ts';
 import { type CommitStatusTarget, createCommitStatuses, failedDeployStatus } from './commit-statuses.ts';
 import { changeFollow, loadFollow } from './follow.ts';
 import type { FollowWatcher } from './follow-watcher.ts';
 import { type CommitStatusReport, primarySiteUrlOf, type SendCommitStatus } from './status-sender.ts';
 import { isStoppedByUser } from './stopped.ts';
-
-export interface BranchPollDeps {
-  node: string;
-  kv: Kv;
-  follows: Pick<FollowWatcher, 'get' | 'changes'>;
-  git: Pick<Git, 'resolve'>;
-  engine: Pick<Engine, 'containers'>;
-  recognise: AuthenticateCaller;
-  /** The handler behind the authorization guard. */
-  deploy: RpcHandlers['Cluster']['Deploy'];
-  sendStatus: SendCommitStatus;
-  logger: Logger;
-  times?: typeof TIMES_MS;
-}
 
 /**
  * `every` is the polling interval, and `calm` the minimum time between two polls that were
@@ -63,7 +49,19 @@ interface PollState {
  * Polls git for the newest commit of each followed app of this master, and deploys it as an
  * operator would. The outcome is stored in Consul, so that a new master can continue from it.
  */
-export function branchPollJobs(deps: BranchPollDeps): JobKind {
+export function branchPollJobs(deps: {
+  node: string;
+  kv: Kv;
+  follows: Pick<FollowWatcher, 'get' | 'changes'>;
+  git: Pick<Git, 'resolve'>;
+  engine: Pick<Engine, 'containers'>;
+  recognise: AuthenticateCaller;
+  /** The handler behind the authorization guard. */
+  deploy: RpcHandlers['Cluster']['Deploy'];
+  sendStatus: SendCommitStatus;
+  logger: Logger;
+  times?: typeof TIMES_MS;
+}): JobKind {
   const { node, kv, follows, git, engine, recognise, deploy, logger } = deps;
   const { sendStatus, times = TIMES_MS } = deps;
   const statuses = createCommitStatuses({ kv, sendStatus });

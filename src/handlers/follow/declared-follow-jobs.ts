@@ -1,6 +1,6 @@
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
+import type { JobKind, ScheduledJob } from '../job.ts';
 import { followAsDeclared } from './follow.ts';
 import type { FollowWatcher } from './follow-watcher.ts';
 

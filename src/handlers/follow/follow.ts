@@ -4,6 +4,7 @@ import {
   FOLLOW_DISABLED,
   type Follow,
   formatFollow,
+  GIT_SERVER_TOKEN_SECRET,
   parseFollow,
   parseGitApiUrl,
   withSkippedCommit,
@@ -16,28 +17,33 @@ import {
   type MergeRequestReport,
   parsePreviewLifetimeChange,
 } from '../../app/merge-requests.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { findApp, loadRecords } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import type { Vault } from '../secrets/vault/vault.ts';
 
 /** The URL path under which each peer receives the webhooks of git servers. */
 export const WEBHOOK_PATH_PREFIX = '/hooks/';
 
-/** The name of the app secret with which covey reports deploy statuses to the git server. */
-export const GIT_SERVER_TOKEN_SECRET = 'git-server-token';
-
 /**
  * Handles `Follow`, which enables or disables an app's automatic deploys. It only stores the
  * settings: the app's master polls the branch and deploys.
  */
-export function followHandler({ node, port, kv, vault, logger }: Deps): RpcHandlers['Cluster']['Follow'] {
+export function followHandler({
+  node,
+  port,
+  kv,
+  vault,
+  logger,
+}: Pick<ClusterContext, 'node' | 'kv' | 'logger'> & {
+  port: number;
+  vault: Pick<Vault, 'find' | 'derive'>;
+}): RpcHandlers['Cluster']['Follow'] {
   return async (request, { signal, caller }) => {
     const { record } = findApp(await loadRecords(kv, signal), request.app);
     const { app, off } = request;

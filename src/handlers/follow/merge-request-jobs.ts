@@ -11,9 +11,9 @@ import type { Git } from '../../git/git.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
 import type { AuthenticateCaller, CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { deployPreview, type PreviewCalls } from '../../workflows/preview.ts';
+import type { JobKind, ScheduledJob } from '../job.ts';
 import {
   automaticCallerFor,
   MAX_AUTOMATIC_DEPLOY_ATTEMPTS,

@@ -4,6 +4,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Problem } from '../../lib/problem.ts';
+import type { ProblemSource } from '../feature.ts';
 
 type Follows = ReadonlyMap<string, Follow>;
 
@@ -56,7 +57,7 @@ export function followProblems(apps: readonly ExistingRecord[], follows: Follows
 }
 
 /** Returns a notice for each new commit whose automatic deploy is delayed on purpose. */
-export function followNotices(apps: readonly ExistingRecord[], follows: Follows): Problem[] {
+function followNotices(apps: readonly ExistingRecord[], follows: Follows): Problem[] {
   return waitingCommits(apps, follows)
     .filter(({ waiting }) => !waiting.failed)
     .map(({ app, branch, waiting: { commit, why } }) =>
@@ -76,3 +77,7 @@ function waitingCommits(apps: readonly ExistingRecord[], follows: Follows) {
     return waiting ? [{ app, branch, waiting }] : [];
   });
 }
+
+export const followProblemSource =
+  (follows: () => Follows): ProblemSource =>
+  ({ apps }) => [followProblems(apps, follows()), followNotices(apps, follows())];

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { parseRepositoryUrl } from '../../access/repositories.ts';
-import type { Follow, OpenStatus } from '../../app/follow.ts';
+import { type Follow, GIT_SERVER_TOKEN_SECRET, type OpenStatus } from '../../app/follow.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
@@ -8,7 +8,6 @@ import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import type { Vault } from '../secrets/vault/vault.ts';
-import { GIT_SERVER_TOKEN_SECRET } from './follow.ts';
 
 /** The state of a commit's deploy, as shown in the git server's web UI. */
 export type CommitStatusReport = Pick<OpenStatus, 'commit' | 'ref' | 'state' | 'text' | 'url'>;

@@ -1,11 +1,7 @@
-import type { ComposeSettings } from '../../docker/compose/compose.ts';
 import { shortImageName } from '../../docker/images/image-name.ts';
-import { createManifestReader } from '../../docker/images/manifests.ts';
 import type { ImageRegistry } from '../../docker/images/registry.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
-import { createImageComparison } from './same-image.ts';
 
 /** The digest that a registry returned for an image, or the error. */
 interface DigestResult {
@@ -64,19 +60,6 @@ export function createDigestCache(
     for (const [other, each] of cache) if (!isFresh(each)) cache.delete(other);
     cache.set(key, result);
     return result;
-  };
-}
-
-/** Returns the cached registry queries that `createOutdatedCheck` needs. */
-export function createRegistryQueries(
-  registry: Pick<ImageRegistry, 'digest'>,
-  settings: ComposeSettings,
-  logger: Logger,
-  signal: AbortSignal,
-) {
-  return {
-    newest: createDigestCache(registry.digest, signal),
-    isSameImage: createImageComparison({ read: createManifestReader(settings), logger, signal }),
   };
 }
 

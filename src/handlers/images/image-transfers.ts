@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { ConsulMembers } from '../../consul/members.ts';
+import { readDockerDisk } from '../../docker/disk.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { assertRetainedImageName, retainedImageId } from '../../docker/images/image-name.ts';
 import type { ImageLayers } from '../../docker/images/images.ts';
@@ -13,7 +14,6 @@ import { acceptStreams, imageProtocol, openPeerStream } from '../../rpc/streams.
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { LinkTimeouts } from '../../volumes/transfer/link.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
-import { readDockerDisk } from '../doctor/sources/disk.ts';
 import { createTransferSource, sendAndConfirm } from '../volumes/transfers/transfer-source.ts';
 import { createImageFetcher } from './fetch.ts';
 

@@ -1,3 +1,4 @@
+import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, recordsOf } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { AppImage, AppImage__Output } from '../../generated/covey/v1/AppImage.ts';
@@ -6,7 +7,6 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
-import type { Deps } from '../core.ts';
 
 /**
  * Returns the images that an app runs on this node, its master, and the newest ones in their
@@ -41,7 +41,7 @@ const REGISTRY_TIMEOUT_MS = 40_000;
 export function outdatedHandler({
   memory,
   peer,
-}: Pick<Deps, 'memory' | 'peer'>): RpcHandlers['Cluster']['Outdated'] {
+}: Pick<ClusterContext, 'memory' | 'peer'>): RpcHandlers['Cluster']['Outdated'] {
   return async ({ app }, { signal }) => {
     const records = recordsOf(memory.view().apps);
     const apps = app === '' ? records.readable : [findApp(records, app)];

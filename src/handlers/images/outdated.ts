@@ -15,17 +15,6 @@ import type { GetNewestDigest } from './digest-cache.ts';
 import type { CheckLocalImages } from './outdated-handlers.ts';
 import type { IsSameImage } from './same-image.ts';
 
-interface OutdatedDeps {
-  node: string;
-  view: () => ClusterView | undefined;
-  kv: Pick<Kv, 'get'>;
-  engine: Pick<Engine, 'image'>;
-  deployRoot: string;
-  newest: GetNewestDigest;
-  /** If omitted, any different digest is treated as a newer image. */
-  isSameImage?: IsSameImage | undefined;
-}
-
 /** A service's image or base image, and the digests under which this node may have it. */
 interface UsedImage {
   service: string;
@@ -43,7 +32,16 @@ const NO_RESPONSE_MESSAGE = 'the registry has not responded yet';
  * Returns a function that compares the images of an app whose master this node is with the newest
  * ones in their registries.
  */
-export function createOutdatedCheck(deps: OutdatedDeps): CheckLocalImages {
+export function createOutdatedCheck(deps: {
+  node: string;
+  view: () => ClusterView | undefined;
+  kv: Pick<Kv, 'get'>;
+  engine: Pick<Engine, 'image'>;
+  deployRoot: string;
+  newest: GetNewestDigest;
+  /** If omitted, any different digest is treated as a newer image. */
+  isSameImage?: IsSameImage | undefined;
+}): CheckLocalImages {
   const { node, view, kv, engine, deployRoot, newest, isSameImage } = deps;
 
   /**

@@ -10,7 +10,6 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { AuthenticateCaller, RpcHandlers } from '../../rpc/handler.ts';
-import type { RunScheduledUpdate } from '../cron/cron-jobs.ts';
 import {
   automaticCallerFor,
   DISRUPTIVE_STEP_ID,
@@ -26,15 +25,16 @@ const REGISTRY_TIMEOUT_MS = 5 * 60_000;
 const REGISTRY_FAILURE =
   /toomanyrequests|too many requests|unauthorized|access denied|no basic auth|forbidden|bad gateway|service unavailable|gateway time-?out|internal server error|dial tcp|i\/o timeout|handshake timeout|deadline exceeded|connection reset|unexpected EOF/i;
 
-interface ScheduledUpdateDeps {
-  kv: Kv;
-  engine: Pick<Engine, 'containers'>;
-  outdated: CheckLocalImages;
-  recognise: AuthenticateCaller;
-  /** The handler behind the authorization guard. */
-  deploy: RpcHandlers['Cluster']['Deploy'];
-  logger: Logger;
-}
+/**
+ * Deploys an app's newer images, unless they are the ones in `tried`, which failed to start before.
+ * Returns the failure, if any: `tried` names the images that failed to start, and `disrupted` means
+ * that the app was interrupted. A failure with neither is retried before the next scheduled time.
+ */
+export type RunScheduledUpdate = (
+  app: string,
+  tried: string | undefined,
+  signal: AbortSignal,
+) => Promise<{ error: string; tried?: string; disrupted?: boolean } | undefined>;
 
 /** The operations that change the release. Moves are excluded by comparing the masters. */
 const RELEASE_OPERATIONS = ['deploy', 'update', 'rollback'];
@@ -66,7 +66,15 @@ async function wereRolledBack(
  * updates. It runs as the user who last deployed the app, and never starts an app that a user has
  * stopped.
  */
-export function createScheduledUpdate(deps: ScheduledUpdateDeps): RunScheduledUpdate {
+export function createScheduledUpdate(deps: {
+  kv: Kv;
+  engine: Pick<Engine, 'containers'>;
+  outdated: CheckLocalImages;
+  recognise: AuthenticateCaller;
+  /** The handler behind the authorization guard. */
+  deploy: RpcHandlers['Cluster']['Deploy'];
+  logger: Logger;
+}): RunScheduledUpdate {
   const { kv, engine, outdated, recognise, deploy, logger } = deps;
   return async (app, tried, signal) => {
     const record = (await loadRecord(kv, app, signal))?.record;

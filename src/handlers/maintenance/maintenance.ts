@@ -2,20 +2,25 @@ import { randomUUID } from 'node:crypto';
 import { maintenanceOperation, withOperation } from '../../app/history.ts';
 import { APP_PREFIX, MAINTENANCE_MARK, MAINTENANCE_PREFIX } from '../../app/keys.ts';
 import { maintenanceMarkAfterChange } from '../../app/maintenance.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
 import type { MaintenanceReply } from '../../generated/covey/v1/MaintenanceReply.ts';
 import type { MaintenanceRequest__Output } from '../../generated/covey/v1/MaintenanceRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { UnaryHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
+import type { ProblemSource } from '../feature.ts';
 
 /** Handles `Maintenance`, which sets or removes an app's maintenance key. */
 export function maintenanceHandler({
   kv,
   logger,
   node,
-}: Deps): UnaryHandler<MaintenanceRequest__Output, MaintenanceReply> {
+}: Pick<ClusterContext, 'kv' | 'logger' | 'node'>): UnaryHandler<
+  MaintenanceRequest__Output,
+  MaintenanceReply
+> {
   return async ({ app, on }, { signal, caller }) => {
     const begun = Date.now();
     if (app === '' || !(await kv.get(`${APP_PREFIX}${app}`, { signal })))
@@ -61,3 +66,17 @@ export async function setMaintained(
     // A concurrent change to another app has updated the mark, so retry.
   }
 }
+
+/** Returns a notice for each app whose maintenance state was written back after Consul lost it. */
+export const maintenanceProblemSource: ProblemSource = ({ view: { apps, kept = [], maintenance } }) => [
+  apps
+    .filter(({ name }) => kept.includes(name))
+    .map(({ name: app }) => {
+      const [state, opposite] = maintenance.has(app) ? ['on', 'off'] : ['off', 'on'];
+      return statusProblem('maintenance-restored', {
+        app,
+        message: `Consul lost the last change to the maintenance mode of ${app}, so covey turned it ${state} again.`,
+        fix: `To turn it ${opposite}, run \`covey maintenance ${opposite} ${app}\`.`,
+      });
+    }),
+];

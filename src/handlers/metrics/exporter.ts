@@ -1,6 +1,8 @@
+import type { Registry } from 'prom-client';
 import { failedUpdateIn } from '../../app/cron-runs.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
-import type { Memory } from '../../cluster/memory.ts';
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import { localServiceStates } from '../../cluster/services.ts';
 import { type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
@@ -9,51 +11,41 @@ import { emptyStamp, type NodeState } from '../../gossip/node-state.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
-import type { NodeGossip } from '../../peer/gossip/gossip.ts';
-import type { NodeProxies } from '../../peer/proxies/proxies.ts';
-import { proxyPathsOf } from '../../peer/proxies/settings.ts';
+import type { NodeProxies } from '../../proxy/node-proxies.ts';
+import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { AuthenticateCaller } from '../../rpc/handler.ts';
 import type { RpcServer } from '../../rpc/server.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
+import type { BackupState } from '../backups/backup-state.ts';
 import { probeServedCertificate } from '../certificates/served.ts';
 import { createSiteCertificateMonitor } from '../certificates/site-monitor.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 import { hasLostSlave } from '../status/outages.ts';
-import { createMetrics, type PeerMetrics } from './metrics.ts';
-import type { ScrapeState } from './node-gauges.ts';
+import { registerNodeGauges, type ScrapeState } from './node-gauges.ts';
 import { backupHealth, memberHealth } from './protection.ts';
 import { evaluateReadiness, type MonitoringServer, serveMonitoring } from './server.ts';
-
-/**
- * The components whose state is exported. They are created after the counters that they use, so
- * they are passed to `serve`.
- */
-interface MonitoredComponents {
-  gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'publish'>;
-  proxies: Pick<NodeProxies, 'view' | 'progress'>;
-  server: Pick<RpcServer, 'isServing'>;
-  memory: Pick<Memory, 'nodes' | 'backups' | 'consulHasLeader'>;
-  kv: Pick<Kv, 'get'>;
-  recognise?: AuthenticateCaller;
-}
-
-export interface PeerMonitoring extends Omit<PeerMetrics, 'registry'> {
-  /** Also starts the periodic checks of site certificates and updates, which `close` stops. */
-  serve(components: MonitoredComponents): Promise<MonitoringServer>;
-}
 
 const EMPTY_NODE_STATE: NodeState = { stamp: emptyStamp(''), entries: [] };
 
 const SCAN_INTERVAL_MS = 60_000;
 
-export function createPeerMonitoring(deps: {
+/**
+ * Serves the metrics and the health endpoints. Also starts the periodic checks of site certificates
+ * and updates, which `close` stops.
+ */
+export async function startMetricsExporter(deps: {
   config: Pick<Config, 'node' | 'metrics' | 'insecure' | 'state' | 'run'>;
   tls: TlsMaterial | undefined;
-  version: string;
+  registry: Registry;
+  gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'publish'>;
+  proxies: Pick<NodeProxies, 'view' | 'progress'>;
+  server: Pick<RpcServer, 'isServing'>;
+  memory: Pick<Memory, 'nodes' | 'consulHasLeader'>;
+  backupState: () => BackupState | undefined;
+  kv: Pick<Kv, 'get'>;
+  recognise: AuthenticateCaller | undefined;
   logger: Logger;
-}): PeerMonitoring {
-  const { config, tls, version, logger } = deps;
-  let components: MonitoredComponents | undefined;
+}): Promise<MonitoringServer> {
+  const { config, tls, registry, gossip, proxies, memory, kv, recognise, logger } = deps;
   let siteCertificates: ScrapeState['siteCertificates'] = [];
   let updates: ScrapeState['updates'] = [];
   const sockets = { directory: config.run, link: proxyPathsOf(config).haproxy.caddyHttps };
@@ -65,7 +57,7 @@ export function createPeerMonitoring(deps: {
   const ownApps = (view: ClusterView | undefined) =>
     view ? recordedAppsIn(view).filter(({ record }) => record.master === config.node) : [];
 
-  async function scan({ gossip, proxies, kv }: MonitoredComponents, signal: AbortSignal): Promise<void> {
+  async function scan(signal: AbortSignal): Promise<void> {
     const view = proxies.view();
     // Until the proxies have their configuration, Caddy serves no certificate.
     if (view && proxies.progress().hasApplied) {
@@ -82,32 +74,19 @@ export function createPeerMonitoring(deps: {
     );
   }
 
-  async function keepScanning(provided: MonitoredComponents, signal: AbortSignal): Promise<void> {
-    await poll(
-      () => scan(provided, signal),
-      {
-        intervalMs: SCAN_INTERVAL_MS,
-        reportRepeats: true,
-        onError: ({ message }) => logger.warn(`Some metrics are stale: ${message}`),
-      },
-      signal,
-    );
-  }
-
   function readState(): ScrapeState {
     const now = Date.now();
-    const state = components?.gossip.states().get(config.node);
-    const view = components?.proxies.view();
-    const progress = components?.proxies.progress();
-    const behindSince = progress?.behindSince;
+    const state = gossip.states().get(config.node);
+    const view = proxies.view();
+    const { hasApplied, behindSince } = proxies.progress();
     const facts = publishedFactsOf(state ?? EMPTY_NODE_STATE);
-    const backups = components?.memory.backups();
+    const backups = deps.backupState();
     return {
       now,
       facts,
       siteCertificates,
       updates,
-      consulHasLeader: components?.memory.consulHasLeader(),
+      consulHasLeader: memory.consulHasLeader(),
       repositoryTasks: Object.entries(backups?.upkeep ?? {}).map(([task, { failed }]) => ({
         task,
         hasFailed: Boolean(failed),
@@ -117,7 +96,7 @@ export function createPeerMonitoring(deps: {
         return backupHealth(backups, ownApps(view), now);
       },
       get quorumMembers() {
-        const nodes = ifAvailable(() => components?.memory.nodes());
+        const nodes = ifAvailable(() => memory.nodes());
         return view && nodes ? memberHealth(recordedAppsIn(view), nodes) : [];
       },
       get appsWithLostSlave() {
@@ -133,30 +112,33 @@ export function createPeerMonitoring(deps: {
       certificateExpiresAt: tls?.notAfter.getTime(),
       checks: evaluateReadiness({
         now,
-        isServing: components?.server.isServing() ?? false,
+        isServing: deps.server.isServing(),
         hasRecords: view !== undefined,
-        hasApplied: progress?.hasApplied ?? false,
+        hasApplied,
         behindSince,
-        isConsulReachable: components?.gossip.consulAnswers() ?? false,
+        isConsulReachable: gossip.consulAnswers(),
       }),
     };
   }
 
-  const { registry, ...counters } = createMetrics(version, readState);
+  registerNodeGauges(registry, readState);
+  const checks = () => readState().checks;
+  const server = await serveMonitoring({ config, tls, registry, checks, logger, recognise });
+  const closing = new AbortController();
+  const scanning = poll(
+    () => scan(closing.signal),
+    {
+      intervalMs: SCAN_INTERVAL_MS,
+      reportRepeats: true,
+      onError: ({ message }) => logger.warn(`Some metrics are stale: ${message}`),
+    },
+    closing.signal,
+  );
   return {
-    ...counters,
-    serve: async (provided) => {
-      components = provided;
-      const { recognise } = provided;
-      const checks = () => readState().checks;
-      const server = await serveMonitoring({ config, tls, registry, checks, logger, recognise });
-      const closing = new AbortController();
-      const scanning = keepScanning(provided, closing.signal);
-      const close = async () => {
-        closing.abort();
-        await Promise.all([scanning, server.close()]);
-      };
-      return { ...server, close };
+    ...server,
+    close: async () => {
+      closing.abort();
+      await Promise.all([scanning, server.close()]);
     },
   };
 }

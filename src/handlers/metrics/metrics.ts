@@ -2,7 +2,6 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import { OPERATION_KINDS, type OperationObserver } from '../../engine/operations/log.ts';
 import type { GossipContact, GossipRequestMessage } from '../../gossip/gossip.ts';
 import type { WatchCall } from '../../rpc/handler.ts';
-import { registerNodeGauges, type ScrapeState } from './node-gauges.ts';
 
 export interface PeerMetrics {
   registry: Registry;
@@ -11,8 +10,8 @@ export interface PeerMetrics {
   gossip: ReturnType<typeof countGossip>;
 }
 
-/** @param readState is called on each scrape */
-export function createMetrics(version: string, readState: () => ScrapeState): PeerMetrics {
+/** Creates the registry with the peer's counters. `registerNodeGauges` adds the node's state. */
+export function createMetrics(version: string): PeerMetrics {
   const registry = new Registry();
   // The metrics of the Node.js process: CPU, memory, garbage collection and event loop lag.
   collectDefaultMetrics({ register: registry });
@@ -25,7 +24,7 @@ export function createMetrics(version: string, readState: () => ScrapeState): Pe
   const watchCall = countCalls(registry);
   const operations = countOperations(registry);
   const gossip = countGossip(registry);
-  registerNodeGauges(registry, readState);
+
   return { registry, watchCall, operations, gossip };
 }
 

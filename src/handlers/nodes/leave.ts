@@ -1,17 +1,17 @@
+import type { ClusterContext } from '../../cluster/context.ts';
+import { nodeNotFoundError } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import {
   assertNodeHasNoApps,
   assertNodeMayLeave,
   assertNoOperationOnNode,
   assertNoQuorumMember,
   type Membership,
-  nodeNotFoundError,
 } from './membership.ts';
 
 const DRAIN_HINT = 'Run `covey drain NODE --replicas` to move its apps and replicas to other nodes.';
@@ -21,7 +21,9 @@ const LEFT_POLL_INTERVAL_MS = 200;
 /**
  * Permanently removes a live node from the cluster. No app or operation may still need the node.
  */
-export function leaveHandler(deps: Deps): RpcHandlers['Cluster']['Leave'] {
+export function leaveHandler(
+  deps: ClusterContext & { membership: Pick<Membership, 'leave'> },
+): RpcHandlers['Cluster']['Leave'] {
   const { kv, logger } = deps;
   return async ({ node }, { signal, caller }) => {
     assertNodeMayLeave(node, await deps.members());
@@ -43,7 +45,7 @@ const LEAVE_DEADLINE_MS = 60_000;
  * Makes another node leave. That node may shut down before it responds, so the call also succeeds
  * if Consul reports that the node has left.
  */
-async function requestLeave(deps: Deps, node: string, signal: AbortSignal): Promise<void> {
+async function requestLeave(deps: ClusterContext, node: string, signal: AbortSignal): Promise<void> {
   try {
     await deps.peer(node).Leave({}, { signal, deadline: LEAVE_DEADLINE_MS });
     await waitUntilLeft(deps, node, signal);
@@ -68,7 +70,7 @@ export function nodeLeaveHandler(deps: {
  * its member list. Returns false on timeout.
  */
 async function waitUntilLeft(
-  { members, bounds, logger }: Pick<Deps, 'members' | 'bounds' | 'logger'>,
+  { members, bounds, logger }: Pick<ClusterContext, 'members' | 'bounds' | 'logger'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -92,7 +94,9 @@ const FAILOVER_HINT =
  * Removes a permanently lost node from the cluster. A node that has already left is removed from
  * every node's member list.
  */
-export function removeNodeHandler(deps: Deps): RpcHandlers['Cluster']['RemoveNode'] {
+export function removeNodeHandler(
+  deps: ClusterContext & { membership: Pick<Membership, 'remove'> },
+): RpcHandlers['Cluster']['RemoveNode'] {
   const { kv, logger, membership } = deps;
   return async ({ node }, { signal, caller }) => {
     const state = (await deps.members()).find(({ name }) => name === node)?.state;
@@ -130,7 +134,7 @@ const FORGET_RETRY_DELAY_MS = 200;
  * @throws CoveyError `timeout` if some may still list it
  */
 async function forgetEverywhere(
-  { peer, members, bounds }: Pick<Deps, 'peer' | 'members' | 'bounds'>,
+  { peer, members, bounds }: Pick<ClusterContext, 'peer' | 'members' | 'bounds'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -171,7 +175,9 @@ async function forgetEverywhere(
 export function forgetHandler({
   members,
   membership,
-}: Pick<Deps, 'members'> & { membership: Pick<Membership, 'remove'> }): RpcHandlers['Peer']['Forget'] {
+}: Pick<ClusterContext, 'members'> & {
+  membership: Pick<Membership, 'remove'>;
+}): RpcHandlers['Peer']['Forget'] {
   return async ({ node }, { signal }) => {
     const stateHere = async () => (await members()).find(({ name }) => name === node)?.state;
     const state = await stateHere();

@@ -1,10 +1,10 @@
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { clusterHealth } from '../status/outages.ts';
 
-export function nodesHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['Nodes'] {
+export function nodesHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHandlers['Cluster']['Nodes'] {
   return async () => {
     const { nodes: reports, members } = clusterHealth(memory);
     const statuses = new Map(reports.map((status) => [status.name, status]));

@@ -1,10 +1,13 @@
 import { JOURNAL_PREFIX } from '../../app/keys.ts';
-import { loadRecords } from '../../cluster/records.ts';
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
+import { loadRecords, nodeNotFoundError } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Member } from '../../consul/members.ts';
+import type { ConsulMembers, Member } from '../../consul/members.ts';
+import type { Engine } from '../../docker/engine.ts';
 import { readJournal, unfinishedSteps } from '../../engine/journal.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 /** Permanent changes to the cluster's membership. */
 export interface Membership {
@@ -26,9 +29,6 @@ function findMember(node: string, members: readonly Member[]): Member {
   if (member) return member;
   throw nodeNotFoundError(node);
 }
-
-export const nodeNotFoundError = (node: string): CoveyError =>
-  new CoveyError('not-found', `There is no node ${node}.`, { hint: 'Run `covey nodes` to list the nodes.' });
 
 /**
  * Checks that a node can leave the cluster.
@@ -118,4 +118,39 @@ export async function assertNoOperationOnNode(node: string, kv: Kv, signal: Abor
       hint: `Wait until \`covey history ${app}\` shows that it has finished. If its coordinator has died, another peer recovers the operation within a minute.`,
     });
   }
+}
+
+/**
+ * Implements leaving the cluster and removing other nodes. Docker would restart a Consul agent that
+ * has left, and it would join again. So `leave` first disables the container's restart policy, and
+ * removes the container afterwards. Its volume is retained.
+ */
+export function createMembership(deps: {
+  members: Pick<ConsulMembers, 'leave' | 'forceLeave'>;
+  engine: Pick<Engine, 'container' | 'setRestartPolicy' | 'removeContainer'>;
+  gossip: Pick<NodeGossip, 'leave'>;
+  container: string;
+  logger: Logger;
+}): Membership {
+  const { members, engine, gossip, container, logger } = deps;
+
+  return {
+    leave: async (signal) => {
+      // If Consul does not run in Docker, its own supervisor sees a clean exit.
+      const consul = await engine.container(container, { signal });
+      if (consul) await engine.setRestartPolicy(consul.id, 'no', { signal });
+      try {
+        await members.leave();
+      } catch (thrown) {
+        if (consul) await engine.setRestartPolicy(consul.id, 'unless-stopped');
+        throw thrown;
+      }
+      gossip.leave();
+      logger.warn(
+        "This node has left the cluster. Run `docker compose down` to stop covey's remaining containers.",
+      );
+      if (consul) await engine.removeContainer(consul.id, { force: true });
+    },
+    remove: (node, options) => members.forceLeave(node, options),
+  };
 }

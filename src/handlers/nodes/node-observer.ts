@@ -50,7 +50,7 @@ export interface NodeObserver {
   run(signal: AbortSignal): Promise<void>;
 }
 
-export interface NodeObserverDeps {
+export function createNodeObserver(deps: {
   node: string;
   publish: FactPublisher['publish'];
   served: Pick<ServedRoutes, 'generation' | 'quarantines'>;
@@ -64,14 +64,12 @@ export interface NodeObserverDeps {
   onVolumes: () => void;
   /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
-  /** The inexpensive `covey doctor` checks. Their warnings and errors are published. */
-  checks: readonly Check[];
+  /** Returns the inexpensive `covey doctor` checks. Their warnings and errors are published. */
+  checks(): readonly Check[];
   /** Returns the last measured disk usage of each tenant. */
   tenants(): readonly Fact<'tenant'>[];
   logger: Logger;
-}
-
-export function createNodeObserver(deps: NodeObserverDeps): NodeObserver {
+}): NodeObserver {
   const { node, publish, served, store, replicas, pins, doubt, logger } = deps;
   let lastContainers: readonly Container[] | undefined;
   let outsideStore: ReadonlySet<string> = new Set();
@@ -207,7 +205,7 @@ export function createNodeObserver(deps: NodeObserverDeps): NodeObserver {
   const publishLoad = async () => publish('load', new Map([[undefined, await measureLoad()]]));
 
   async function check(signal: AbortSignal): Promise<void> {
-    const findings = (await runChecks(deps.checks, signal)).filter(({ state }) => state !== 'ok');
+    const findings = (await runChecks(deps.checks(), signal)).filter(({ state }) => state !== 'ok');
     publish('finding', new Map(findings.flatMap(findingFacts)));
     publish('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
   }

@@ -1,19 +1,19 @@
 import { newestOperations, type PastOperation, parseOperations } from '../../app/history.ts';
 import { APP_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import type { PastOperation as PastOperationMessage } from '../../generated/covey/v1/PastOperation.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
 const DEFAULT_HISTORY_LIMIT = 20;
 const MAX_HISTORY_LIMIT = 1_000;
 
 type AppOperation = PastOperation & { app: string };
 
-export function historyHandler({ kv }: Pick<Deps, 'kv'>): RpcHandlers['Cluster']['History'] {
+export function historyHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['History'] {
   return async ({ app, limit }, { signal }) => {
     if (limit < 0 || limit > MAX_HISTORY_LIMIT) {
       throw new CoveyError('invalid', `${limit} is not a valid limit for the number of operations.`, {

@@ -1,9 +1,11 @@
 import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { type AppRecords, findApp, loadRecords } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
+import { type AppRecords, type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { assertQuorumWithoutMaster } from '../../cluster/services.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -12,8 +14,6 @@ import type { OperationName, Plan } from '../../engine/plan.ts';
 import type { VolumePlanInput } from '../../engine/planner/snapshot.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { CallContext } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 import { assertMasterAlive } from './placement.ts';
 import { surveyNode } from './survey.ts';
 
@@ -31,7 +31,7 @@ export interface MasterPlanInput extends VolumePlanInput {
  * @param plan returns the plan, or throws a CoveyError if the request cannot be fulfilled
  */
 export function operateOnMaster(
-  deps: Deps,
+  deps: EngineContext,
   request: { app: string; kind: OperationName; wait: boolean; planOnly: boolean; alsoHeld?: string[] },
   call: CallContext,
   plan: (input: MasterPlanInput) => Plan | Promise<Plan>,
@@ -48,7 +48,7 @@ export function operateOnMaster(
 
 /** Like `operateOnMaster`, within an operation that the caller has already started. */
 export async function planOnMaster(
-  deps: Deps,
+  deps: EngineContext,
   operation: AppOperation,
   plan: (input: MasterPlanInput) => Plan | Promise<Plan>,
   extraVolumes: readonly string[] = [],
@@ -71,7 +71,11 @@ export async function planOnMaster(
 }
 
 /** @throws CoveyError `refused` if the plan stops a member on the master that the quorum needs */
-export function assertStoppable(deps: Pick<Deps, 'memory'>, app: ExistingRecord, { steps }: Plan): void {
+export function assertStoppable(
+  deps: Pick<ClusterContext, 'memory'>,
+  app: ExistingRecord,
+  { steps }: Plan,
+): void {
   if (!app.record.balanced?.quorum || !steps.some(({ action }) => action.kind === 'stop')) return;
   const nodes = ifAvailable(() => deps.memory.nodes());
   assertQuorumWithoutMaster(app, nodes);

@@ -1,4 +1,5 @@
 import { lockKey } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { parseLockHolder } from '../../consul/lock-holder.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import { requestIdOf } from '../../engine/operations/request.ts';
@@ -7,7 +8,6 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers, StreamHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
 /** How many of this peer's latest operations are retained. Each takes a few KB. */
 const MAX_OPERATIONS = 100;
@@ -103,7 +103,7 @@ export const nodeStepsHandler =
     log.follow(app, id, signal);
 
 /** Streams the progress of any operation from its coordinator. */
-export function stepsHandler(deps: Pick<Deps, 'kv' | 'peer'>): RpcHandlers['Cluster']['Steps'] {
+export function stepsHandler(deps: Pick<ClusterContext, 'kv' | 'peer'>): RpcHandlers['Cluster']['Steps'] {
   return async function* ({ app, id }, { signal }) {
     yield* deps
       .peer(await coordinatorOf(deps, app, id, signal))
@@ -112,7 +112,7 @@ export function stepsHandler(deps: Pick<Deps, 'kv' | 'peer'>): RpcHandlers['Clus
 }
 
 async function coordinatorOf(
-  { kv }: Pick<Deps, 'kv'>,
+  { kv }: Pick<ClusterContext, 'kv'>,
   app: string,
   id: string,
   signal: AbortSignal,

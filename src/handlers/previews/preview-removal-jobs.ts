@@ -6,10 +6,10 @@ import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../volumes/store.ts';
 import type { FollowWatcher } from '../follow/follow-watcher.ts';
+import type { JobKind, ScheduledJob } from '../job.ts';
 
 export interface PreviewRemovalDeps {
   node: string;

@@ -3,6 +3,7 @@ import type { Tenant } from '../../access/people.ts';
 import { assertBelowAppLimit } from '../../access/rules.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
 import { formatPushed, isPushedRepo, type PushedBranch, parsePushed } from '../../app/pushed.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
@@ -11,11 +12,28 @@ import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import { liveMember, resolvePlacement } from '../operations/placement.ts';
 import { resolveAppIdentity } from '../tenants/ownership.ts';
 
-type PushDeps = Pick<Deps, 'node' | 'kv' | 'members' | 'pushed' | 'logger'>;
+/** This node's copies of the commits from `covey push`. */
+export interface PushedHere {
+  /** The size limit of one copy, in bytes. */
+  most: number;
+  /** Fetches the commit from another node, unless this node has it. Errors: `unavailable`. */
+  obtain(app: string, pushed: PushedBranch, signal: AbortSignal): Promise<void>;
+  /** Adds a git pack, and calls `onStored` before any other work on the app's copy starts. */
+  add(
+    app: string,
+    pack: AsyncIterable<Uint8Array>,
+    incoming: { commit: string; after: string | undefined },
+    onStored: () => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void>;
+  /** Returns the pack for a node that already has the commit `known`. Errors: `not-found`. */
+  give(app: string, commit: string, known: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+}
+
+type PushDeps = Pick<ClusterContext, 'node' | 'kv' | 'members' | 'logger'> & { pushed: PushedHere };
 
 /** How long a push waits for other nodes to fetch the commit before it reports them as lacking. */
 const DISTRIBUTION_TIMEOUT_MS = 60_000;
@@ -64,7 +82,7 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
 }
 
 /** Handles the Peer call `PushedBranch`, which sends another node the commits that it is missing. */
-export function pushedHandler({ pushed }: Pick<Deps, 'pushed'>): RpcHandlers['Peer']['Pushed'] {
+export function pushedHandler({ pushed }: Pick<PushDeps, 'pushed'>): RpcHandlers['Peer']['Pushed'] {
   return async function* ({ app, commit, known }, { signal }) {
     for await (const pack of pushed.give(app, commit, known, signal)) yield { pack };
   };

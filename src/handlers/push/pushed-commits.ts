@@ -7,19 +7,11 @@ import type { Git } from '../../git/git.ts';
 import { MAX_PUSHED_BYTES, type PushedRepositories } from '../../git/pushed-repositories.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { JobKind, ScheduledJob } from '../../peer/scheduler.ts';
 import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
-import type { PushedHere } from '../core.ts';
-import { changePushed, loadPushed } from './push.ts';
-
-interface PushedCommitsDeps extends PeerDirectory {
-  node: string;
-  kv: Kv;
-  copies: PushedRepositories;
-  logger: Pick<Logger, 'info' | 'warn'>;
-}
+import type { JobKind, ScheduledJob } from '../job.ts';
+import { changePushed, loadPushed, type PushedHere } from './push.ts';
 
 /**
  * Manages this node's copies of the commits from `covey push`, and fetches them from other nodes.
@@ -37,7 +29,14 @@ const IDLE_TIMEOUT_MS = 5 * 60_000;
 
 const RETRY_DELAY_MS = { first: 1_000, longest: 10 * 60_000 };
 
-export function createPushedCommits(deps: PushedCommitsDeps): PushedCommits {
+export function createPushedCommits(
+  deps: PeerDirectory & {
+    node: string;
+    kv: Kv;
+    copies: PushedRepositories;
+    logger: Pick<Logger, 'info' | 'warn'>;
+  },
+): PushedCommits {
   const { node, kv, copies, logger } = deps;
   /** Serializes the work on each app's copy. */
   const withLock = createKeyedLock();

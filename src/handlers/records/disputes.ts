@@ -5,6 +5,7 @@ import { lockKey } from '../../app/keys.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { type ClusterView, type RecordConflict, readApp } from '../../cluster/view.ts';
 import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import { prepareInBackground } from '../../engine/operations/background-preparation.ts';
 import {
   acceptConsulRecord,
@@ -20,7 +21,7 @@ import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
+import type { ProblemSource } from '../feature.ts';
 import { liveMember } from '../operations/placement.ts';
 
 /** How long a call waits until this node's view shows the resolved conflicts. */
@@ -29,7 +30,7 @@ const VIEW_UPDATE_TIMEOUT_MS = 5_000;
 const disputesOf = (view: Pick<ClusterView, 'disputes'>): readonly RecordConflict[] => view.disputes ?? [];
 
 /** Returns a problem for each app whose record in Consul is missing or outdated. */
-export function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
+function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
   return disputesOf(view).map(({ app, known, said: inConsul }) => {
     const describe = (value: string) => {
       const { master } = summarizeRecord(app, value);
@@ -49,7 +50,7 @@ export function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] 
  * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
  */
 export function recordsHandler(
-  deps: Pick<Deps, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'bounds'>,
+  deps: Pick<EngineContext, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'bounds'>,
 ): RpcHandlers['Cluster']['Records'] {
   return async (_, { signal }) => ({
     records: await Promise.all(
@@ -68,7 +69,7 @@ export function recordsHandler(
   });
 }
 
-export function settleRecordsHandler(deps: Deps): RpcHandlers['Cluster']['SettleRecords'] {
+export function settleRecordsHandler(deps: EngineContext): RpcHandlers['Cluster']['SettleRecords'] {
   return async ({ apps, accept: accepts }, { signal, caller }) => {
     const all = disputesOf(deps.memory.view());
     const selected = apps.length === 0 ? all : [...new Set(apps)].map((app) => findDispute(all, app));
@@ -113,7 +114,7 @@ export function settleRecordsHandler(deps: Deps): RpcHandlers['Cluster']['Settle
  * Errors: those of `liveMember`, `surveyDisputedVolumes` and `assertHasData`.
  */
 async function assertAcceptable(
-  deps: Deps,
+  deps: EngineContext,
   selected: readonly RecordConflict[],
   signal: AbortSignal,
 ): Promise<void> {
@@ -140,7 +141,7 @@ function findDispute(all: readonly RecordConflict[], app: string): RecordConflic
  * nodes do not depend on this.
  */
 async function waitForView(
-  { memory }: Deps,
+  { memory }: EngineContext,
   selected: readonly RecordConflict[],
   signal: AbortSignal,
 ): Promise<void> {
@@ -165,7 +166,7 @@ function summarizeRecord(app: string, value: string): RecordSummary {
   return { master, slave: slave ?? '', commit, deployDate: date };
 }
 
-type SurveyDeps = Pick<Deps, 'fenceWithoutLock' | 'performerFor' | 'bounds'>;
+type SurveyDeps = Pick<EngineContext, 'fenceWithoutLock' | 'performerFor' | 'bounds'>;
 
 /**
  * Returns what the master in Consul's record has of the app's volumes, if another node runs the
@@ -231,3 +232,5 @@ async function surveyVolumes(
       surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
   );
 }
+
+export const recordProblemSource: ProblemSource = ({ view }) => [disputeProblems(view)];

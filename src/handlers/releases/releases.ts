@@ -8,8 +8,8 @@ import {
   releaseImageIds,
   releaseMovedTo,
 } from '../../app/releases.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { findApp, loadRecords } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleases } from '../../cluster/releases.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { DeployInput } from '../../engine/planner/deploy-input.ts';
@@ -21,9 +21,8 @@ import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackR
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import type { Deps } from '../core.ts';
 
-export function releasesHandler(deps: Deps): RpcHandlers['Cluster']['Releases'] {
+export function releasesHandler(deps: ClusterContext): RpcHandlers['Cluster']['Releases'] {
   return async ({ app }, { signal }) => {
     if (app === '') return await allReleases(deps, signal);
     const existing = findApp(await loadRecords(deps.kv, signal), app);
@@ -35,7 +34,7 @@ export function releasesHandler(deps: Deps): RpcHandlers['Cluster']['Releases'] 
  * Lists the releases of all apps, including some destroyed ones, ordered by app. It queries no node
  * for their snapshots or images.
  */
-async function allReleases({ kv }: Pick<Deps, 'kv'>, signal: AbortSignal): Promise<ReleasesReply> {
+async function allReleases({ kv }: Pick<ClusterContext, 'kv'>, signal: AbortSignal): Promise<ReleasesReply> {
   const problems: string[] = [];
   const releases = (await kv.list(RELEASES_PREFIX, { signal })).flatMap(({ key, value }) => {
     const app = key.slice(RELEASES_PREFIX.length);
@@ -62,7 +61,7 @@ const summarizeRelease = ({ record, ended }: PastRelease) => ({
  * `invalid` if the stored list is unreadable.
  */
 export async function listAppReleases(
-  deps: Pick<Deps, 'kv' | 'peer' | 'bounds' | 'members' | 'insecure'>,
+  deps: Pick<ClusterContext, 'kv' | 'peer' | 'bounds' | 'members' | 'insecure'>,
   { name: app, record }: ExistingRecord,
   signal: AbortSignal,
 ): Promise<{ problem: string; releases: PastReleaseMessage[] }> {
@@ -115,7 +114,7 @@ export function releaseInventoryRequest(
   return { project: projectOf(app), volumes: [...new Set(volumes)], images: [...new Set(images)] };
 }
 
-type ImageLookupDeps = Pick<Deps, 'peer' | 'bounds' | 'insecure'>;
+type ImageLookupDeps = Pick<ClusterContext, 'peer' | 'bounds' | 'insecure'>;
 
 /** Maps each node to those of the requested images that it has. */
 type ImagesByNode = ReadonlyMap<string, readonly string[]>;
@@ -148,7 +147,7 @@ async function findImagesByNode(
 
 /** Sends the request to each node. The reply of an unreachable node is empty. */
 function queryNodes(
-  { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
+  { peer, bounds }: Pick<ClusterContext, 'peer' | 'bounds'>,
   nodes: readonly string[],
   request: ReturnType<typeof releaseInventoryRequest>,
   signal: AbortSignal,
@@ -223,7 +222,7 @@ export function findRollbackTarget(
  * @throws CoveyError `refused`, naming the missing snapshots and the nodes that have them
  */
 export async function assertSnapshotsOnMaster(
-  deps: Pick<Deps, 'peer' | 'bounds'>,
+  deps: Pick<ClusterContext, 'peer' | 'bounds'>,
   options: {
     existing: ExistingRecord;
     target: PastRelease;

@@ -8,22 +8,23 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
 
-interface ContainerNamesDeps {
-  node: string;
-  engine: Pick<Engine, 'containers' | 'renameContainer'>;
-  locks: Pick<Locks, 'holder'>;
-  view(): ClusterView | undefined;
-  /** All containers on the machine. */
-  containers: Pick<Watched<readonly Container[]>, 'changes'>;
-  logger: Logger;
-}
-
 /**
  * Renames containers to the names that the routes use, until the signal aborts. A container from a
  * start-first deploy keeps its Compose number, so if a user recreates it with Compose, it gets a
  * name with that number.
  */
-export async function reconcileContainerNames(deps: ContainerNamesDeps, signal: AbortSignal): Promise<void> {
+export async function reconcileContainerNames(
+  deps: {
+    node: string;
+    engine: Pick<Engine, 'containers' | 'renameContainer'>;
+    locks: Pick<Locks, 'holder'>;
+    view(): ClusterView | undefined;
+    /** All containers on the machine. */
+    containers: Pick<Watched<readonly Container[]>, 'changes'>;
+    logger: Logger;
+  },
+  signal: AbortSignal,
+): Promise<void> {
   const { node, engine, locks, view, logger } = deps;
 
   async function renameContainers(app: string, project: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { loadRecords } from '../../cluster/records.ts';
 import type { QuarantinedPart } from '../../cluster/served.ts';
 import type { RenderReply } from '../../generated/covey/v1/RenderReply.ts';
@@ -6,7 +7,6 @@ import type { RenderRequest__Output } from '../../generated/covey/v1/RenderReque
 import { CoveyError } from '../../lib/errors.ts';
 import { diffProxyFile, type ProxyFiles } from '../../proxy/texts.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
 /**
  * Returns the proxy configuration that the records call for on this node, the live configuration,
@@ -20,7 +20,9 @@ export type InspectProxyConfig = (
  * Forwards the request to the target node, because only that node has its own settings and its live
  * configuration.
  */
-export function renderHandler(deps: Pick<Deps, 'node' | 'kv' | 'peer'>): RpcHandlers['Cluster']['Render'] {
+export function renderHandler(
+  deps: Pick<ClusterContext, 'node' | 'kv' | 'peer'>,
+): RpcHandlers['Cluster']['Render'] {
   return async (request, { signal }) => {
     // A swarm key has no master. Its configuration is the same on every node.
     const hasMaster = request.app !== '' && !request.app.startsWith(SWARM_PREFIX);
@@ -29,7 +31,11 @@ export function renderHandler(deps: Pick<Deps, 'node' | 'kv' | 'peer'>): RpcHand
   };
 }
 
-async function masterOf(app: string, { kv }: Pick<Deps, 'kv'>, signal: AbortSignal): Promise<string> {
+async function masterOf(
+  app: string,
+  { kv }: Pick<ClusterContext, 'kv'>,
+  signal: AbortSignal,
+): Promise<string> {
   const { readable, unreadable } = await loadRecords(kv, signal);
   const found = readable.find(({ name }) => name === app);
   if (found !== undefined) return found.record.master;

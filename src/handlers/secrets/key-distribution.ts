@@ -54,14 +54,6 @@ export function createSecretKeyClient(peers: PeerDirectory): SecretKeyClient {
   };
 }
 
-interface NodeSecretKeysDeps extends OtherNodesDeps {
-  ring: Keyring;
-  client: SecretKeyClient;
-  kv: Pick<Kv, 'get'>;
-  logger: Pick<Logger, 'warn' | 'info'>;
-  times?: typeof PEER_POLL_TIMES_MS;
-}
-
 /** Manages the encryption keys for secrets on this node, and distributes them between nodes. */
 export interface NodeSecretKeys extends SecretKeys {
   /** Fetches a key from the node `from`, unless this node has it. */
@@ -70,7 +62,15 @@ export interface NodeSecretKeys extends SecretKeys {
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createNodeSecretKeys(deps: NodeSecretKeysDeps): NodeSecretKeys {
+export function createNodeSecretKeys(
+  deps: OtherNodesDeps & {
+    ring: Keyring;
+    client: SecretKeyClient;
+    kv: Pick<Kv, 'get'>;
+    logger: Pick<Logger, 'warn' | 'info'>;
+    times?: typeof PEER_POLL_TIMES_MS;
+  },
+): NodeSecretKeys {
   const { node, ring, client, kv, logger, times = PEER_POLL_TIMES_MS } = deps;
 
   async function store(key: SecretKey): Promise<SecretKey> {

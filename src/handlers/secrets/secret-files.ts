@@ -36,25 +36,6 @@ const cacheSchema = z.record(
   }),
 );
 
-interface SecretFilesDeps {
-  node: string;
-  /**
-   * The run directory. The decrypted files are in a sibling directory, because the proxies can read
-   * everything inside this one.
-   */
-  run: string;
-  /**
-   * The state directory. It contains the encrypted cache, so that an app can start after a boot
-   * without Consul.
-   */
-  state: string;
-  vault: Pick<Vault, 'find' | 'open' | 'list' | 'holders'>;
-  view: () => ClusterView | undefined;
-  /** Queries Docker for whether a project has containers on this node, running or not. */
-  hasContainers: (project: string) => Promise<boolean>;
-  logger: Pick<Logger, 'warn' | 'error' | 'info'>;
-}
-
 type WriteSecret = (file: SecretFile, value: Buffer) => Promise<void>;
 
 export interface NodeSecretFiles extends SecretFiles {
@@ -77,7 +58,24 @@ export interface NodeSecretFiles extends SecretFiles {
   check: Check;
 }
 
-export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
+export function createSecretFiles(deps: {
+  node: string;
+  /**
+   * The run directory. The decrypted files are in a sibling directory, because the proxies can read
+   * everything inside this one.
+   */
+  run: string;
+  /**
+   * The state directory. It contains the encrypted cache, so that an app can start after a boot
+   * without Consul.
+   */
+  state: string;
+  vault: Pick<Vault, 'find' | 'open' | 'list' | 'holders'>;
+  view: () => ClusterView | undefined;
+  /** Queries Docker for whether a project has containers on this node, running or not. */
+  hasContainers: (project: string) => Promise<boolean>;
+  logger: Pick<Logger, 'warn' | 'error' | 'info'>;
+}): NodeSecretFiles {
   const { node, vault, view, hasContainers, logger } = deps;
   const directory = `${deps.run}-secrets`;
   const cacheDir = join(deps.state, 'secrets');

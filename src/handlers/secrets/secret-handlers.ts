@@ -1,5 +1,6 @@
 import { findIdentity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import {
   appNotFoundError,
   assertRecordReadable,
@@ -9,12 +10,15 @@ import {
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 import type { SecretHolder } from './vault/cipher.ts';
 import { SECRET_NAME } from './vault/stored-secret.ts';
-import { MAX_SECRET_BYTES } from './vault/vault.ts';
+import { MAX_SECRET_BYTES, type Vault } from './vault/vault.ts';
 
-export type SecretHandlerDeps = Pick<Deps, 'kv' | 'logger' | 'vault' | 'openPlace'>;
+export interface SecretHandlerDeps extends Pick<ClusterContext, 'kv' | 'logger'> {
+  vault: Vault;
+  /** Returns the Consul token for an app's key prefix, or undefined if Consul requires none. */
+  openPlace(name: string, signal: AbortSignal): Promise<string | undefined>;
+}
 
 type Cluster = RpcHandlers['Cluster'];
 

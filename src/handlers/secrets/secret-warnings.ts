@@ -1,9 +1,9 @@
+import { GIT_SERVER_TOKEN_SECRET } from '../../app/follow.ts';
 import type { Release } from '../../app/release.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { GIT_SERVER_TOKEN_SECRET } from '../follow/follow.ts';
 import type { SecretHolder } from './vault/cipher.ts';
 import type { Vault } from './vault/vault.ts';
 

@@ -3,8 +3,9 @@ import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
 import { unreplicatedLocations } from '../../app/outside-resources.ts';
 import { siteUrls } from '../../app/record.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { type AppRecords, appNotFoundError, recordsOf } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
+import { type AppRecords, appNotFoundError, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, quorumRows } from '../../cluster/services.ts';
 import { type StatusReason, statusProblem } from '../../cluster/status-reasons.ts';
 import { parseLockHolder } from '../../consul/lock-holder.ts';
@@ -17,8 +18,6 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { siteCertificateProblems } from '../certificates/problems.ts';
-import type { Deps } from '../core.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 import { followProblems, toFollowingMessage } from '../follow/problems.ts';
 import { queryAppImages } from '../images/outdated-handlers.ts';
 import { toPastOperationMessage } from '../operations/history.ts';
@@ -33,6 +32,7 @@ import {
   lostSlaveProblems,
   unreachableNodeProblem,
 } from './outages.ts';
+import type { ProblemTimes } from './problem-times.ts';
 import { runtimeProblems } from './status.ts';
 
 interface AppRow extends App {
@@ -40,12 +40,21 @@ interface AppRow extends App {
   error: string;
 }
 
-export function appsHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['Apps'] {
+interface AppStatusDeps extends ClusterContext {
+  /** Returns the apps that follow their branch, by name. */
+  follows: () => ReadonlyMap<string, Follow>;
+  problemTimes: ProblemTimes;
+}
+
+export function appsHandler({
+  memory,
+  follows,
+}: Pick<AppStatusDeps, 'memory' | 'follows'>): RpcHandlers['Cluster']['Apps'] {
   return async () => {
     const { apps: cachedApps, maintenance } = memory.view();
     // The records are cached on disk, so they are listed even before any node has reported.
     const health = ifAvailable(() => clusterHealth(memory));
-    return { apps: appRows(recordsOf(cachedApps), maintenance, health, memory.follows()) };
+    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows()) };
   };
 }
 
@@ -108,12 +117,12 @@ function balanceFieldsOf(app: ExistingRecord, nodes: readonly NodeStatus[] | und
   return { balanced, quorum: quorumRows(app, balanced), even };
 }
 
-export function appHandler(deps: Deps): RpcHandlers['Cluster']['App'] {
+export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
   return async ({ app: name }, { signal }) => {
     const { apps, maintenance } = deps.memory.view();
     const records = recordsOf(apps.filter((each) => each.name === name));
     const health = clusterHealth(deps.memory);
-    const follows = deps.memory.follows();
+    const follows = deps.follows();
     const [row] = appRows(records, maintenance, health, follows);
     if (row === undefined) throw appNotFoundError(name);
     const [existing] = records.readable;
@@ -158,7 +167,7 @@ export function appHandler(deps: Deps): RpcHandlers['Cluster']['App'] {
 const REGISTRY_WAIT_MS = 1_000;
 
 async function newerImages(
-  { peer }: Pick<Deps, 'peer'>,
+  { peer }: Pick<ClusterContext, 'peer'>,
   { name: app, record }: ExistingRecord,
   signal: AbortSignal,
 ): Promise<AppImage[]> {
@@ -184,7 +193,7 @@ async function tryRead<T>(read: () => Promise<T>): Promise<{ value?: T; error?: 
 }
 
 /** Returns undefined if the app is not locked, and an empty object if the holder is not a peer. */
-async function loadLockHolder({ kv }: Pick<Deps, 'kv'>, name: string, signal: AbortSignal) {
+async function loadLockHolder({ kv }: Pick<ClusterContext, 'kv'>, name: string, signal: AbortSignal) {
   const entry = await kv.get(lockKey(name), { signal });
   if (entry?.session === undefined) return undefined;
   const holder = parseLockHolder(entry.value);

@@ -1,5 +1,5 @@
 import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
-import type { Memory } from '../../cluster/memory.ts';
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows, hasServiceFaults, runsOnMaster } from '../../cluster/services.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -8,7 +8,6 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { shellQuote } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { redactText } from '../../lib/redact.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
 
 /** One consistent reading of the nodes and of Consul, as this peer sees them. */
 export interface ClusterHealth {

@@ -1,33 +1,19 @@
 import { additionalNodes } from '../../app/definition/balanced.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import { type AppRecords, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, containerProblems, quorumProblems, serviceProblems } from '../../cluster/services.ts';
-import { statusProblem } from '../../cluster/status-reasons.ts';
-import type { ClusterView } from '../../cluster/view.ts';
+import { STATUS_REASONS, statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
+import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { verificationRows } from '../backups/list-backups.ts';
-import { backupProblems, verificationProblems } from '../backups/problems.ts';
-import { siteCertificateProblems } from '../certificates/problems.ts';
-import type { Deps } from '../core.ts';
-import { ifAvailable } from '../events/cluster-events.ts';
-import { failoverNotices, missingReleaseNotices } from '../failover/readiness.ts';
-import { followNotices, followProblems } from '../follow/problems.ts';
-import { disputeProblems } from '../records/disputes.ts';
-import {
-  clockProblems,
-  divergedNotices,
-  replicationProblems,
-  safetySnapshotNotices,
-  subvolumeNotices,
-  volumeProblems,
-} from '../volumes/problems.ts';
-import { volumeRows } from '../volumes/volumes.ts';
+import type { ProblemSource } from '../feature.ts';
 import { findingProblems } from './findings.ts';
 import {
   clusterHealth,
@@ -37,11 +23,18 @@ import {
   nodeProblems,
   unreachableNodeProblems,
 } from './outages.ts';
+import type { ProblemTimes } from './problem-times.ts';
 import { splitHostProblems } from './split-hosts.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 
-type StatusDeps = Pick<Deps, 'node' | 'memory' | 'problemTimes'>;
+interface StatusDeps extends Pick<ClusterContext, 'node' | 'memory'> {
+  problemTimes: ProblemTimes;
+  /** Returns the problem sources of the other features. */
+  sources: () => readonly ProblemSource[];
+  /** Returns the result of each app's last backup verification. */
+  verifications: () => BackupProof[];
+}
 
 export function statusHandler(deps: StatusDeps): RpcHandlers['Cluster']['Status'] {
   return async () => statusReply(deps);
@@ -55,41 +48,34 @@ export async function pollProblems(deps: StatusDeps, signal: AbortSignal): Promi
   }
 }
 
-function statusReply({ node, memory, problemTimes }: StatusDeps): StatusReply {
+const REASON_ORDER = Object.keys(STATUS_REASONS);
+
+const positionOf = ([first]: readonly Problem[]): number => REASON_ORDER.indexOf(first?.reason ?? '');
+
+function statusReply({ node, memory, problemTimes, sources, verifications }: StatusDeps): StatusReply {
   const health = clusterHealth(memory);
   const { nodes } = health;
   const view = memory.view();
   const records = recordsOf(view.apps);
   const apps = records.readable;
   const now = Date.now();
-  const follows = memory.follows();
   const problems = [
-    ...consulProblems(node, health),
-    ...disputeProblems(view),
-    ...nodeProblems(health),
-    ...unreachableNodeProblems(apps, health),
-    ...deadMasterProblems(apps, health),
-    ...findingProblems(nodes),
-    ...membershipProblems(records, nodes, health.members),
-    ...linkProblems(nodes, now),
-    ...runtimeProblems(records, nodes),
-    ...splitHostProblems(apps),
-    ...siteCertificateProblems(memory, nodes, { now }),
-    ...clockProblems(nodes),
-    ...volumeProblems(nodes),
-    ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
-    ...lostSlaveProblems(apps),
-    ...followProblems(apps, follows),
-    ...backupProblems(memory.backups(), apps, now),
-    ...verificationProblems(memory.backups(), apps, now),
-    ...maintenanceNotices(view),
-    ...divergedNotices(nodes),
-    ...subvolumeNotices(nodes),
-    ...safetySnapshotNotices(apps, nodes),
-    ...(ifAvailable(() => failoverNotices(memory, apps, now)) ?? []),
-    ...missingReleaseNotices(nodes),
-    ...followNotices(apps, follows),
-  ];
+    consulProblems(node, health),
+    [
+      ...nodeProblems(health),
+      ...unreachableNodeProblems(apps, health),
+      ...deadMasterProblems(apps, health),
+      ...findingProblems(nodes),
+      ...membershipProblems(records, nodes, health.members),
+      ...linkProblems(nodes, now),
+      ...runtimeProblems(records, nodes),
+      ...splitHostProblems(apps),
+    ],
+    lostSlaveProblems(apps),
+    ...sources().flatMap((source) => source({ memory, view, apps, nodes, now })),
+  ]
+    .toSorted((a, b) => positionOf(a) - positionOf(b))
+    .flat();
   const times = problemTimes.update(problems).map(({ problem, ...time }) => ({
     ...time,
     text: problemText(problem),
@@ -101,25 +87,9 @@ function statusReply({ node, memory, problemTimes }: StatusDeps): StatusReply {
     ...statusTexts(problems),
     times,
     balanced: apps.flatMap((app) => balancedRows(app, nodes)),
-    proofs: verificationRows(memory.backups()).filter(({ app }) =>
-      view.apps.some(({ name }) => name === app),
-    ),
+    proofs: verifications().filter(({ app }) => view.apps.some(({ name }) => name === app)),
     owners: Object.fromEntries(apps.flatMap(({ name, record: { owner } }) => (owner ? [[name, owner]] : []))),
   };
-}
-
-/** Returns a notice for each app whose maintenance state was written back after Consul lost it. */
-function maintenanceNotices({ apps, kept = [], maintenance }: ClusterView): Problem[] {
-  return apps
-    .filter(({ name }) => kept.includes(name))
-    .map(({ name: app }) => {
-      const [state, opposite] = maintenance.has(app) ? ['on', 'off'] : ['off', 'on'];
-      return statusProblem('maintenance-restored', {
-        app,
-        message: `Consul lost the last change to the maintenance mode of ${app}, so covey turned it ${state} again.`,
-        fix: `To turn it ${opposite}, run \`covey maintenance ${opposite} ${app}\`.`,
-      });
-    });
 }
 
 /**

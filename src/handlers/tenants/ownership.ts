@@ -4,13 +4,12 @@ import { USER_PREFIX } from '../../app/keys.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { quotaExceededError } from '../../app/tenant/resources.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { type AppRecords, type ExistingRecord, existingAppsOf } from '../../cluster/records.ts';
 import { appNameTakenError } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Deps } from '../core.ts';
 
 /** The tenant who owns an app. */
 export interface AppOwner extends Tenant {
@@ -26,7 +25,7 @@ export interface AppOwner extends Tenant {
  * @param tenant the caller, if they are a tenant
  */
 export async function loadAppOwner(
-  deps: Pick<Deps, 'kv'>,
+  deps: Pick<ClusterContext, 'kv'>,
   existing: ExistingRecord | undefined,
   tenant: Tenant | undefined,
   signal: AbortSignal,

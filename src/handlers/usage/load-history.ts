@@ -1,8 +1,8 @@
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import type { LoadsReply } from '../../generated/covey/v1/LoadsReply.ts';
 import type { NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
-import type { NodeGossip } from '../../peer/gossip/gossip.ts';
 import { createPeakHistory } from './peak-history.ts';
 
 const SAMPLE_INTERVAL_MS = 30_000;

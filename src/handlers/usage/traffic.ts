@@ -1,4 +1,5 @@
 import { projectOf } from '../../app/identity.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { appNotFoundError } from '../../cluster/records.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
@@ -7,7 +8,6 @@ import type { ServiceUse } from '../../generated/covey/v1/ServiceUse.ts';
 import type { SiteTraffic__Output as SiteSeries, SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
 
 /**
  * Returns an app's request counts and past resource usage on this node, as series with one value
@@ -53,7 +53,7 @@ export function nodeTrafficHandler(deps: {
  * for the requests that it served.
  */
 export function trafficHandler(
-  deps: Pick<Deps, 'memory' | 'peer' | 'bounds'>,
+  deps: Pick<ClusterContext, 'memory' | 'peer' | 'bounds'>,
 ): RpcHandlers['Cluster']['Traffic'] {
   return async ({ app }, { signal }) => {
     if (!deps.memory.view().apps.some(({ name }) => name === app)) throw appNotFoundError(app);

@@ -1,47 +1,9 @@
-import type { ConsulMembers, Member } from '../../consul/members.ts';
-import type { Engine } from '../../docker/engine.ts';
+import type { Member } from '../../consul/members.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { logFailedWrite } from '../../lib/state-file.ts';
-import type { NodeGossip } from '../../peer/gossip/gossip.ts';
 import type { ReplicationStates } from '../../volumes/replicas.ts';
 import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
-import type { Membership } from '../nodes/membership.ts';
-
-/**
- * Implements leaving the cluster and removing other nodes. Docker would restart a Consul agent that
- * has left, and it would join again. So `leave` first disables the container's restart policy, and
- * removes the container afterwards. Its volume is retained.
- */
-export function createMembership(deps: {
-  members: Pick<ConsulMembers, 'leave' | 'forceLeave'>;
-  engine: Pick<Engine, 'container' | 'setRestartPolicy' | 'removeContainer'>;
-  gossip: Pick<NodeGossip, 'leave'>;
-  container: string;
-  logger: Logger;
-}): Membership {
-  const { members, engine, gossip, container, logger } = deps;
-
-  return {
-    leave: async (signal) => {
-      // If Consul does not run in Docker, its own supervisor sees a clean exit.
-      const consul = await engine.container(container, { signal });
-      if (consul) await engine.setRestartPolicy(consul.id, 'no', { signal });
-      try {
-        await members.leave();
-      } catch (thrown) {
-        if (consul) await engine.setRestartPolicy(consul.id, 'unless-stopped');
-        throw thrown;
-      }
-      gossip.leave();
-      logger.warn(
-        "This node has left the cluster. Run `docker compose down` to stop covey's remaining containers.",
-      );
-      if (consul) await engine.removeContainer(consul.id, { force: true });
-    },
-    remove: (node, options) => members.forceLeave(node, options),
-  };
-}
 
 export interface DepartedNodeCleanupDeps {
   members: () => Promise<Member[]>;

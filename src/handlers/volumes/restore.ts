@@ -1,5 +1,6 @@
 import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
+import type { EngineContext } from '../../engine/context.ts';
 import type { Plan } from '../../engine/plan.ts';
 import { planRestore, planRestoreToVolume } from '../../engine/planner/restore.ts';
 import { planClone, planSnapshot } from '../../engine/planner/snapshot.ts';
@@ -13,7 +14,6 @@ import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreReq
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import type { Deps } from '../core.ts';
 import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import {
   assertVolumeNameUnused,
@@ -27,7 +27,7 @@ import {
  * Restores an app's volumes from snapshots on its master. With `to`, restores one snapshot into
  * another volume instead.
  */
-export function restoreSnapshotsHandler(deps: Deps): RpcHandlers['Cluster']['Restore'] {
+export function restoreSnapshotsHandler(deps: EngineContext): RpcHandlers['Cluster']['Restore'] {
   return (request, call) => {
     const { app, to, wait, planOnly } = request;
     const alsoHeld = to === '' ? [] : [to];
@@ -38,7 +38,7 @@ export function restoreSnapshotsHandler(deps: Deps): RpcHandlers['Cluster']['Res
 }
 
 async function planRestoreRequest(
-  deps: Deps,
+  deps: EngineContext,
   request: RestoreRequest__Output,
   found: MasterPlanInput,
 ): Promise<Plan> {
@@ -98,14 +98,14 @@ function chooseSnapshots(
   return chooseNamedSnapshots(fullNames, available, isOwn);
 }
 
-export function snapshotHandler(deps: Deps): RpcHandlers['Cluster']['Snapshot'] {
+export function snapshotHandler(deps: EngineContext): RpcHandlers['Cluster']['Snapshot'] {
   return ({ app, volumes, stop, wait, planOnly }, call) =>
     operateOnMaster(deps, { app, kind: 'snapshot', wait, planOnly }, call, (found) =>
       planSnapshot({ ...found, volumes: resolveAppVolumes(found.existing, volumes), stop }),
     );
 }
 
-export function cloneHandler(deps: Deps): RpcHandlers['Cluster']['Clone'] {
+export function cloneHandler(deps: EngineContext): RpcHandlers['Cluster']['Clone'] {
   return ({ app, volume, to, wait, planOnly }, call) =>
     operateOnMaster(deps, { app, kind: 'clone', wait, planOnly, alsoHeld: [to] }, call, (found) => {
       const [source = ''] = resolveAppVolumes(found.existing, [volume]);

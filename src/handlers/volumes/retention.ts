@@ -1,14 +1,15 @@
 import { additionalNodes } from '../../app/definition/balanced.ts';
 import { perNodeBtrfsVolumes, retentionOn, snapshottedVolumes } from '../../app/definition/schedules.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { loadRollbackSnapshots } from '../../cluster/releases.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Retention } from '../../generated/covey/v1/Retention.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
-import type { NodeDeps } from '../nodes/node.ts';
+import type { Purger } from '../../volumes/purge.ts';
 
 /**
  * Returns what a purge would remove now on each node that has snapshots of the apps, sorted by app,
@@ -17,7 +18,7 @@ import type { NodeDeps } from '../nodes/node.ts';
  * @param app the name of one app, or empty for all
  */
 export async function queryRetention(
-  { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
+  { peer, bounds }: Pick<ClusterContext, 'peer' | 'bounds'>,
   records: readonly ExistingRecord[],
   app: string,
   signal: AbortSignal,
@@ -58,7 +59,12 @@ export function retentionHandler({
   view,
   purger,
   kv,
-}: Pick<NodeDeps, 'node' | 'view' | 'purger'> & { kv: Pick<Kv, 'get'> }): RpcHandlers['Peer']['Retention'] {
+}: {
+  node: string;
+  view: () => ClusterView | undefined;
+  purger: Pick<Purger, 'plan'>;
+  kv: Pick<Kv, 'get'>;
+}): RpcHandlers['Peer']['Retention'] {
   return async ({ app: requested }, { signal }) => {
     const apps = (view()?.apps ?? []).filter(({ name }) => requested === '' || name === requested);
     const purged = apps.flatMap((app) => ('record' in app ? purgedVolumes(node, app.name, app.record) : []));

@@ -1,6 +1,7 @@
 import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import { loadRecords } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { loadRecords, nodeNotFoundError } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
@@ -14,15 +15,14 @@ import {
   parseSnapshotName,
   type SnapshotName,
 } from '../../volumes/snapshot-name.ts';
-import type { Deps } from '../core.ts';
-import { nodeNotFoundError } from '../nodes/membership.ts';
-import type { NodeDeps } from '../nodes/node.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
 
 /** Lists this node's snapshots of an app's volumes, and which of the requested images it has. */
 export function nodeSnapshotsHandler({
   store,
   engine,
-}: Pick<NodeDeps, 'store'> & {
+}: {
+  store: Pick<VolumeStore, 'snapshots'>;
   engine: Pick<Engine, 'hasImage' | 'pulledAs'>;
 }): RpcHandlers['Peer']['Snapshots'] {
   return async ({ project, volumes, images, origins }, { signal }) => {
@@ -53,7 +53,7 @@ export function nodeSnapshotsHandler({
   };
 }
 
-export function snapshotsHandler(deps: Deps): RpcHandlers['Cluster']['Snapshots'] {
+export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['Snapshots'] {
   return async ({ app, node }, { signal }) => {
     const { readable, unreadable } = await loadRecords(deps.kv, signal);
     const record = readable.find(({ name }) => name === app)?.record;
@@ -95,7 +95,7 @@ function membersToQuery(members: Member[], node: string): Member[] {
 }
 
 async function querySnapshots(
-  { peer, bounds }: Deps,
+  { peer, bounds }: ClusterContext,
   { name, state }: Member,
   query: { project: string; volumes: string[] },
   signal: AbortSignal,

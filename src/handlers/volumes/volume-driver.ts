@@ -1,9 +1,9 @@
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import type { Config } from '../../config/schema.ts';
 import type { MountGuard } from '../../engine/guards/mounts.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
-import type { NodeGossip } from '../../peer/gossip/gossip.ts';
 import { createVolumeDriver, serveVolumeDriver } from '../../volumes/driver.ts';
 import { lastVolumeStateOf } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';

@@ -1,20 +1,30 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
-import type { ExistingRecord } from '../../cluster/records.ts';
-import { findApp, recordsOf } from '../../cluster/records.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { type ExistingRecord, findApp, recordsOf } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Deps } from '../core.ts';
-import { volumeTroubleFix } from './problems.ts';
+import type { ProblemSource } from '../feature.ts';
+import {
+  clockProblems,
+  divergedNotices,
+  replicationProblems,
+  safetySnapshotNotices,
+  subvolumeNotices,
+  volumeProblems,
+  volumeTroubleFix,
+} from './problems.ts';
 import { queryRetention } from './retention.ts';
 
 /**
  * Lists the replicated volumes of one app or of all apps, with their newest snapshots and the age
  * of their replicas. With `retention`, also lists what a purge would remove.
  */
-export function volumesHandler(deps: Deps): RpcHandlers['Cluster']['Volumes'] {
+export function volumesHandler(
+  deps: Pick<ClusterContext, 'memory' | 'peer' | 'bounds'>,
+): RpcHandlers['Cluster']['Volumes'] {
   return async ({ app, retention }, { signal }) => {
     const records = recordsOf(deps.memory.view().apps);
     const apps = app === '' ? records.readable : [findApp(records, app)];
@@ -91,3 +101,12 @@ function volumeStatusOf(
 function isReachable(nodes: readonly NodeStatus[], node: string): boolean {
   return nodes.some(({ name, reachable }) => name === node && reachable === true);
 }
+
+export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => [
+  [
+    ...clockProblems(nodes),
+    ...volumeProblems(nodes),
+    ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
+  ],
+  [...divergedNotices(nodes), ...subvolumeNotices(nodes), ...safetySnapshotNotices(apps, nodes)],
+];

@@ -1,17 +1,5 @@
+import type { NodeContact } from '../../cluster/node-gossip.ts';
 import type { Fact } from '../../observed/facts.ts';
-
-export interface NodeContact {
-  /**
-   * False after two failed exchanges in a row, because a single failure may be transient. Also
-   * false if the very first exchange fails.
-   */
-  reached: boolean;
-  /** When `reached` took its current value, in Unix milliseconds. */
-  since: number;
-  /** The number of consecutive failed exchanges. */
-  failures: number;
-  error?: unknown;
-}
 
 const FAILURES_UNTIL_UNREACHABLE = 2;
 

@@ -1,15 +1,14 @@
-import type { ConsulMembers, Member } from '../../consul/members.ts';
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
+import type { ConsulMembers } from '../../consul/members.ts';
 import {
   createGossip,
   exchangeRound,
   type GossipContact,
-  type GossipReplyMessage,
   type GossipRequestMessage,
   type GossipTransport,
   newsRound,
   randomSample,
 } from '../../gossip/gossip.ts';
-import type { NodeState } from '../../gossip/node-state.ts';
 import { createGossipReplica } from '../../gossip/replica.ts';
 import { encodeGossipRequest, gossipReplyTime, parseGossipReply } from '../../gossip/wire.ts';
 import { programCommit } from '../../lib/commit.ts';
@@ -18,13 +17,12 @@ import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import { createFactPublisher, type FactPublisher } from '../../observed/node-facts.ts';
+import { createFactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
 import { connectionTo } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import type { ClockComparison } from '../../volumes/purge.ts';
-import { createPeerClocks, type PeerClocks } from './clocks.ts';
-import { createNodeContacts, type NodeContact, reachFacts } from './contacts.ts';
+import { createPeerClocks } from './clocks.ts';
+import { createNodeContacts, reachFacts } from './contacts.ts';
 import { createGossipPeers } from './peers.ts';
 
 /** The average time between two exchanges. Each delay is 0.5 to 1.5 times this. */
@@ -51,26 +49,6 @@ const DEPARTED_RETENTION_MS = 7 * 24 * 3_600_000;
 export interface GossipCounter {
   conversations(ended: readonly GossipContact[]): void;
   heard(request: GossipRequestMessage): void;
-}
-
-/** This node's part in gossip: it publishes its own facts and holds those of the other nodes. */
-export interface NodeGossip {
-  states(): ReadonlyMap<string, NodeState>;
-  /** Returns the members that Consul last listed, or undefined before its first response. */
-  members(): readonly Member[] | undefined;
-  consulAnswers(): boolean;
-  /** Returns undefined if the local Consul agent cannot be queried. */
-  consulHasLeader(): boolean | undefined;
-  contacts(): ReadonlyMap<string, NodeContact>;
-  /** Converts another node's timestamp to this node's clock. Returns 0 if that is impossible. */
-  toLocalTime: PeerClocks['toLocalTime'];
-  /** Compares this node's clock with the clocks of the other nodes. */
-  clock(): ClockComparison;
-  /** Publishes facts. They reach the other nodes asynchronously. */
-  publish: FactPublisher['publish'];
-  leave(): void;
-  handleRequest(request: GossipRequestMessage): GossipReplyMessage;
-  run(signal: AbortSignal): Promise<void>;
 }
 
 export function createNodeGossip(deps: {

@@ -1,4 +1,5 @@
 import type { Memory } from '../../cluster/memory.ts';
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import { isContainerCompleted } from '../../cluster/services.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
@@ -8,7 +9,6 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { type PublishedFacts, publishedFactsOf } from '../../observed/node-facts.ts';
-import type { NodeGossip } from './gossip.ts';
 
 export function createClusterMemory(deps: {
   node: string;
@@ -19,8 +19,6 @@ export function createClusterMemory(deps: {
   view: () => ClusterView | undefined;
   changed: Pick<Watched<void>, 'changes'>;
   signs: Pick<LeaseObserver, 'leaseOf'>;
-  follows: Memory['follows'];
-  backups: Memory['backups'];
 }): Memory {
   const { node, gossip, changed } = deps;
   const factsOf = (name: string): PublishedFacts | undefined => {
@@ -119,10 +117,8 @@ export function createClusterMemory(deps: {
     },
     consulAnswers: gossip.consulAnswers,
     consulHasLeader: gossip.consulHasLeader,
-    follows: deps.follows,
     lease: deps.signs.leaseOf,
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
-    backups: deps.backups,
     changes: changed.changes,
   };
 }

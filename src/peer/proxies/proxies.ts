@@ -1,8 +1,7 @@
 import { CLUSTER_NETWORK, isTenantNetwork } from '../../access/people.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
-import type { AppRecord } from '../../app/record.ts';
 import { createRecordGate } from '../../cluster/gate.ts';
-import { listQuarantinedParts, type ServedRoutes } from '../../cluster/served.ts';
+import { createServedRoutes, listQuarantinedParts } from '../../cluster/served.ts';
 import { openSourcesCache, watchSources } from '../../cluster/sources.ts';
 import { type ClusterView, recordedAppsIn, recordOf, type ViewSources, viewOf } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
@@ -12,22 +11,23 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { canonicalContainerName } from '../../engine/actions/container-names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { type Applier, createApplier } from '../../proxy/applier.ts';
-import { type BalanceControl, haproxyBalance } from '../../proxy/balance.ts';
-import { type CaddyDetour, type CaddyRequests, createCaddy } from '../../proxy/caddy/caddy.ts';
+import { createApplier } from '../../proxy/applier.ts';
+import { haproxyBalance } from '../../proxy/balance.ts';
+import { createCaddy } from '../../proxy/caddy/caddy.ts';
 import { createDiversions } from '../../proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../proxy/cutover/hold-server.ts';
 import { createGoodPartsStore } from '../../proxy/good-parts.ts';
 import { containerAddresses, resolveContainerName, serveContainerDns } from '../../proxy/haproxy/dns.ts';
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
+import type { NodeProxies } from '../../proxy/node-proxies.ts';
+import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
-import type { SetReplacements } from '../../proxy/replacements.ts';
-import { createProxyRoutes, type ProxyRoutes } from '../../proxy/routes.ts';
+import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
-import { caddySettingsOf, haproxySettingsOf, proxyPathsOf } from './settings.ts';
+import { caddySettingsOf, haproxySettingsOf } from './settings.ts';
 
 /** The DNS server at which HAProxy resolves container names. */
 const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
@@ -35,41 +35,12 @@ const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
 /** The server that receives HAProxy's subrequests for held requests. */
 const HOLD_SERVER_ADDRESS = { host: '127.0.0.1', port: 7755 };
 
-/** The node's proxies, kept in sync with the records. */
-export interface NodeProxies {
-  /** The view that this node stored when it last ran. */
-  remembered: ClusterView | undefined;
-  /**
-   * Returns the newest view, or the stored one. Undefined if this node has never read the records.
-   */
-  view(): ClusterView | undefined;
-  progress: ProxyRoutes['progress'];
-  /** Waits for the first view from Consul. If the signal aborts first, returns the stored view. */
-  waitForView(signal: AbortSignal): Promise<ClusterView | undefined>;
-  check(name: string, record: AppRecord, signal: AbortSignal): Promise<void>;
-  /**
-   * Returns `Applier.show` for the newest view, including all rejected parts.
-   * @throws CoveyError `not-found` for an unknown app
-   */
-  show(app: string | undefined): ReturnType<Applier['show']>;
-  /** Resolves once Caddy has released its previous configuration. */
-  idle(): Promise<void>;
-  requests: CaddyRequests['requests'];
-  balance: BalanceControl;
-  standIn: SetReplacements;
-  /** Makes the proxies reload their complete configuration. */
-  reload(): void;
-  detour: CaddyDetour['detour'];
-  close(): Promise<void>;
-}
-
 export async function startProxies(deps: {
   config: Config;
   engine: Engine;
   /** Direct access to Consul's keys. */
   kv: Kv;
   members: ConsulMembers;
-  served: ServedRoutes;
   logger: Logger;
   signal: AbortSignal;
   /** Receives all containers on the machine whenever one changes. */
@@ -79,7 +50,8 @@ export async function startProxies(deps: {
   /** Called when the records change, and when the proxies start serving them. */
   onRecords: (view: ClusterView | undefined) => void;
 }): Promise<NodeProxies> {
-  const { config, engine, kv, members, served, logger, signal } = deps;
+  const { config, engine, kv, members, logger, signal } = deps;
+  const served = createServedRoutes();
   const execIn = (container: string) => (argv: readonly string[], execSignal: AbortSignal, input?: string) =>
     engine.exec(container, argv, { signal: execSignal, ...(input === undefined ? {} : { input }) });
   const paths = proxyPathsOf(config);
@@ -201,6 +173,7 @@ export async function startProxies(deps: {
     remembered,
     view,
     progress: routes.progress,
+    served,
     reload: routes.reapply,
     detour: caddy.detour,
     waitForView: async (until) => {

@@ -11,21 +11,6 @@ import { isOtherArchitecture } from '../../lib/architecture.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
 
-export interface StandbyReleasesDeps {
-  node: string;
-  deployRoot: string;
-  engine: Pick<Engine, 'image' | 'imageNames'>;
-  /** Returns the CPU architecture of the node that runs the app's release, if it is known. */
-  sourceArchitecture(app: string, signal: AbortSignal): Promise<string | undefined>;
-  /**
-   * Fetches the release from the master. Returns its directory, or undefined if this node no longer
-   * needs the release.
-   */
-  standBy(app: string, signal: AbortSignal): Promise<string | undefined>;
-  /** Publishes the apps whose release is missing here for a failover, each with the reason. */
-  publishMissing(missing: ReadonlyMap<string, string>): void;
-}
-
 /**
  * Tracks the releases that this node needs as a slave: their git checkouts and their images. Call
  * `begin` before each pass of the reconciliation loop.
@@ -42,7 +27,20 @@ export interface StandbyReleases {
 /** How long a release is assumed to stay complete before it is checked again. */
 const RECHECK_INTERVAL_MS = 60_000;
 
-export function createStandbyReleases(deps: StandbyReleasesDeps): StandbyReleases {
+export function createStandbyReleases(deps: {
+  node: string;
+  deployRoot: string;
+  engine: Pick<Engine, 'image' | 'imageNames'>;
+  /** Returns the CPU architecture of the node that runs the app's release, if it is known. */
+  sourceArchitecture(app: string, signal: AbortSignal): Promise<string | undefined>;
+  /**
+   * Fetches the release from the master. Returns its directory, or undefined if this node no longer
+   * needs the release.
+   */
+  standBy(app: string, signal: AbortSignal): Promise<string | undefined>;
+  /** Publishes the apps whose release is missing here for a failover, each with the reason. */
+  publishMissing(missing: ReadonlyMap<string, string>): void;
+}): StandbyReleases {
   const { node, deployRoot, engine } = deps;
   /** For each app, the index of its record when the release was found to be complete. */
   const complete = new Map<string, number>();

@@ -19,6 +19,7 @@ import { createLogger } from '../../../src/lib/logger.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
+import { ACCESS_RULES } from '../../support/access-rules.ts';
 import { until } from '../../support/consul.ts';
 import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 import { fakeMemory } from '../../support/memory.ts';
@@ -71,7 +72,7 @@ async function serve(access: NodeAccess): Promise<RpcServer> {
       Tokens: tokensHandler(deps),
       MakeToken: makeTokenHandler(deps),
       RemoveToken: removeTokenHandler(deps),
-      Apps: appsHandler(deps),
+      Apps: appsHandler({ memory, follows: memory.follows }),
       async *Watch(_, { signal }) {
         watchCount += 1;
         yield { kind: 'watch.begun', at: 1 };
@@ -80,7 +81,7 @@ async function serve(access: NodeAccess): Promise<RpcServer> {
       },
     },
   });
-  const guarded = guardClusterHandlers(Cluster, { kv, memory, methods: clusterMethods });
+  const guarded = guardClusterHandlers(Cluster, { kv, memory, rules: ACCESS_RULES, methods: clusterMethods });
   const served = await startServer(node1, { Cluster: guarded }, access);
   onTestFinished(() => served.stop(0));
   return served;

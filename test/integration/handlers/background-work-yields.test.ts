@@ -10,9 +10,9 @@ import { createStepTurns } from '../../../src/engine/guards/turns.ts';
 import { runOperation } from '../../../src/engine/operations/operation.ts';
 import type { Action, ActionKind } from '../../../src/engine/plan.ts';
 import { catchUpServices, syncSlaveRelease } from '../../../src/handlers/apps/catch-up.ts';
-import type { Deps } from '../../../src/handlers/core.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
+import { fakeContext } from '../../support/context.ts';
 
 let consul: TestConsul;
 let kv: Kv;
@@ -54,7 +54,7 @@ async function fakeNode(endless: ActionKind) {
     signal.addEventListener('abort', () => reject(signal.reason));
     await promise.finally(() => started.push(`end of ${kind}`));
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n2',
     kv,
     deployRoot: '/deploy',
@@ -70,7 +70,7 @@ async function fakeNode(endless: ActionKind) {
     }),
     bounds: { undo: 1_000 },
     observer: { operation: () => undefined },
-  } as unknown as Deps;
+  });
   return { deps, started, reached: reached.promise };
 }
 

@@ -8,10 +8,10 @@ import { planDeploy } from '../../../src/engine/planner/deploy.ts';
 import { planSnapshot } from '../../../src/engine/planner/snapshot.ts';
 import type { Performer } from '../../../src/engine/runner.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import type { Deps } from '../../../src/handlers/core.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
+import { fakeContext } from '../../support/context.ts';
 import { fakePeers } from '../../support/peers.ts';
 import { type App, identity, input, record } from '../../unit/engine/planner/cases.ts';
 import { mortalCoordinator } from './mortal-coordinator.ts';
@@ -64,7 +64,7 @@ function cluster({ fails, dies, loses, silent = [], refuses }: Faults = {}) {
       did.push(`undo ${id} ${await holdState()}`);
     },
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n4',
     logger: createLogger({ level: 'silent' }),
     kv: coordinator.kv,
@@ -88,7 +88,7 @@ function cluster({ fails, dies, loses, silent = [], refuses }: Faults = {}) {
         await coordinator.reach(point);
       },
     },
-  } as unknown as Deps;
+  });
   const emit = ({ warning }: Progress) => void (warning && warnings.push(warning));
   const operation = (kind: 'deploy' | 'snapshot' | 'recover', body: Parameters<typeof runOperation>[2]) => {
     const request = { app: APP, kind, requestId: `${kind}-1`, by: 'alice' };

@@ -10,13 +10,12 @@ import type { DeployRequest__Output } from '../../../src/generated/covey/v1/Depl
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { createGit } from '../../../src/git/git.ts';
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
-import type { Deps } from '../../../src/handlers/core.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
+import { fakeContext } from '../../support/context.ts';
 import { fakePeers } from '../../support/peers.ts';
-import type { StepFakes } from '../../support/steps.ts';
-import { actionsWith } from '../../support/steps.ts';
+import { actionsWith, type StepFakes } from '../../support/steps.ts';
 
 /** The URL that the operator passes. The simulated nodes read a local repository in its place. */
 const REPO = 'https://git.example.com/hosting/shop';
@@ -118,7 +117,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
     run: async ({ node, action }) => actionsOf(node).run(onNode(node, action), options),
     undo: async ({ node, action }, result) => actionsOf(node).undo(onNode(node, action), result, options),
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     logger: createLogger({ level: 'silent' }),
     kv: {
@@ -135,7 +134,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
     deployRoot: '/deploy',
     vault: { list: async () => new Map() },
     bounds: { undo: 10_000, observe: 1_000, acknowledge: 1_000 },
-  } as unknown as Deps;
+  });
   return {
     read,
     gitCalls,

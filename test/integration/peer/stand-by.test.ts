@@ -16,7 +16,6 @@ import { type FencedOperation, remotePerformer } from '../../../src/engine/opera
 import type { Action } from '../../../src/engine/plan.ts';
 import { createGit } from '../../../src/git/git.ts';
 import { releaseArchitecture, syncSlaveRelease } from '../../../src/handlers/apps/catch-up.ts';
-import type { Deps } from '../../../src/handlers/core.ts';
 import { startImageTransfers } from '../../../src/handlers/images/image-transfers.ts';
 import { runStepHandler } from '../../../src/handlers/operations/run-step.ts';
 import { startReleaseTransfers } from '../../../src/handlers/releases/release-transfers.ts';
@@ -29,11 +28,11 @@ import { createStandbyReleases } from '../../../src/peer/reconcile/standby-relea
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import { startConsul } from '../../support/consul.ts';
+import { fakeContext } from '../../support/context.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { startTestEngine } from '../../support/engines.ts';
 import { freePort } from '../../support/free-port.ts';
-import type { StepFakes } from '../../support/steps.ts';
-import { actionsWith } from '../../support/steps.ts';
+import { actionsWith, type StepFakes } from '../../support/steps.ts';
 import { loopDeps } from '../../unit/peer/reconcile/loop-fixture.ts';
 import { createCertificates, createCleanup, logger, startServer } from './support.ts';
 
@@ -142,7 +141,7 @@ beforeAll(async () => {
       changes.set();
     }
   })();
-  const deps = {
+  const deps = fakeContext({
     node: 'n2',
     kv,
     logger,
@@ -150,7 +149,7 @@ beforeAll(async () => {
     peer: slave.peer,
     performerFor: slave.performerFor,
     fenceWithoutLock: locks.fenceWithoutLock,
-  } as unknown as Deps;
+  });
   const local = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
   const releases = createStandbyReleases({
     ...local,

@@ -8,12 +8,12 @@ import type { DestroyRequest__Output } from '../../../src/generated/covey/v1/Des
 import type { StepRequest__Output } from '../../../src/generated/covey/v1/StepRequest.ts';
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
-import type { Deps } from '../../../src/handlers/core.ts';
 import { maintenanceHandler } from '../../../src/handlers/maintenance/maintenance.ts';
 import { liveMember, resolvePlacement } from '../../../src/handlers/operations/placement.ts';
 import { runStepHandler, type StepDeps } from '../../../src/handlers/operations/run-step.ts';
 import { volumesHandler } from '../../../src/handlers/volumes/volumes.ts';
 import type { CallContext } from '../../../src/rpc/handler.ts';
+import { fakeContext, type TestContext } from '../../support/context.ts';
 import { fakeMemory } from '../../support/memory.ts';
 
 const call: CallContext = {
@@ -23,14 +23,14 @@ const call: CallContext = {
 const repo = 'https://git.example.com/shop';
 
 /** Simulates a cluster with these records and two nodes, one of which has failed. */
-function cluster(records: Record<string, string> = {}): Deps {
+function cluster(records: Record<string, string> = {}): TestContext {
   const entries = Object.entries(records).map(([key, value]) => ({
     key,
     value,
     modifyIndex: 1,
     createIndex: 1,
   }));
-  return {
+  return fakeContext({
     members: async () => [
       { name: 'node1', address: '10.0.0.1', state: 'alive' },
       { name: 'node2', address: '10.0.0.2', state: 'failed' },
@@ -39,7 +39,7 @@ function cluster(records: Record<string, string> = {}): Deps {
     memory: fakeMemory({
       records: Object.fromEntries(entries.map(({ key, value }) => [key.replace('app/', ''), value])),
     }),
-  } as unknown as Deps;
+  });
 }
 
 /** Consumes a stream, so that its error is thrown. */

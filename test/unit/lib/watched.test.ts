@@ -92,3 +92,17 @@ it('an abort rejects until and finishes changes', async () => {
   await expect(value.until(() => true, controller.signal)).rejects.toThrow('enough');
   expect(await value.changes(controller.signal).next()).toMatchObject({ done: true });
 });
+
+it('a subscriber receives the last value that was set, and then every value synchronously', () => {
+  const watched = createWatched('initial');
+  const [early, late]: [string[], string[]] = [[], []];
+  watched.subscribe((value) => early.push(value));
+  watched.set('a');
+  watched.set('b');
+  watched.subscribe((value) => late.push(value));
+  watched.set('c');
+  expect([early, late]).toEqual([
+    ['a', 'b', 'c'],
+    ['b', 'c'],
+  ]);
+});

@@ -4,11 +4,11 @@ import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type ClusterView, readApp } from '../../../src/cluster/view.ts';
 import { certificateCopyJobs } from '../../../src/handlers/certificates/certificate-copy-jobs.ts';
+import type { JobKind } from '../../../src/handlers/job.ts';
 import { purgeJobs } from '../../../src/handlers/volumes/jobs/purge-jobs.ts';
 import { replicationJobs } from '../../../src/handlers/volumes/jobs/replication-jobs.ts';
 import { snapshotJobs } from '../../../src/handlers/volumes/jobs/snapshot-jobs.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import type { JobKind } from '../../../src/peer/scheduler.ts';
 import { openPurgeTimes } from '../../../src/volumes/purge.ts';
 import { openReplicationStates } from '../../../src/volumes/replicas.ts';
 

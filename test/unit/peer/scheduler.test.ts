@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../../src/cluster/view.ts';
+import type { JobKind, ScheduledJob } from '../../../src/handlers/job.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
-import type { JobKind, ScheduledJob } from '../../../src/peer/scheduler.ts';
 import { startSchedule } from '../../support/schedule.ts';
 
 const view = (): ClusterView => ({ apps: [], maintenance: new Set(), members: [] });

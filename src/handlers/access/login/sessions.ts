@@ -1,9 +1,9 @@
 import type { StaffRole, TokenRecord } from '../../../access/people.ts';
 import { makeToken } from '../../../access/token.ts';
 import { LOGIN_PREFIX, TOKEN_PREFIX } from '../../../app/keys.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { KvOp } from '../../../consul/kv.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import type { Deps } from '../../core.ts';
 import { bindAccount, type StoredBinding } from '../bindings.ts';
 import { loadToken, loadTokens } from '../user-store.ts';
 
@@ -42,7 +42,10 @@ export function createLoginSessions({
   kv,
   logger,
   authority,
-}: Pick<Deps, 'kv' | 'logger' | 'authority'>): LoginSessions {
+}: Pick<ClusterContext, 'kv' | 'logger'> & {
+  /** Returns the certificate of the cluster's CA as PEM, or an empty string without TLS. */
+  authority: () => string;
+}): LoginSessions {
   return {
     bind: (identity, signal) => bindAccount(kv, identity, signal),
     begin: async ({ name, role, by, milliseconds, binding }, signal) => {

@@ -2,11 +2,12 @@ import type { Tenant } from '../../../access/people.ts';
 import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity } from '../../../app/identity.ts';
 import { describePreview, type PreviewSettings } from '../../../app/preview.ts';
-import type { ExistingRecord } from '../../../cluster/records.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import {
   type AppRecords,
   appNotFoundError,
   assertRecordReadable,
+  type ExistingRecord,
   existingAppsOf,
   findApp,
   loadRecords,
@@ -22,18 +23,18 @@ import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
-import type { Deps } from '../../core.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
 import { resolveAppIdentity } from '../../tenants/ownership.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { deployRelease } from './deploy-release.ts';
+import type { DeployDeps } from './stages.ts';
 import { finishIfUpToDate } from './up-to-date.ts';
 
 /**
  * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can
  * fail over to the replicas instead.
  */
-export function deployHandler(deps: Deps): StreamHandler<DeployRequest__Output, Progress> {
+export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Output, Progress> {
   return (request, call) =>
     streamMessages(async (emit) => {
       const baseRequest = commonRequestFields(call, request, emit);
@@ -119,7 +120,7 @@ function resolvePreview(
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */
 async function validateRequest(
-  deps: Pick<Deps, 'members'>,
+  deps: Pick<ClusterContext, 'members'>,
   { repo, branch, master, slave }: DeployRequest__Output,
 ): Promise<string[]> {
   const members = await deps.members();
@@ -160,7 +161,7 @@ const AUTOMATIC_FAILOVER_CALLER = 'covey: automatic takeover';
  * Errors: `locked` during another operation on the app, `refused` if the master is no longer lost.
  */
 export async function failOverAutomatically(
-  deps: Deps,
+  deps: DeployDeps,
   { app, requestId, fence }: { app: string; requestId: string; fence: FenceAction },
   signal: AbortSignal,
 ): Promise<void> {

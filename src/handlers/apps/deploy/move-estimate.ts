@@ -1,15 +1,15 @@
 import { expectedHold } from '../../../app/history.ts';
 import type { AppRecord } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import { loadHistory } from '../../../engine/operations/log.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { MoveEstimate } from '../../../engine/plan.ts';
-import type { Deps } from '../../core.ts';
 import { surveyNode } from '../../operations/survey.ts';
 
 /** Estimates the bytes that a move sends and how long it holds requests, for a dry run. */
 export async function estimateMove(
-  { kv }: Pick<Deps, 'kv'>,
+  { kv }: Pick<ClusterContext, 'kv'>,
   operation: AppOperation,
   { old, record, survey }: { old: AppRecord; record: AppRecord; survey: NodeSurvey },
 ): Promise<MoveEstimate> {

@@ -8,17 +8,18 @@ import type { AppRecords, ExistingRecord } from '../../../cluster/records.ts';
 import type { TenantViewer } from '../../../cluster/tenant-view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
+import type { EngineContext } from '../../../engine/context.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import type { Deps } from '../../core.ts';
+import type { Vault } from '../../secrets/vault/vault.ts';
 import type { AppOwner } from '../../tenants/ownership.ts';
 import type { ObtainReleaseInput } from './obtain.ts';
 
-export type DeployDeps = Pick<
-  Deps,
-  'node' | 'kv' | 'members' | 'peer' | 'vault' | 'deployRoot' | 'insecure' | 'bounds'
->;
+/** The engine, and the app's secrets, which a deploy compares with those that the release requests. */
+export interface DeployDeps extends EngineContext {
+  vault: Vault;
+}
 
 /** The state of an app and its cluster, read under the app's lock. */
 export interface LockedAppState {

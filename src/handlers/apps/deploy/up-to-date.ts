@@ -1,10 +1,10 @@
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { loadRecord } from '../../../cluster/records.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { AppImage__Output as AppImage } from '../../../generated/covey/v1/AppImage.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
-import type { Deps } from '../../core.ts';
 import { queryAppImages } from '../../images/outdated-handlers.ts';
 
 /** Timeout for querying an app's registries. It is long because the update needs them anyway. */
@@ -16,7 +16,7 @@ const REGISTRY_TIMEOUT_MS = 40_000;
  * Errors: `unavailable` if no registry has a newer image but some are unreachable.
  */
 export async function finishIfUpToDate(
-  { kv, peer }: Pick<Deps, 'kv' | 'peer'>,
+  { kv, peer }: Pick<ClusterContext, 'kv' | 'peer'>,
   { app, requestId, emit, repeated, signal }: AppOperation,
 ): Promise<boolean> {
   const existing = await loadRecord(kv, app, signal);

@@ -52,23 +52,6 @@ const certificateSchema = z.object({
   metadata: z.string(),
 });
 
-export interface BackupContentsDeps {
-  node: string;
-  kv: Pick<Kv, 'get'>;
-  vault: Pick<Vault, 'list' | 'find' | 'open' | 'set'>;
-  store: Pick<VolumeStore, 'root' | 'snapshotPath' | 'snapshots'>;
-  /** The directory that contains all release directories. */
-  deployRoot: string;
-  certificates: Pick<CaddyStorage, 'certificates' | 'store'>;
-  restic: Restic;
-  backupStore: Pick<BackupStore, 'open'>;
-  /** A directory on an in-memory file system, because secrets are written to it. */
-  memory: string;
-  engine: Parameters<typeof createBackupImages>[0]['engine'];
-  registry: Pick<ImageRegistry, 'has' | 'pull'>;
-  doubt: BackupClockCheck;
-}
-
 /** The result of uploading a backup. */
 export const savedBackupSchema = z.object({
   app: z.string(),
@@ -131,7 +114,22 @@ export interface BackupContents {
   ): Promise<LoadedBackup>;
 }
 
-export function createBackupContents(deps: BackupContentsDeps): BackupContents {
+export function createBackupContents(deps: {
+  node: string;
+  kv: Pick<Kv, 'get'>;
+  vault: Pick<Vault, 'list' | 'find' | 'open' | 'set'>;
+  store: Pick<VolumeStore, 'root' | 'snapshotPath' | 'snapshots'>;
+  /** The directory that contains all release directories. */
+  deployRoot: string;
+  certificates: Pick<CaddyStorage, 'certificates' | 'store'>;
+  restic: Restic;
+  backupStore: Pick<BackupStore, 'open'>;
+  /** A directory on an in-memory file system, because secrets are written to it. */
+  memory: string;
+  engine: Parameters<typeof createBackupImages>[0]['engine'];
+  registry: Pick<ImageRegistry, 'has' | 'pull'>;
+  doubt: BackupClockCheck;
+}): BackupContents {
   const { node, kv, vault, store, deployRoot, certificates, restic, backupStore, memory } = deps;
   const workRoot = join(store.root, 'backups');
   const locked = createKeyedLock();

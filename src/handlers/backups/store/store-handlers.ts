@@ -1,7 +1,7 @@
 import { formatHours, parseHoursChange } from '../../../app/hours.ts';
 import type { BackupStoreReply } from '../../../generated/covey/v1/BackupStoreReply.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import type { Deps } from '../../core.ts';
+import type { BackupDeps } from '../catalog.ts';
 import type { BackupStoreSettings } from './store.ts';
 
 /**
@@ -9,14 +9,14 @@ import type { BackupStoreSettings } from './store.ts';
  */
 export function backupStoreHandler({
   backups,
-}: Pick<Deps, 'backups'>): RpcHandlers['Cluster']['BackupStore'] {
+}: Pick<BackupDeps, 'backups'>): RpcHandlers['Cluster']['BackupStore'] {
   return async (_, { signal }) => replyOf(await backups.find(signal));
 }
 
 export function setBackupStoreHandler({
   backups,
   logger,
-}: Pick<Deps, 'backups' | 'logger'>): RpcHandlers['Cluster']['SetBackupStore'] {
+}: Pick<BackupDeps, 'backups' | 'logger'>): RpcHandlers['Cluster']['SetBackupStore'] {
   return async ({ limit, between, zone, ...change }, { signal, caller }) => {
     const hours = parseHoursChange(between, zone);
     const settings = await backups.set({ ...change, limit, hours }, caller.name, signal);

@@ -43,22 +43,6 @@ export interface BackupVerifier {
   sweep(signal: AbortSignal): Promise<void>;
 }
 
-interface BackupVerifierDeps {
-  compose: Compose;
-  regainImage: RegainImage;
-  health: HealthTimes;
-  node: string;
-  deployRoot: string;
-  engine: Engine;
-  store: Pick<VolumeStore, 'root' | 'newest' | 'snapshotPath'>;
-  restic: Pick<Restic, 'load' | 'size'>;
-  backupStore: Pick<BackupStore, 'open'>;
-  secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
-  /** The address and ports on which clients reach this node's proxies. */
-  edge: { address: string; http: number; https: number };
-  logger: Pick<Logger, 'warn'>;
-}
-
 /** The fraction of the volume store that stays free for the apps. */
 const RESERVED_FRACTION = 0.1;
 
@@ -74,7 +58,21 @@ const CLEANUP_TIMEOUT_MS = 10 * 60_000;
 /** The file `app.json` of a backup. */
 const appFileSchema = z.looseObject({ record: recordSchema });
 
-export function createBackupVerifier(deps: BackupVerifierDeps): BackupVerifier {
+export function createBackupVerifier(deps: {
+  compose: Compose;
+  regainImage: RegainImage;
+  health: HealthTimes;
+  node: string;
+  deployRoot: string;
+  engine: Engine;
+  store: Pick<VolumeStore, 'root' | 'newest' | 'snapshotPath'>;
+  restic: Pick<Restic, 'load' | 'size'>;
+  backupStore: Pick<BackupStore, 'open'>;
+  secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
+  /** The address and ports on which clients reach this node's proxies. */
+  edge: { address: string; http: number; https: number };
+  logger: Pick<Logger, 'warn'>;
+}): BackupVerifier {
   const { node, deployRoot, engine, compose, store, restic, backupStore, secrets, edge, logger } = deps;
   const health = { ...deps.health, timeout: Math.max(MIN_HEALTH_TIMEOUT_MS, deps.health.timeout) };
   const workDir = join(store.root, 'backups', 'proof');

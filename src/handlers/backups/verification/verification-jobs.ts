@@ -1,6 +1,6 @@
 import { recordedAppsIn } from '../../../cluster/view.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { JobKind } from '../../../peer/scheduler.ts';
+import type { JobKind } from '../../job.ts';
 import type { BackupState } from '../backup-state.ts';
 
 /** The retry delays. `first` applies while another backup is being verified. */

@@ -1,6 +1,5 @@
 import { BACKUP_VERIFICATION_LOCK } from '../../../app/keys.ts';
-import type { ExistingRecord } from '../../../cluster/records.ts';
-import { findApp, loadRecords } from '../../../cluster/records.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import { describeLockHolder } from '../../../consul/lock-holder.ts';
 import { streamMessages, withHeartbeat } from '../../../engine/operations/progress.ts';
@@ -10,7 +9,7 @@ import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../../lib/warnings.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import type { Deps } from '../../core.ts';
+import type { BackupDeps } from '../catalog.ts';
 import { remoteTestRestore } from '../remote.ts';
 import { noBackupStore } from '../store/store.ts';
 import {
@@ -26,7 +25,7 @@ type VerifyOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signa
  * Handles `ProveBackup`, which restores an app's newest backup into a copy and checks that the copy
  * responds.
  */
-export function proveBackupHandler(deps: Deps): RpcHandlers['Cluster']['ProveBackup'] {
+export function proveBackupHandler(deps: BackupDeps): RpcHandlers['Cluster']['ProveBackup'] {
   return ({ app, wait }, call) =>
     streamMessages(async (emit) => {
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
@@ -40,7 +39,7 @@ export function proveBackupHandler(deps: Deps): RpcHandlers['Cluster']['ProveBac
  * outcome is recorded for `covey status`.
  */
 export async function verifyNewestBackup(
-  deps: Deps,
+  deps: BackupDeps,
   app: string,
   options: VerifyOptions,
 ): Promise<VerificationResult> {
@@ -75,7 +74,7 @@ export async function verifyNewestBackup(
 
 /** Errors: `locked` if another backup is being verified and `wait` is not set. */
 function acquireVerificationLock(
-  deps: Deps,
+  deps: BackupDeps,
   app: string,
   { requestId, by, wait = false, signal, emit }: VerifyOptions,
 ) {
@@ -84,7 +83,7 @@ function acquireVerificationLock(
   const emitWaiting = () => {
     if (waiting) emit(warningProgress(app, waiting));
   };
-  const onWaiting: Parameters<Deps['acquire']>[2]['onWaiting'] = (other) => {
+  const onWaiting: Parameters<BackupDeps['acquire']>[2]['onWaiting'] = (other) => {
     const message = `Waiting for another test restore, which is ${describeLockHolder(other)}.`;
     waiting = createWarning('waiting-for-lock', { subject: other?.requestId ?? '', message });
     emitWaiting();
@@ -99,7 +98,7 @@ function acquireVerificationLock(
  * image is skipped.
  */
 async function verifyOnAnyNode(
-  deps: Deps,
+  deps: BackupDeps,
   existing: ExistingRecord,
   id: string,
   options: VerifyOptions,
@@ -129,7 +128,7 @@ async function verifyOnAnyNode(
  * space. The master comes last, so that the app's clients are not affected. A tenant's app is only
  * restored on its own nodes.
  */
-async function candidateNodes(deps: Deps, { record }: ExistingRecord): Promise<string[]> {
+async function candidateNodes(deps: BackupDeps, { record }: ExistingRecord): Promise<string[]> {
   const live = liveMemberNames(await deps.members());
   const { master, slave, owner } = record;
   const free = new Map(
@@ -146,7 +145,7 @@ async function candidateNodes(deps: Deps, { record }: ExistingRecord): Promise<s
 }
 
 async function verifyOnNode(
-  deps: Deps,
+  deps: BackupDeps,
   { node, ...backup }: { node: string; app: string; id: string },
   { signal, emit }: VerifyOptions,
 ): Promise<VerificationResult> {

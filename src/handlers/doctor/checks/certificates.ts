@@ -7,6 +7,7 @@ import {
   okFinding,
   warningFinding,
 } from '../../../lib/check.ts';
+import type { RootFingerprints } from '../../certificates/root.ts';
 
 export interface CertificateValidity {
   file: string;
@@ -106,16 +107,6 @@ export function checkKeyMode(file: string, mode: number): Finding {
     `${file} has mode ${digits}, so users other than root can access it`,
     `Run \`chmod 600 ${file}\`.`,
   );
-}
-
-/** The fingerprints of the node's internal root CA and of the cluster's. */
-export interface RootFingerprints {
-  /** False if the peer cannot access Caddy's storage. */
-  isSeen: boolean;
-  /** The node's root. Undefined until Caddy has created one. */
-  own: string | undefined;
-  /** The cluster's root. Undefined until a node has published it. */
-  agreed: string | undefined;
 }
 
 /**

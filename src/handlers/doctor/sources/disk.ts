@@ -1,6 +1,5 @@
 import { access, constants, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Engine } from '../../../docker/engine.ts';
 import { hasCode, ifExists, readIfExists } from '../../../lib/files.ts';
 import { readTls } from '../../../rpc/tls.ts';
 import { BTRFS_MAGIC } from '../../../volumes/btrfs.ts';
@@ -122,37 +121,5 @@ export function createGitSource({ config }: Pick<NodeCheckDeps, 'config'>): GitS
       return found === undefined ? undefined : found.mode & 0o777;
     },
     knownHosts: () => readIfExists(join(directory, 'known_hosts')),
-  };
-}
-
-/** The disk on which Docker stores images and containers. Sizes are in bytes. */
-export interface DockerDisk {
-  root: string;
-  size: number;
-  /** The free space for unprivileged programs. */
-  available: number;
-  /** The free space for root, and therefore for Docker. */
-  free: number;
-  /** The number of free inodes, or undefined if the file system has no limit. */
-  files: number | undefined;
-}
-
-export async function readDockerDisk(
-  engine: Pick<Engine, 'storage'>,
-  signal?: AbortSignal,
-): Promise<DockerDisk> {
-  const { root } = await engine.storage({ signal });
-  // If the directory is not visible, the peer runs in a container, whose root is on Docker's disk.
-  const isVisible = await access(root).then(
-    () => true,
-    () => false,
-  );
-  const { blocks, bavail, bfree, bsize, files, ffree } = await statfs(isVisible ? root : '/');
-  return {
-    root,
-    size: blocks * bsize,
-    available: bavail * bsize,
-    free: bfree * bsize,
-    files: files === 0 ? undefined : ffree,
   };
 }

@@ -7,25 +7,25 @@ import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import type { Config } from '../../../config/schema.ts';
 import { probeConsulExposure } from '../../../consul/exposure.ts';
 import { consulLeaderAddress } from '../../../consul/members.ts';
+import { readDockerDisk } from '../../../docker/disk.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { findAmbiguousServiceNames } from '../../../docker/scoped-names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { readIfExists } from '../../../lib/files.ts';
 import { withOutput } from '../../../lib/output-block.ts';
-import { proxyPathsOf } from '../../../peer/proxies/settings.ts';
 import {
   HAPROXY_DIGEST_PREFIX,
   haproxyConfigDigest,
   readLiveHaproxyDigest,
 } from '../../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../../proxy/haproxy/runtime.ts';
+import { proxyPathsOf } from '../../../proxy/paths.ts';
 import { driverSocketPath } from '../../../volumes/driver.ts';
 import type { ConsulSource } from '../checks/consul.ts';
 import type { DockerSource } from '../checks/docker.ts';
 import type { PeerSource } from '../checks/peers.ts';
 import type { CaddySource, HaproxySource } from '../checks/proxies.ts';
 import type { NodeCheckDeps } from './deps.ts';
-import { readDockerDisk } from './disk.ts';
 
 type Deps = Pick<NodeCheckDeps, 'config' | 'engine'>;
 

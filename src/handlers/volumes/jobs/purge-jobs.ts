@@ -7,8 +7,8 @@ import type { Kv } from '../../../consul/kv.ts';
 import { parseRetention } from '../../../lib/durations.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
-import type { JobKind, ScheduledJob } from '../../../peer/scheduler.ts';
 import type { Purger, PurgeTimes } from '../../../volumes/purge.ts';
+import type { JobKind, ScheduledJob } from '../../job.ts';
 
 export interface PurgeJobDeps {
   node: string;

@@ -5,9 +5,9 @@ import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
-import type { JobKind } from '../../../peer/scheduler.ts';
 import type { ReplicationState, ReplicationStates } from '../../../volumes/replicas.ts';
 import type { Mandate } from '../../../volumes/transfer/send.ts';
+import type { JobKind } from '../../job.ts';
 
 /** A volume that this node periodically replicates to another node. */
 export interface VolumeToReplicate {

@@ -1,9 +1,9 @@
 import { snapshotIntervalMs, volumesWrittenOn } from '../../../app/definition/schedules.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import type { JobKind } from '../../../peer/scheduler.ts';
 import { newestSnapshotOf } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
+import type { JobKind } from '../../job.ts';
 
 /** A volume that this node snapshots periodically. */
 interface VolumeToSnapshot {

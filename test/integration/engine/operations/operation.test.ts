@@ -7,11 +7,10 @@ import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DestroyRequest__Output } from '../../../../src/generated/covey/v1/DestroyRequest.ts';
 import { obtainRelease } from '../../../../src/handlers/apps/deploy/obtain.ts';
 import { destroyHandler } from '../../../../src/handlers/apps/destroy.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { mortalCoordinator } from '../../handlers/mortal-coordinator.ts';
 
@@ -52,7 +51,7 @@ function cluster(crash: () => void = () => undefined) {
       directories.delete(node);
     },
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n3',
     logger: createLogger({ level: 'silent' }),
     kv: coordinator.kv,
@@ -62,7 +61,7 @@ function cluster(crash: () => void = () => undefined) {
     peer: fakePeers(),
     bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
-  } as unknown as Deps;
+  });
   const operation = (kind: 'deploy' | 'recover', body: (operation: AppOperation) => Promise<void>) =>
     runOperation(
       deps,
@@ -150,7 +149,7 @@ describe('destroying an app whose master is down', () => {
   /** Destroys the app, whose master is n1, while the `live` nodes are alive. */
   async function runDestroy(live: string[], lost: boolean): Promise<void> {
     await kv.put(`app/${name}`, JSON.stringify({ repo_url: fetch.repo, branch: 'master', master: 'n1' }));
-    const deps = {
+    const deps = fakeContext({
       node: 'n2',
       logger: createLogger({ level: 'silent' }),
       kv,
@@ -161,13 +160,12 @@ describe('destroying an app whose master is down', () => {
           address: '',
           state: live.includes(node) ? 'alive' : 'failed',
         })),
-      appKeyPrefixes: APP_KEY_PREFIXES,
       performerFor: () => ({ run: async () => ({}) }),
       peer: fakePeers(),
       bounds: { acknowledge: 1_000, undo: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },
-    } as unknown as Deps;
+    });
     const request = { repo: fetch.repo, branch: 'master', requestId: '', wait: false, lost };
     const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
     for await (const _ of destroyHandler(deps)(request as DestroyRequest__Output, call));

@@ -6,10 +6,10 @@ import { newJournalEntry, readJournal } from '../../../../src/engine/journal.ts'
 import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'foo_master.12345';
@@ -80,7 +80,7 @@ async function runNextOperation(
     address: '',
     state: departed.includes(name) ? 'left' : dead.includes(name) ? 'failed' : 'alive',
   }));
-  const deps = {
+  const deps = fakeContext({
     node: 'n3',
     logger: createLogger({ level: 'silent' }),
     kv,
@@ -91,7 +91,7 @@ async function runNextOperation(
     bounds: { undo: 1_000, acknowledge: 1_000, hold: 100, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },
-  } as unknown as Deps;
+  });
   const requester = { requestId: 'next', by: 'alice' };
   const request = { app: APP, kind, ...requester, isMasterLost, signal };
   const ended = runOperation(

@@ -5,6 +5,7 @@ import { connectToPeer } from '../../../../src/rpc/connection.ts';
 import type { Caller, RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
+import { ACCESS_RULES } from '../../../support/access-rules.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { foreignApps, limits, ownApp, records } from '../../../support/tenants.ts';
@@ -40,6 +41,7 @@ async function exec(
   const guarded = guardClusterHandlers({ Exec } as RpcHandlers['Cluster'], {
     kv,
     memory,
+    rules: ACCESS_RULES,
     methods: clusterMethods,
   });
   const asTenant: typeof Exec = (requests, { signal }) => guarded.Exec(requests, { signal, caller });

@@ -7,11 +7,11 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { DestroyRequest__Output } from '../../../../src/generated/covey/v1/DestroyRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { destroyHandler } from '../../../../src/handlers/apps/destroy.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import type { CallContext, RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { createPeerClients } from '../../../../src/rpc/peer-client.ts';
+import { fakeContext, type TestContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { logger, startServer } from '../../peer/support.ts';
 
@@ -21,11 +21,11 @@ const call: CallContext = { signal: new AbortController().signal, caller: { name
 const common = { repo, branch: 'main', requestId: '', planOnly: true, wait: false };
 
 const OPERATIONS = {
-  'a manual failover': (deps: Deps) => {
+  'a manual failover': (deps: TestContext) => {
     const request = { ...common, master: 'n2', slave: '', fromReplica: true };
     return deployHandler(deps)(request as DeployRequest__Output, call);
   },
-  'destroy --lost': (deps: Deps) =>
+  'destroy --lost': (deps: TestContext) =>
     destroyHandler(deps)({ ...common, lost: true } as DestroyRequest__Output, call),
 };
 
@@ -52,7 +52,7 @@ describe.each(Object.entries(OPERATIONS))('%s, if Consul reports the master as f
     kv.write(`app/${app}`, JSON.stringify({ ...record, ...(movesLate && { master: 'n3' }) }));
     let isLocked = false;
     const firstStep = new CoveyError('failed', 'The test ends at the first step.');
-    const deps = {
+    const deps = fakeContext({
       node: 'n2',
       logger,
       kv,
@@ -72,7 +72,7 @@ describe.each(Object.entries(OPERATIONS))('%s, if Consul reports the master as f
         address: async (node) => (node === 'n1' ? '127.0.0.1' : undefined),
       }),
       performerFor: () => ({ run: () => Promise.reject(firstStep), undo: async () => undefined }),
-    } as unknown as Deps;
+    });
     const result = await Array.fromAsync(operation(deps)).then(
       () => 'allowed',
       (error: CoveyError) => (error.message.includes(firstStep.message) ? 'allowed' : error),

@@ -9,15 +9,14 @@ import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { MigrateRequest__Output } from '../../../../src/generated/covey/v1/MigrateRequest.ts';
 import { migrateHandler } from '../../../../src/handlers/apps/migrate.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { openVolumeStore, type VolumeStore } from '../../../../src/volumes/store.ts';
 import type { TestConsul } from '../../../support/consul.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import type { StepFakes } from '../../../support/steps.ts';
-import { actionsWith } from '../../../support/steps.ts';
+import { actionsWith, type StepFakes } from '../../../support/steps.ts';
 import { mortalCoordinator } from '../mortal-coordinator.ts';
 
 export const PROD = 'shop_prod.ddb14';
@@ -189,7 +188,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
       },
     };
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n3',
     logger: createLogger({ level: 'silent' }),
     kv: coordinator.kv,
@@ -207,7 +206,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
         await coordinator.reach(point);
       },
     },
-  } as unknown as Deps;
+  });
   const defaults = {
     source: name(PROD),
     target: name(QUALIF),

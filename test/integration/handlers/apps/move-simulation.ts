@@ -14,13 +14,13 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { Random } from '../../../../src/gossip/gossip.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { removeLeftovers } from '../../../../src/handlers/apps/leftovers.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { restoreSnapshotsHandler } from '../../../../src/handlers/volumes/restore.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { asCoveyError, CoveyError } from '../../../../src/lib/errors.ts';
 import { readIfExists } from '../../../../src/lib/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { queryStartPreconditions } from '../../../../src/peer/reconcile/inspect.ts';
+import { fakeContext, type TestContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { mortalCoordinator } from '../mortal-coordinator.ts';
@@ -143,7 +143,7 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
   }
 
   /** Creates the dependencies of a peer that becomes the current coordinator. */
-  function newCoordinator(node: Node): Deps {
+  function newCoordinator(node: Node): TestContext {
     const own = mortalCoordinator(kv);
     coordinator = own;
     const acquire: AcquireLock = async (key) => {
@@ -163,7 +163,7 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
       undo: ({ id, node: on, action }, result, { signal: until }) =>
         callNode(on, `undo ${id}`, { action, undo: { result }, by: node, fence }, until),
     });
-    return {
+    return fakeContext({
       node,
       logger: createLogger({ level: 'silent' }),
       kv: { ...own.kv, transaction },
@@ -190,7 +190,7 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
       bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async (point: string) => void (await onEvent(point)) },
-    } as unknown as Deps;
+    });
   }
 
   /**

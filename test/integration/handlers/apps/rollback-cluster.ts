@@ -8,7 +8,6 @@ import type { Container } from '../../../../src/docker/engine.ts';
 import { listArchivedReleases } from '../../../../src/docker/release-cleanup.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
@@ -16,11 +15,10 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { pathExists, readIfExists } from '../../../../src/lib/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { listReleaseDirs } from '../../../../src/lib/release-dirs.ts';
-import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { consul, kv } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import type { StepFakes } from '../../../support/steps.ts';
-import { actionsWith } from '../../../support/steps.ts';
+import { actionsWith, type StepFakes } from '../../../support/steps.ts';
 import { store } from '../../../support/store-fixture.ts';
 import { mortalCoordinator } from '../mortal-coordinator.ts';
 
@@ -198,13 +196,12 @@ export function cluster() {
       await actions.undo(action, result, options);
     },
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n3',
     logger: createLogger({ level: 'silent' }),
     kv: coordinator.kv,
     acquire: createLocks(consul.client).acquire,
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, address: '', state: 'alive' })),
-    appKeyPrefixes: APP_KEY_PREFIXES,
     performerFor: () => performer,
     peer: fakePeers({
       Hello: async () => ({ architecture: NODE_ARCHITECTURE }),
@@ -222,6 +219,6 @@ export function cluster() {
     bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: coordinator.reach },
-  } as unknown as Deps;
+  });
   return { world, life: coordinator.life, deps, full };
 }

@@ -18,12 +18,12 @@ import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/b
 import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
 import { clusterTag, createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { generateSecretKey, type SecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
 import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { disk } from '../../../support/disk-fixture.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';
@@ -107,7 +107,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
     undo: ({ node, action }, result, { signal: until }) =>
       of(node).perform({ action, undo: { result }, by: 'n1', fence: own, signal: until }),
   });
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     logger: createLogger({ level: 'silent' }),
     kv,
@@ -152,7 +152,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
     bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },
-  } as unknown as Deps;
+  });
   const url = join(home, 'repository');
   await mkdir(url);
 

@@ -10,12 +10,12 @@ import {
 import { createClusterBackups } from '../../../../src/handlers/backups/contents/cluster-data.ts';
 import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { generateSecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
 import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { installRestic } from '../../../support/restic.ts';
 import { MEMORY } from './backup-cluster.ts';
@@ -70,7 +70,7 @@ async function cluster(url: string, more: object = {}) {
     adopt: false,
   };
   await where.set({ url, ...change, ...more }, 'root', signal);
-  const deps = { kv, vault, backups, logger: createLogger({ level: 'silent' }) } as unknown as Deps;
+  const deps = fakeContext({ kv, vault, backups, logger: createLogger({ level: 'silent' }) });
   const defaults = { at: '', id: '', overwrite: false, planOnly: false };
   return {
     kv,

@@ -1,15 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, vi } from 'vitest';
 import { projectOf } from '../../../../src/app/identity.ts';
+import type { Kv } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import { createDockerEngine, type Engine } from '../../../../src/docker/engine.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
-import type { NodeDeps } from '../../../../src/handlers/nodes/node.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import { connectToPeer, type PeerConnection } from '../../../../src/rpc/connection.ts';
 import { createPeerClients, type PeerClients } from '../../../../src/rpc/peer-client.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
+import type { TestContext } from '../../../support/context.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import {
   createCertificates,
@@ -92,7 +92,7 @@ export function createRecords(): {
    * @param webNodes the nodes that run the service "web"
    */
   set(master: NodeName | undefined, webNodes?: NodeName[]): void;
-  kv: NodeDeps['kv'] & Deps['kv'];
+  kv: Kv;
 } {
   const records = new Map<string, string>();
   let index = 1;
@@ -119,7 +119,7 @@ export function createRecords(): {
           await Promise.race([next, aborted]);
         }
       },
-    } as unknown as NodeDeps['kv'] & Deps['kv'],
+    } as unknown as Kv,
   };
 }
 
@@ -187,7 +187,7 @@ export function createStallableNetwork() {
  * failed.
  */
 export const fakeMembers =
-  (failed: readonly string[] = []): Deps['members'] =>
+  (failed: readonly string[] = []): TestContext['members'] =>
   async () =>
     NODES.map((name) => ({
       name,

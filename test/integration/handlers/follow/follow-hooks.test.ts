@@ -6,13 +6,13 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { type Follow, parseFollow } from '../../../../src/app/follow.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { followHandler } from '../../../../src/handlers/follow/follow.ts';
 import { createGitWebhookHandler } from '../../../../src/handlers/follow/git-webhooks.ts';
 import { generateSecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
 import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { createWebUiServer } from '../../../../src/handlers/web-ui/server.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { cleanup, node1, start, useCertificates } from '../../peer/server-clients.ts';
 import { createTestUsers } from '../../rpc/tokens.ts';
@@ -51,7 +51,7 @@ async function startPeer() {
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'node1', kv, keys });
   const logger = createLogger({ level: 'silent' });
-  const deps = { node: 'node1', port: 7700, kv, vault, logger } as unknown as Deps;
+  const deps = fakeContext({ node: 'node1', port: 7700, kv, vault, logger });
   const storedFollow = (name: string): Follow | undefined => {
     const value = kv.entries.get(`covey/follow/${name}`)?.value;
     return value === undefined ? undefined : parseFollow(name, value);

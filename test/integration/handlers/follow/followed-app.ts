@@ -21,6 +21,7 @@ import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import type { RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
+import { ACCESS_RULES } from '../../../support/access-rules.ts';
 import { kv } from '../../../support/consul-fixture.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { pathOutsideStore } from '../../../support/store-fixture.ts';
@@ -65,6 +66,7 @@ export async function followedApp() {
     {
       kv,
       memory: fakeMemory({}),
+      rules: ACCESS_RULES,
       methods: clusterMethods,
     },
   );

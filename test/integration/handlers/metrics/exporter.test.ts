@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
-import { createPeerMonitoring } from '../../../../src/handlers/metrics/exporter.ts';
+import { startMetricsExporter } from '../../../../src/handlers/metrics/exporter.ts';
+import { createMetrics } from '../../../../src/handlers/metrics/metrics.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { createCleanup, logger } from '../../peer/support.ts';
@@ -9,7 +10,11 @@ const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
 test('a peer exports its gossip facts, and is ready once its proxies have applied the records', async () => {
-  const monitoring = createPeerMonitoring({
+  const stamp = { node: 'node1', incarnation: 1, version: 1, floor: 0, goneAt: 0 };
+  const entries = [{ key: 'serving', version: 1, value: '{"generation":7}' }];
+  const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', ct: { web: 'shop-web-1' } });
+  let hasApplied = false;
+  const server = await startMetricsExporter({
     config: {
       node: 'node1',
       metrics: { enabled: true, host: '127.0.0.1', port: 0 },
@@ -18,20 +23,16 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
       run: '/nonexistent',
     },
     tls: undefined,
-    version: '1.2.3',
+    registry: createMetrics('1.2.3').registry,
+    recognise: undefined,
     logger,
-  });
-  const stamp = { node: 'node1', incarnation: 1, version: 1, floor: 0, goneAt: 0 };
-  const entries = [{ key: 'serving', version: 1, value: '{"generation":7}' }];
-  const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', ct: { web: 'shop-web-1' } });
-  let hasApplied = false;
-  const server = await monitoring.serve({
     gossip: {
       states: () => new Map([['node1', { stamp, entries }]]),
       consulAnswers: () => true,
       publish: () => undefined,
     },
     memory: fakeMemory({}),
+    backupState: () => undefined,
     kv: fakeKv(),
     proxies: {
       view: () => ({ apps: [readApp('shop', record, 6)], maintenance: new Set(), members: [] }),
@@ -57,12 +58,6 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
 
 test('a peer exports failed backups and updates, and the members of a dead node', async () => {
   const metrics = { enabled: true, host: '127.0.0.1', port: 0 };
-  const monitoring = createPeerMonitoring({
-    config: { node: 'node1', metrics, insecure: false, state: '/nonexistent', run: '/nonexistent' },
-    tls: undefined,
-    version: '1.2.3',
-    logger,
-  });
   const record = (fields: object) =>
     JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', ...fields });
   const update = { schedule: '0 4 * * 1', timezone: 'UTC' };
@@ -98,11 +93,17 @@ test('a peer exports failed backups and updates, and the members of a dead node'
   });
   const kv = fakeKv();
   kv.write('covey/cron/shop', JSON.stringify({ ':update': { schedule: '', at: 1, error: 'update: 429' } }));
-  const server = await monitoring.serve({
+  const server = await startMetricsExporter({
+    config: { node: 'node1', metrics, insecure: false, state: '/nonexistent', run: '/nonexistent' },
+    tls: undefined,
+    registry: createMetrics('1.2.3').registry,
+    recognise: undefined,
+    logger,
     gossip: { states: () => new Map(), consulAnswers: () => true, publish: () => undefined },
     proxies: { view: memory.view, progress: () => ({ hasApplied: true, behindSince: undefined }) },
     server: { isServing: () => true },
     memory,
+    backupState: memory.backups,
     kv,
   });
   cleanup.add(server.close);

@@ -1,6 +1,6 @@
 import type { Config } from '../../../../src/config/schema.ts';
 import { createMetrics } from '../../../../src/handlers/metrics/metrics.ts';
-import type { ScrapeState } from '../../../../src/handlers/metrics/node-gauges.ts';
+import { registerNodeGauges, type ScrapeState } from '../../../../src/handlers/metrics/node-gauges.ts';
 import { serveMonitoring } from '../../../../src/handlers/metrics/server.ts';
 import type { Logger } from '../../../../src/lib/logger.ts';
 import type { AuthenticateCaller } from '../../../../src/rpc/handler.ts';
@@ -38,7 +38,8 @@ export async function startMetricsServer(
     logger = createRecordingLogger().logger,
     recognise,
   } = options;
-  const metrics = createMetrics('1.2.3', () => state);
+  const metrics = createMetrics('1.2.3');
+  registerNodeGauges(metrics.registry, () => state);
   const server = await serveMonitoring({
     config: { metrics: { enabled: true, host: '127.0.0.1', port: 0, ...options.metrics }, insecure },
     tls,

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createKv } from '../../../../src/consul/kv.ts';
 import { createConsulMembers, type Member } from '../../../../src/consul/members.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { forgetHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { createPeerClients } from '../../../../src/rpc/peer-client.ts';
 import { startConsul, type TestConsul, until } from '../../../support/consul.ts';
+import { fakeContext, type TestContext } from '../../../support/context.ts';
 import { createCleanup, startServer } from '../../peer/support.ts';
 
 const NAMES = ['node1', 'node2', 'node3', 'node4'];
@@ -48,20 +48,22 @@ function removalDeps(node: string) {
   const members = createConsulMembers(consulOf(node).client);
   return {
     members: () => members.list(),
-    membership: { remove: members.forceLeave } as Deps['membership'],
+    membership: { remove: members.forceLeave } as TestContext['membership'],
   };
 }
 
 const removeAt = (node: string) =>
-  removeNodeHandler({
-    ...removalDeps(node),
-    node,
-    kv: createKv(consulOf(node).client),
-    logger: createLogger({ level: 'silent' }),
-    peer: (other: string) =>
-      createPeerClients({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' })(other),
-    bounds: { acknowledge: 15_000 },
-  } as unknown as Deps)({ node: 'node4' }, call);
+  removeNodeHandler(
+    fakeContext({
+      ...removalDeps(node),
+      node,
+      kv: createKv(consulOf(node).client),
+      logger: createLogger({ level: 'silent' }),
+      peer: (other: string) =>
+        createPeerClients({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' })(other),
+      bounds: { acknowledge: 15_000 },
+    }),
+  )({ node: 'node4' }, call);
 
 it('removes a departed node from every member list, even if the agents have synchronized since it left', async () => {
   await createConsulMembers(consulOf('node4').client).leave();

@@ -7,9 +7,9 @@ import { type AppOperation, runOperation } from '../../../../src/engine/operatio
 import type { OperationRequest } from '../../../../src/engine/operations/request.ts';
 import type { Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { consul, kv } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { mortalCoordinator } from '../mortal-coordinator.ts';
 import {
   APP,
@@ -58,7 +58,7 @@ function cluster() {
         : kv.get(key, options),
   };
   const depsOf = (node: string) =>
-    ({
+    fakeContext({
       node,
       logger,
       kv: flakyKv,
@@ -68,7 +68,7 @@ function cluster() {
       bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },
-    }) as unknown as Deps;
+    });
   const run = (
     overrides: Partial<OperationRequest>,
     body: (operation: AppOperation) => Promise<void>,

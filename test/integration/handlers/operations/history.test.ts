@@ -3,10 +3,10 @@ import { type PastOperation, withOperation } from '../../../../src/app/history.t
 import { APP_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
 import { removeOldHistories, updateHistory } from '../../../../src/engine/operations/log.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { maintenanceHandler } from '../../../../src/handlers/maintenance/maintenance.ts';
 import { historyHandler } from '../../../../src/handlers/operations/history.ts';
 import { consul, kv } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import {
   APP,
   finishedDeploy,
@@ -61,7 +61,7 @@ describe('the stored history', () => {
 
   it('records turning maintenance on and off, but not a call that changes nothing', async () => {
     await storeAppOnN1();
-    const set = maintenanceHandler({ kv, logger, node: 'n1' } as unknown as Deps);
+    const set = maintenanceHandler(fakeContext({ kv, logger, node: 'n1' }));
     const call = { signal, caller: { name: 'bob', role: 'operator' } } as const;
     for (const on of [false, true, true, false]) await set({ app: APP, on }, call);
     expect(await readHistory()).toMatchObject([

@@ -12,7 +12,6 @@ import { type ClusterView, readApps } from '../../../../src/cluster/view.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import { createGit } from '../../../../src/git/git.ts';
 import { createPushedRepositories } from '../../../../src/git/pushed-repositories.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { pushedHandler, pushHandler } from '../../../../src/handlers/push/push.ts';
 import { createPushedCommits } from '../../../../src/handlers/push/pushed-commits.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
@@ -22,6 +21,7 @@ import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import type { RpcHandlers } from '../../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { kv, useConsul } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { cliPath } from '../../cli/run-cli.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../../peer/support.ts';
 
@@ -131,14 +131,14 @@ export async function startPushCluster() {
     const deps = { node: name, kv, logger, pushed: pushed.here, members: async () => members };
     const handlers = {
       Cluster: {
-        Push: pushHandler(deps as unknown as Deps),
+        Push: pushHandler(fakeContext(deps)),
         Apps: async () => ({ apps: [] }),
         Deploy: async function* (request: (typeof deployed)[number]) {
           deployed.push(request);
           yield { outcome: { app: identify(request.repo, request.branch).name, deployId: 'id' } };
         },
       },
-      Peer: { Pushed: pushedHandler(deps as unknown as Deps) },
+      Peer: { Pushed: pushedHandler(fakeContext(deps)) },
     };
     const config = { listen: { host: addresses[name] ?? '', port }, insecure: false };
     const server = await startServer(tls, handlers, { config });

@@ -15,17 +15,16 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { createGit } from '../../../../src/git/git.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { createTenantNetworks } from '../../../../src/handlers/tenants/networks.ts';
 import { createNodeTenants } from '../../../../src/handlers/tenants/node-tenants.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { buildx, dockerTools, linkTenantPlugins, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import type { StepFakes } from '../../../support/steps.ts';
-import { actionsWith } from '../../../support/steps.ts';
+import { actionsWith, type StepFakes } from '../../../support/steps.ts';
 import { pathOutsideStore, store, useStore } from '../../../support/store-fixture.ts';
 
 useStore();
@@ -133,7 +132,7 @@ function openNode(gitConfig: string) {
     },
     undo: async ({ action }, result, options) => actions.undo(action, result, actionOptions(options.signal)),
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     kv,
     logger,
@@ -149,7 +148,7 @@ function openNode(gitConfig: string) {
     peer: fakePeers(),
     faults: { reach: async () => undefined },
     bounds: { undo: 60_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
-  } as unknown as Deps;
+  });
   return {
     record: async () => (await loadRecords(kv, signal)).readable[0]?.record,
     /** Deploys the app, and returns the kinds of the steps that ran. */

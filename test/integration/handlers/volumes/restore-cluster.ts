@@ -10,7 +10,6 @@ import type { CloneRequest__Output } from '../../../../src/generated/covey/v1/Cl
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import type { SnapshotRequest__Output } from '../../../../src/generated/covey/v1/SnapshotRequest.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import {
   cloneHandler,
   restoreSnapshotsHandler,
@@ -20,9 +19,9 @@ import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../../support/consul-fixture.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import type { StepFakes } from '../../../support/steps.ts';
-import { actionsWith } from '../../../support/steps.ts';
+import { actionsWith, type StepFakes } from '../../../support/steps.ts';
 import { store, useStore } from '../../../support/store-fixture.ts';
 import { mortalCoordinator } from '../mortal-coordinator.ts';
 
@@ -110,7 +109,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
       return actions.undo(action, result, options(signal));
     },
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n3',
     logger: createLogger({ level: 'silent' }),
     kv: coordinator.kv,
@@ -140,7 +139,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
         await coordinator.reach(point);
       },
     },
-  } as unknown as Deps;
+  });
   const selection = { volumes: [], at: '', snapshots: [], to: '', fromBackup: false, master: '' };
   const defaults = { app: APP, ...selection, wait: false, planOnly: false };
   return {

@@ -1,8 +1,9 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import type { NodeGossip } from '../../../../src/cluster/node-gossip.ts';
 import type { ConsulMembers, Member } from '../../../../src/consul/members.ts';
-import { gossipHandler } from '../../../../src/handlers/nodes/node.ts';
+import { gossipHandler } from '../../../../src/handlers/nodes/gossip-handler.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createNodeGossip, type NodeGossip } from '../../../../src/peer/gossip/gossip.ts';
+import { createNodeGossip } from '../../../../src/peer/gossip/gossip.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import { peerMethods } from '../../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';

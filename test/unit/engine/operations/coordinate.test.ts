@@ -6,8 +6,7 @@ import {
 } from '../../../../src/engine/operations/coordinate.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
-import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const { signal } = new AbortController();
@@ -16,7 +15,7 @@ const step = (kind: 'commit' | 'acknowledge') => ({ id: kind, action: { kind } }
 
 /** A coordinator for "shop" whose commit Consul rejects. Only node1 serves the new generation. */
 function coordinator() {
-  const deps = {
+  const deps = fakeContext({
     faults: { reach: async () => undefined },
     bounds: { acknowledge: 1_000 },
     kv: { transaction: async () => ({ ok: false, failures: [] }) },
@@ -27,7 +26,7 @@ function coordinator() {
         return { error: node === 'node2' ? 'the port 25 is taken' : '' };
       },
     }),
-  } as unknown as Deps;
+  });
   const context = {
     app: 'shop',
     lock: { guard: {}, signal },
@@ -58,7 +57,7 @@ it('the acknowledge step names the nodes that do not serve the generation, with 
 
 it("a commit without a record change requires that the record's index is unchanged", async () => {
   const asked: unknown[] = [];
-  const deps = {
+  const deps = fakeContext({
     faults: { reach: async () => undefined },
     kv: {
       transaction: async (ops: unknown[]) => {
@@ -66,7 +65,7 @@ it("a commit without a record change requires that the record's index is unchang
         return { ok: true, indexes: new Map() };
       },
     },
-  } as unknown as Deps;
+  });
   const context = {
     app: 'shop',
     lock: { guard: 'guard', signal },
@@ -82,7 +81,7 @@ it("a commit without a record change requires that the record's index is unchang
 
 it('a record and its releases are written, or deleted, in one transaction', async () => {
   const asked: unknown[] = [];
-  const deps = {
+  const deps = fakeContext({
     faults: { reach: async () => undefined },
     kv: {
       transaction: async (ops: { op: string; key: string }[]) => {
@@ -90,8 +89,7 @@ it('a record and its releases are written, or deleted, in one transaction', asyn
         return { ok: true, indexes: new Map([['app/shop', 8]]) };
       },
     },
-    appKeyPrefixes: APP_KEY_PREFIXES,
-  } as unknown as Deps;
+  });
   const results = new Map<string, unknown>([['snapshot@node1', { snapshots: { db: 'db@1' } }]]);
   const record = parseRecord('shop', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1' }));
   const release = {
@@ -143,7 +141,7 @@ function delegatingCoordinator() {
     run: async ({ action }) => void did.push(action),
     undo: async () => undefined,
   };
-  const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
+  const deps = fakeContext({ faults: { reach: async () => undefined } });
   const subject = createCoordinator(deps, { app: 'shop', performer } as unknown as CoordinatedOperation);
   return { did, run: subject.performer.run };
 }
@@ -181,7 +179,7 @@ it("a restore maps the source app's snapshots to the target's volumes", async ()
  */
 function maintenanceCoordinator(value: string | undefined, failures: number[] = []) {
   const sentOps: unknown[] = [];
-  const deps = {
+  const deps = fakeContext({
     faults: { reach: async () => undefined },
     kv: {
       get: async () => (value === undefined ? undefined : { value, modifyIndex: 3 }),
@@ -192,7 +190,7 @@ function maintenanceCoordinator(value: string | undefined, failures: number[] = 
           : { ok: true, indexes: new Map() };
       },
     },
-  } as unknown as Deps;
+  });
   const context = {
     app: 'shop',
     lock: { guard: { op: 'guard' }, signal },
@@ -240,10 +238,10 @@ it('the unlock step logs a failure to release the lock, and succeeds', async () 
     logger: { warn: (text: string) => logged.push(text) },
   };
   const unlock = () => Promise.reject(new Error('no leader'));
-  const subject = createCoordinator(
-    deps as unknown as Deps,
-    { app: 'shop', unlock } as unknown as CoordinatedOperation,
-  );
+  const subject = createCoordinator(fakeContext(deps), {
+    app: 'shop',
+    unlock,
+  } as unknown as CoordinatedOperation);
   await subject.performer.run({ id: 'x', action: { kind: 'unlock', app: 'prod' } } as Step, options);
   expect(logged).toEqual([expect.stringContaining('no leader')]);
 });

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { formatHold, type Hold, type HoldState, parseHold } from '../../../../src/app/hold.ts';
 import { createRequestHold } from '../../../../src/engine/operations/hold.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const KEY = 'covey/hold/shop';
@@ -25,7 +25,7 @@ function cluster(
   const warnings: string[] = [];
   let stored = before && formatHold(before);
   const state = () => (stored === undefined ? 'record' : (parseHold(stored)?.state ?? 'record'));
-  const deps = {
+  const deps = fakeContext({
     bounds: { acknowledge: 60, hold: 20 },
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' })),
     kv: {
@@ -49,7 +49,7 @@ function cluster(
         return { error: response };
       },
     }),
-  } as unknown as Deps;
+  });
   const lock = { guard: { op: 'check', key: 'lock' } } as unknown as Parameters<
     typeof createRequestHold
   >[1]['lock'];

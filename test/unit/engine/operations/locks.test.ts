@@ -1,13 +1,13 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { acquireOperationLocks } from '../../../../src/engine/operations/locks.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
+import { fakeContext } from '../../../support/context.ts';
 
 afterEach(() => vi.useRealTimers());
 
 it("repeats the warning about a locked app before the client's idle timeout expires", async () => {
   vi.useFakeTimers();
   const free = Promise.withResolvers<void>();
-  const deps = {
+  const deps = fakeContext({
     node: 'node1',
     performerFor: () => ({}),
     acquire: async (_key: string, _value: unknown, { onWaiting }: { onWaiting(holder: object): void }) => {
@@ -15,7 +15,7 @@ it("repeats the warning about a locked app before the client's idle timeout expi
       await free.promise;
       return { fence: 1, signal: new AbortController().signal, release: async () => undefined };
     },
-  } as unknown as Deps;
+  });
   const warnings: (string | undefined)[] = [];
   const { signal } = new AbortController();
   const request = { app: 'shop', kind: 'deploy', requestId: 'q', by: 'ops', wait: true, signal } as const;

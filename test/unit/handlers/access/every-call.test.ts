@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { parseAccessData } from '../../../../src/access/authenticate.ts';
-import { ACCESS_RULES } from '../../../../src/access/rules.ts';
 import { makeToken } from '../../../../src/access/token.ts';
 import { guardClusterHandlers } from '../../../../src/handlers/access/guard.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
+import { ACCESS_RULES } from '../../../support/access-rules.ts';
 import { createCaCertificate } from '../../../support/ca-certificate.ts';
 import { clusterService, requestForApp } from '../../../support/messages.ts';
 import { callAs, foreignApps, guardedCluster, ownApp, records } from '../../../support/tenants.ts';
@@ -60,7 +60,9 @@ test('every call in the proto file has an access rule, and the guard rejects a c
   const methods = { ...clusterMethods, Invented: { requestStream: false, responseStream: false } };
   const { cluster } = guardedCluster();
   expect(() =>
-    guardClusterHandlers(cluster, { methods } as unknown as Parameters<typeof guardClusterHandlers>[1]),
+    guardClusterHandlers(cluster, { rules: ACCESS_RULES, methods } as unknown as Parameters<
+      typeof guardClusterHandlers
+    >[1]),
   ).toThrow('No access rule is defined for the call Invented.');
 });
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ACCESS_RULES, type ClusterCallName } from '../../../../src/access/rules.ts';
+import type { ClusterCallName } from '../../../../src/access/rules.ts';
+import { ACCESS_RULES } from '../../../support/access-rules.ts';
 import { clusterService, messagesOf, requestForApp } from '../../../support/messages.ts';
 import {
   callAs,

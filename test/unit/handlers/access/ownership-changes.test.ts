@@ -3,6 +3,7 @@ import type { Occurrence } from '../../../../src/generated/covey/v1/Occurrence.t
 import { guardClusterHandlers } from '../../../../src/handlers/access/guard.ts';
 import type { CallContext, RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
+import { ACCESS_RULES } from '../../../support/access-rules.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { mutableMemory } from '../../../support/mutable-memory.ts';
 import { limits, ownApp, records } from '../../../support/tenants.ts';
@@ -25,7 +26,12 @@ function changingCluster() {
   const setRecords = (now: Record<string, string>) =>
     memory.becomes({ nodes: [{ name: 'n1' }], records: now });
   const guardHandlers = (handlers: Partial<RpcHandlers['Cluster']>) =>
-    guardClusterHandlers(handlers as RpcHandlers['Cluster'], { kv, memory, methods: clusterMethods });
+    guardClusterHandlers(handlers as RpcHandlers['Cluster'], {
+      kv,
+      memory,
+      rules: ACCESS_RULES,
+      methods: clusterMethods,
+    });
   return { setRecords, guardHandlers };
 }
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { OperationEvent } from '../../../../src/engine/operations/log.ts';
 import { failOverAutomatically } from '../../../../src/handlers/apps/deploy/handler.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
 const record = (overrides: object) => ({
@@ -35,7 +35,7 @@ it.each<[string, object, string]>([
       released += 1;
     },
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'node2',
     logger: createLogger({ level: 'silent' }),
     acquire: async () => lock,
@@ -49,7 +49,7 @@ it.each<[string, object, string]>([
     },
     observer: { operation: ({ kind, phase }: OperationEvent) => events.push(`${kind} ${phase}`) },
     bounds: { undo: 1_000 },
-  } as unknown as Deps;
+  });
   const fence = { kind: 'fence', holder: 'node1', incarnation: 'x', counter: 1, notBefore: 0 } as const;
   await expect(
     failOverAutomatically(deps, { app: 'a', requestId: 'r', fence }, new AbortController().signal),

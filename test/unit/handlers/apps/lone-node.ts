@@ -1,9 +1,9 @@
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const EMPTY_SURVEY = {
@@ -69,7 +69,7 @@ export function loneNode(
   };
   const preemption = new AbortController();
   const { signal } = preemption;
-  const deps = {
+  const deps = fakeContext({
     node: 'n2',
     logger,
     kv: {
@@ -109,7 +109,7 @@ export function loneNode(
     deployRoot: '/deploy',
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
     observer: joinObservers([], logger),
-  } as unknown as Deps;
+  });
   return { deps, done, written };
 }
 

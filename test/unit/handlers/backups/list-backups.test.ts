@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { backupsHandler } from '../../../../src/handlers/backups/list-backups.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
@@ -16,11 +15,7 @@ const all = [backup('shop', 1), backup('blog', 2), backup('shop', 3), backup('bl
 const list = async (app: string) => all.filter((each) => app === '' || each.app === app);
 
 const idsAt = async (app: string, at: string) => {
-  const memory = { backups: () => undefined };
-  const reply = await backupsHandler({ backups: { list } as unknown as Deps['backups'], memory })(
-    { app, at },
-    call,
-  );
+  const reply = await backupsHandler({ backups: { list }, backupState: () => undefined })({ app, at }, call);
   return (reply.backups ?? []).map(({ id }) => id);
 };
 

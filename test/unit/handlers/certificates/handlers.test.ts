@@ -11,9 +11,9 @@ import {
   internalRootHandler,
   rootCertificateHandler,
 } from '../../../../src/handlers/certificates/handlers.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakeContext, type TestContext } from '../../../support/context.ts';
 
 const call: CallContext = { signal: new AbortController().signal, caller: { name: 'node2', role: 'peer' } };
 const siteCertificate = { issuer: 'local', host: 'a.lab', certificate: 'c', key: 'k', metadata: 'm' };
@@ -57,7 +57,7 @@ it("returns the cluster's root certificate once a node has published it", async 
     node: 'node1',
     since: 'then',
   };
-  const kv = (value?: string) => ({ get: async () => value && { value } }) as unknown as Deps['kv'];
+  const kv = (value?: string) => ({ get: async () => value && { value } }) as unknown as TestContext['kv'];
   expect(await rootCertificateHandler({ kv: kv(formatInternalRoot(published)) })({}, call)).toEqual(
     published,
   );
@@ -72,7 +72,7 @@ const step = { id: 'certificates@node2', node: 'node2', action: { kind: 'certifi
 
 /** Returns the coordinator's performer, which delegates the steps of node2 to `performer`. */
 function coordinator(performer: Partial<Performer>) {
-  const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
+  const deps = fakeContext({ faults: { reach: async () => undefined } });
   return createCoordinator(deps, { app: 'shop', performer } as unknown as CoordinatedOperation).performer;
 }
 

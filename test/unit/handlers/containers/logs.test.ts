@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { LogsRequest } from '../../../../src/generated/covey/v1/LogsRequest.ts';
 import { logsHandler } from '../../../../src/handlers/containers/logs.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' as const } };
@@ -16,7 +16,7 @@ const baseRecord = {
 /** Simulates an app whose master is each of these nodes in turn. Each node's log has one line. */
 function cluster(...masters: string[]) {
   const calls: [string, LogsRequest][] = [];
-  const deps = {
+  const deps = fakeContext({
     kv: {
       list: async () => {
         const record = { ...baseRecord, master: masters.shift() };
@@ -30,7 +30,7 @@ function cluster(...masters: string[]) {
         yield { container: node };
       },
     }),
-  } as unknown as Deps;
+  });
   return { calls, read: logsHandler(deps) };
 }
 

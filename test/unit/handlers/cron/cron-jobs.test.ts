@@ -6,7 +6,8 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { cronJobs, type RunScheduledUpdate } from '../../../../src/handlers/cron/cron-jobs.ts';
+import { cronJobs } from '../../../../src/handlers/cron/cron-jobs.ts';
+import type { RunScheduledUpdate } from '../../../../src/handlers/images/scheduled-update.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createKeyStore } from '../../../support/fake-kv.ts';
 

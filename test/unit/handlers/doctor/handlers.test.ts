@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { doctorHandler, nodeDoctorHandler } from '../../../../src/handlers/doctor/handlers.ts';
 import type { CheckResult } from '../../../../src/lib/check.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { TestContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
@@ -32,7 +32,7 @@ function cluster(
     }),
     bounds: { examine: 50 },
   };
-  return deps as unknown as Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & {
+  return deps as unknown as Pick<TestContext, 'node' | 'members' | 'peer' | 'bounds'> & {
     examine: () => Promise<CheckResult[]>;
   };
 }
@@ -81,7 +81,7 @@ it('checks this node even if Consul is unreachable', async () => {
 
 it('is cancelled when the caller cancels', async () => {
   const controller = new AbortController();
-  const running = doctorHandler({ ...cluster(), bounds: { examine: 60_000 } as Deps['bounds'] })(
+  const running = doctorHandler({ ...cluster(), bounds: { examine: 60_000 } as TestContext['bounds'] })(
     { node: 'n3', all: false },
     { ...call, signal: controller.signal },
   );

@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ClaimRecord } from '../../../../src/consul/claims.ts';
 import type { FiredEvent } from '../../../../src/generated/covey/v1/FiredEvent.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { eventHandler, eventsHandler } from '../../../../src/handlers/event-bridge/handlers.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createFeed } from '../../../support/feed.ts';
@@ -16,7 +15,7 @@ function setUp({ enabled = true, known = [] as ClaimRecord[] } = {}) {
   const records = createFeed<ClaimRecord[]>();
   const fired: [string, string][] = [];
   const log: { event?: string; caller?: string }[] = [];
-  const deps: Pick<Deps, 'node' | 'logger' | 'events'> = {
+  const deps: Parameters<typeof eventHandler>[0] = {
     node: 'n1',
     logger: createLogger({ level: 'info' }, { write: (line) => log.push(JSON.parse(line)) }),
     events: {

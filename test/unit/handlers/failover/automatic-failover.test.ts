@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { leasedAppsOf } from '../../../../src/cluster/node-lease.ts';
 import { readApp } from '../../../../src/cluster/view.ts';
 import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
@@ -8,7 +9,6 @@ import {
   runAutomaticFailovers,
   watchLeases,
 } from '../../../../src/handlers/failover/automatic-failover.ts';
-import { leasedAppsOf } from '../../../../src/lease/node-lease.ts';
 import { createLeaseObserver } from '../../../../src/lease/observer.ts';
 import { formatLease } from '../../../../src/lease/value.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

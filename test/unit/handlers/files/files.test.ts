@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FilesRequest__Output as FilesRequest } from '../../../../src/generated/covey/v1/FilesRequest.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { filesHandler, volumeFilesHandler } from '../../../../src/handlers/files/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { readVolumePath } from '../../../../src/volumes/read-path.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 
@@ -44,13 +44,12 @@ function cluster(state = 'alive') {
     view: () => viewOfRecords(new Map([[APP, record]])),
     deployRoot: root,
     store: {
-      snapshots: async () => [],
       volumePath: (name) => join(root, name),
       snapshotPath: (name) => join(root, name),
     },
   });
   const entry = { key: `app/${APP}`, value: JSON.stringify(record), modifyIndex: 1, createIndex: 1 };
-  const deps = {
+  const deps = fakeContext({
     members: async () => [{ name: 'n1', address: '', state }],
     kv: { list: async () => [entry] },
     peer: fakePeers({
@@ -64,7 +63,7 @@ function cluster(state = 'alive') {
       },
     },
     logger: createLogger({ level: 'info' }, { write: (line) => log.push(line) }),
-  } as unknown as Deps;
+  });
   const ask = (overrides: Partial<FilesRequest>) =>
     Array.fromAsync(
       filesHandler(deps)(

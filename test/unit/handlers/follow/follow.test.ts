@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { parseFollow } from '../../../../src/app/follow.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { FollowRequest__Output } from '../../../../src/generated/covey/v1/FollowRequest.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import {
   followAsDeclared,
   followHandler,
@@ -15,6 +14,7 @@ import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { appsHandler } from '../../../../src/handlers/status/apps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
@@ -33,7 +33,7 @@ function cluster() {
   const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv, keys });
-  const deps = { node: 'n1', port: 7700, kv, vault, logger } as unknown as Deps;
+  const deps = fakeContext({ node: 'n1', port: 7700, kv, vault, logger });
   const defaults = {
     app: 'shop',
     off: false,
@@ -159,7 +159,7 @@ it('the status and the app list report waiting and failed commits', async () => 
   const statusWith = async (waiting?: object) => {
     const memory = fakeMemory({ records: { shop: record }, follows: { shop: followWith(waiting) } });
     const { details = [] } = await statusFrom(memory);
-    const [app] = (await appsHandler({ memory })({}, call)).apps ?? [];
+    const [app] = (await appsHandler({ memory, follows: memory.follows })({}, call)).apps ?? [];
     const messages = (severity: string) =>
       details
         .filter((each) => each.kind === 'follow' && each.severity === severity)

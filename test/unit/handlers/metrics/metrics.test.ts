@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMetrics } from '../../../../src/handlers/metrics/metrics.ts';
-import type { ScrapeState } from '../../../../src/handlers/metrics/node-gauges.ts';
+import { registerNodeGauges, type ScrapeState } from '../../../../src/handlers/metrics/node-gauges.ts';
 import { emptyState, populatedState } from './scrape-states.ts';
 
 /** Returns the samples whose names have this prefix, in the Prometheus text format. */
@@ -9,7 +9,11 @@ async function scrape(metrics: ReturnType<typeof createMetrics>, prefix: string)
   return text.split('\n').filter((line) => line.startsWith(prefix));
 }
 
-const metricsFor = (readState: () => ScrapeState) => createMetrics('1.2.3', readState);
+function metricsFor(readState: () => ScrapeState) {
+  const metrics = createMetrics('1.2.3');
+  registerNodeGauges(metrics.registry, readState);
+  return metrics;
+}
 
 describe('the node gauges', () => {
   it.each([

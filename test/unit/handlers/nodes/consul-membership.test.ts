@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createMembership } from '../../../../src/handlers/volumes/departed-nodes.ts';
+import { createMembership } from '../../../../src/handlers/nodes/membership.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 

@@ -2,11 +2,11 @@ import { describe, expect, it, vi } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import { newJournalEntry } from '../../../../src/engine/journal.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { leaveHandler, nodeLeaveHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call: CallContext = {
@@ -81,7 +81,7 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
     },
     bounds: { acknowledge: 1_000 },
   };
-  return { deps: deps as unknown as Deps, did, warn };
+  return { deps: fakeContext(deps), did, warn };
 }
 
 describe('a live node', () => {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../../../src/consul/members.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { forgetHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const caller = { name: 'alice', role: 'operator' } as const;
@@ -47,7 +47,7 @@ function cluster(responses: Record<string, Responses>, localState: Member['state
     }),
     bounds: { acknowledge: 1_000 },
   };
-  const world = deps as unknown as Deps;
+  const world = fakeContext(deps);
   const remove = (context = call) => removeNodeHandler(world)({ node: 'node4' }, context);
   return { calls, remove, world };
 }

@@ -88,7 +88,7 @@ function start(quarantines: QuarantinedPart[] = [], appFindings: AppFinding[] = 
     doubt: () => null,
     onVolumes: () => undefined,
     tenants: () => [tenant],
-    checks: [
+    checks: () => [
       { name: 'well', hint: '', run: async () => okFinding('all is') },
       { name: 'disk', hint: '', run: async () => warningFinding('it is nearly full', 'make room') },
       { name: 'jobs', hint: '', run: async () => combineAppFindings(appFindings, 'none failed') },

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { lockKey, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { createProgressLog, stepsHandler } from '../../../../src/handlers/operations/progress-log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_main.11111';
@@ -91,14 +91,14 @@ test('streams the steps from the node that coordinates or coordinated the operat
     [`${OPERATIONS_PREFIX}${APP}`]: { operations: [{ ...past, outcome: 'done', pending: false }] },
     [lockKey(APP)]: { operation: 'deploy', node: 'n3', since: '2026-03-01T10:00:00Z', requestId: 'new' },
   };
-  const deps = {
+  const deps = fakeContext({
     kv: { get: async (key: string) => keys[key] && { value: JSON.stringify(keys[key]), session: 's' } },
     peer: fakePeers({
       async *Steps(node: string) {
         yield { warning: node };
       },
     }),
-  } as unknown as Deps;
+  });
   const stepsOf = (id: string) => Array.fromAsync(stepsHandler(deps)({ app: APP, id }, call));
   expect(await stepsOf('old')).toEqual([{ warning: 'n2' }]);
   expect(await stepsOf('new')).toEqual([{ warning: 'n3' }]);

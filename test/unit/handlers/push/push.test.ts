@@ -5,10 +5,10 @@ import { formatPushed, parsePushed } from '../../../../src/app/pushed.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { PushInput__Output as PushInput } from '../../../../src/generated/covey/v1/PushInput.ts';
 import type { PushStart__Output as PushStart } from '../../../../src/generated/covey/v1/PushStart.ts';
-import type { Deps, PushedHere } from '../../../../src/handlers/core.ts';
-import { pushHandler } from '../../../../src/handlers/push/push.ts';
+import { type PushedHere, pushHandler } from '../../../../src/handlers/push/push.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 
 const { name: APP, project } = identify('covey:shop', 'master');
@@ -39,13 +39,13 @@ function node(overrides: Partial<PushedHere> = {}) {
     { name: 'n1', address: '', state: 'alive', server: true },
     { name: 'n2', address: '', state: 'failed', server: true },
   ];
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     kv,
     pushed,
     members,
     logger: createLogger({ level: 'silent' }),
-  } as unknown as Deps;
+  });
   const say = (inputs: object[], caller = alice) => {
     async function* all() {
       yield* inputs as PushInput[];

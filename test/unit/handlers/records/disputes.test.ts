@@ -9,11 +9,10 @@ import { loadDestroyedRevision, restoreKnownRecord } from '../../../../src/engin
 import { recoverOperation } from '../../../../src/engine/operations/recover.ts';
 import type { Action, Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { recordsHandler, settleRecordsHandler } from '../../../../src/handlers/records/disputes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 
@@ -63,7 +62,7 @@ async function setUpConflicts({
     signal,
     release: async () => undefined,
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     logger,
     kv: withLastKnownRecords(said),
@@ -91,7 +90,6 @@ async function setUpConflicts({
     },
     bounds: { examine: 1_000 },
     fenceWithoutLock: async () => 1,
-    appKeyPrefixes: APP_KEY_PREFIXES,
     performerFor: () => ({
       run: async ({ node, action }: Step) => {
         const found = data[node];
@@ -111,7 +109,7 @@ async function setUpConflicts({
         };
       },
     }),
-  } as unknown as Deps;
+  });
   while ((await said.list('covey/known/')).length < 2) await new Promise(setImmediate);
   view = await look();
   return { said, deps, look, locked, done, lock: lock as unknown as Lock };
@@ -327,13 +325,13 @@ it('recovery drops a journal from an older backup even before a node has publish
     run: async () => undefined,
     undo: async ({ id }) => void undone.push(id),
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     logger,
     kv: withLastKnownRecords(said, () => remembered),
     bounds: { undo: 1_000 },
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
-  } as unknown as Deps;
+  });
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;
   const options = { app: 'shop', waitsForAllNodes: true, isMasterLost: false, onChange: () => undefined };
   await recoverOperation(deps, { ...options, lock, performer, logger });

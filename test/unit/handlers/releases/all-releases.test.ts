@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { releasesHandler } from '../../../../src/handlers/releases/releases.ts';
+import { fakeContext } from '../../../support/context.ts';
 
 test('lists the releases of all apps without querying a node, even if one list is unreadable', async () => {
   const text = JSON.stringify({
@@ -16,7 +16,7 @@ test('lists the releases of all apps without querying a node, even if one list i
   const past = { record: parseRecord('shop', text), images, ended: { at: 5, snapshots: {} } };
   const stored = { blog: formatReleases([{ ...past, ended: null }]), odd: '{', shop: formatReleases([past]) };
   const entries = Object.entries(stored).map(([app, value]) => ({ key: `covey/releases/${app}`, value }));
-  const deps = { kv: { list: async () => entries } } as unknown as Deps;
+  const deps = fakeContext({ kv: { list: async () => entries } });
   const { signal } = new AbortController();
   const reply = await releasesHandler(deps)(
     { app: '' },

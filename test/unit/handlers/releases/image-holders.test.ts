@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { locateImages, releasesHandler } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const { signal } = new AbortController();
@@ -20,7 +20,7 @@ function cluster(held: Record<string, string[] | undefined>, insecure = false) {
     'covey/releases/shop': formatReleases([past, { ...past, images: { node: 'n1', ids: {} } }]),
   };
   const entry = (key: string) => ({ key, value: stored[key] ?? '', modifyIndex: 1, createIndex: 1 });
-  const deps = {
+  const deps = fakeContext({
     insecure,
     bounds: { observe: 1_000 },
     kv: {
@@ -36,7 +36,7 @@ function cluster(held: Record<string, string[] | undefined>, insecure = false) {
         return { images: requested.filter((id) => here.includes(id)) };
       },
     }),
-  } as unknown as Deps;
+  });
   return { deps, asked };
 }
 

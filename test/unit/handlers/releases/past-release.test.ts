@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { PastRelease } from '../../../../src/app/releases.ts';
-import { formatReleases } from '../../../../src/app/releases.ts';
+import { formatReleases, type PastRelease } from '../../../../src/app/releases.ts';
 import {
   loadReleases,
   loadReleasesOrEmpty,
@@ -10,13 +9,13 @@ import {
 import { releasesAfter } from '../../../../src/engine/operations/change.ts';
 import type { StepResults } from '../../../../src/engine/results.ts';
 import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import {
   assertSnapshotsOnMaster,
   findRollbackTarget,
   releaseSnapshotChoices,
 } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const { signal } = new AbortController();
@@ -46,7 +45,7 @@ it('rejects a rollback with both --code-only and --data-only', () => {
   const request = { app: 'shop', codeOnly: true, dataOnly: true };
   const call = { signal, caller: { name: 'alice', role: 'operator' } };
   const args = [request, call] as unknown as Parameters<ReturnType<typeof rollbackHandler>>;
-  expect(() => rollbackHandler({} as Deps)(...args)).toThrow(
+  expect(() => rollbackHandler(fakeContext({}))(...args)).toThrow(
     '`--code-only` and `--data-only` cannot be used together.',
   );
 });
@@ -54,7 +53,7 @@ it('rejects a rollback with both --code-only and --data-only', () => {
 it('rejects a rollback to a snapshot that the master lacks, and names the nodes that have it', async () => {
   const choices = releaseSnapshotChoices(past, ['db']);
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
-  const deps = {
+  const deps = fakeContext({
     bounds: { observe: 1_000 },
     peer: fakePeers({
       Snapshots: async (node: string) => {
@@ -62,7 +61,7 @@ it('rejects a rollback to a snapshot that the master lacks, and names the nodes 
         return { snapshots };
       },
     }),
-  } as unknown as Deps;
+  });
   const options = { existing, target: past, choices, signal };
   await assertSnapshotsOnMaster(deps, { ...options, held: { snapshots }, live: ['n1'] });
   const lacks = 'n1, the master of shop, is missing snapshot db@2026-03-01T10:00:00.000000 of volume db';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { nodeRenderHandler, renderHandler } from '../../../../src/handlers/routes/render.ts';
 import type { ProxyFiles } from '../../../../src/proxy/texts.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
@@ -29,7 +29,7 @@ function cluster(records: Record<string, string>) {
       Render: async (node: string) => ({ node }),
     }),
   };
-  return renderHandler(deps as unknown as Deps);
+  return renderHandler(fakeContext(deps));
 }
 const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n2' });
 

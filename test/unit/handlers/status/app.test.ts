@@ -7,10 +7,10 @@ import {
 } from '../../../../src/app/keys.ts';
 import { readApps } from '../../../../src/cluster/view.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { appHandler } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { identities } from '../../../support/status.ts';
@@ -76,7 +76,7 @@ async function callApp(scenario: Scenario, name = NAME) {
     ),
     members: [],
   };
-  const deps = {
+  const deps = fakeContext({
     kv: { get: async (key: string) => find(key) },
     memory: { ...fakeMemory({ nodes }), view: () => view },
     peer: fakePeers({
@@ -85,7 +85,7 @@ async function callApp(scenario: Scenario, name = NAME) {
     }),
     problemTimes: createProblemTimes(),
     bounds: { observe: 1_000 },
-  } as unknown as Deps;
+  });
   const { signal } = new AbortController();
   return await appHandler(deps)({ app: name }, { signal, caller: { name: 'alice', role: 'operator' } });
 }

@@ -3,12 +3,12 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import type { ContainerStatus } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { assertStoppable } from '../../../../src/handlers/operations/on-master.ts';
 import { appHandler, appsHandler } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
@@ -151,11 +151,13 @@ describe('an app on several nodes', () => {
     const nodes = [node('n1'), node('n2', []), unreachable];
     const memory = fakeMemory({ nodes, records: { shop: record(['n1', 'n2', 'n3']) } });
     const { balanced } = await statusOf(nodes);
-    expect((await appsHandler({ memory })({}, call)).apps?.[0]?.balanced).toEqual(balanced);
+    expect((await appsHandler({ memory, follows: memory.follows })({}, call)).apps?.[0]?.balanced).toEqual(
+      balanced,
+    );
     const kv = { get: async () => undefined };
     const peer = fakePeers({ Snapshots: async () => ({}), Outdated: async () => ({ images: [] }) });
     const problemTimes = createProblemTimes();
-    const deps = { memory, problemTimes, kv, peer, bounds: { observe: 1_000 } } as unknown as Deps;
+    const deps = fakeContext({ memory, problemTimes, kv, peer, bounds: { observe: 1_000 } });
     const one = await appHandler(deps)({ app: 'shop' }, call);
     expect(one.app?.balanced).toEqual(balanced);
     expect(identities(one.details)).toEqual(['service-down shop n2 web', 'app-node-unreachable shop n3']);
@@ -166,7 +168,10 @@ describe('an app on several nodes', () => {
     const noReports = () => {
       throw new CoveyError('unavailable', 'n1 has not heard from Consul yet who the members are.');
     };
-    const reply = await appsHandler({ memory: { ...memory, nodes: noReports } })({}, call);
+    const reply = await appsHandler({ follows: () => new Map(), memory: { ...memory, nodes: noReports } })(
+      {},
+      call,
+    );
     expect(reply.apps?.[0]?.balanced?.map(({ state }) => state)).toEqual(['unknown', 'unknown']);
   });
 });
@@ -198,6 +203,7 @@ describe('a quorum service', () => {
     ]);
     expect(problems).toEqual([]);
     const { apps: rows = [] } = await appsHandler({
+      follows: () => new Map(),
       memory: fakeMemory({ nodes, records: { shop: postgres } }),
     })({}, call);
     expect(rows).toMatchObject([{ even: true, quorum: [{ service: 'db', members: 3, well: 3, needed: 2 }] }]);
@@ -215,7 +221,9 @@ describe('a quorum service', () => {
       nodes: [node('n1')],
       records: { shop: JSON.stringify({ ...rest, ...overrides }) },
     });
-    expect((await appsHandler({ memory })({}, call)).apps).toMatchObject([{ unreplicated: ['shop_cache'] }]);
+    expect((await appsHandler({ memory, follows: memory.follows })({}, call)).apps).toMatchObject([
+      { unreplicated: ['shop_cache'] },
+    ]);
   });
 
   it.each<[string, string, string[], boolean]>([

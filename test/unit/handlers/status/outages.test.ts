@@ -12,7 +12,9 @@ const call = { signal: new AbortController().signal } as CallContext;
 const statusOf = (cluster: MemoryState) => statusFrom(fakeMemory(cluster), 'n2');
 const problemsOf = async (cluster: MemoryState) => (await statusOf(cluster)).problems;
 const statesOf = async (cluster: MemoryState) =>
-  (await appsHandler({ memory: fakeMemory(cluster) })({}, call)).apps?.map(({ state }) => state);
+  (await appsHandler({ follows: () => new Map(), memory: fakeMemory(cluster) })({}, call)).apps?.map(
+    ({ state }) => state,
+  );
 
 const REPO = 'https://git.example.com/shop';
 const record = (fields: object = {}) =>

@@ -7,9 +7,9 @@ import type { Action } from '../../../../src/engine/plan.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
@@ -96,7 +96,7 @@ async function runDeploy(scenario: Scenario) {
     signal: new AbortController().signal,
     caller: { name: 'x', role: 'operator' as const, tenant },
   };
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     logger,
     deployRoot: '/deploy',
@@ -130,7 +130,7 @@ async function runDeploy(scenario: Scenario) {
     peer: fakePeers(),
     faults: { reach: async () => undefined },
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
-  } as unknown as Deps;
+  });
   const request = {
     repo: repoOf('bakery'),
     branch: 'master',

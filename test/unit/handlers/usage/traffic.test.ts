@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
 import type { TrafficReply__Output as NodeReply } from '../../../../src/generated/covey/v1/TrafficReply.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { nodeTrafficHandler, trafficHandler } from '../../../../src/handlers/usage/traffic.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
@@ -26,7 +26,7 @@ const past = (node: string, cpu: number[]) => ({ node, cpu, memoryMb: cpu, lagS:
 
 async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyError>, app = APP) {
   const record = JSON.stringify({ repo_url: 'https://h/shop', branch: 'main', master: 'n1' });
-  const deps = {
+  const deps = fakeContext({
     memory: fakeMemory({
       nodes: Object.keys(byNode).map((name) => ({ name })),
       members: [...Object.keys(byNode), 'dead'].map((name) => ({
@@ -46,7 +46,7 @@ async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyErro
       },
     }),
     bounds: { observe: 1_000 },
-  } as unknown as Deps;
+  });
   return trafficHandler(deps)({ app }, context);
 }
 

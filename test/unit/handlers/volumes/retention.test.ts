@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { queryRetention, retentionHandler } from '../../../../src/handlers/volumes/retention.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Purger } from '../../../../src/volumes/purge.ts';
+import type { TestContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const signal = new AbortController().signal;
@@ -63,7 +63,7 @@ it('queries the master and the slave, and reports an unreachable node in its row
         };
       },
     }),
-  } as unknown as Pick<Deps, 'peer' | 'bounds'>;
+  } as unknown as Pick<TestContext, 'peer' | 'bounds'>;
   expect(await queryRetention(deps, [app('shop')], 'shop', signal)).toEqual([
     { app: 'shop', volume: 'db', node: 'node1', pattern, snapshots: 1, remove: [], held: '' },
     {
@@ -84,7 +84,7 @@ it('also queries every node that has a per-node volume', async () => {
   const peer = fakePeers({
     Retention: async (node) => ({ retention: [{ app: 'shop', volume: 'db', node }] }),
   });
-  const deps = { bounds: { examine: 1_000 }, peer } as unknown as Pick<Deps, 'peer' | 'bounds'>;
+  const deps = { bounds: { examine: 1_000 }, peer } as unknown as Pick<TestContext, 'peer' | 'bounds'>;
   const balanced = { nodes: ['node1', 'node3'], services: ['db'], hosts: [], volumes: ['db'] };
   const shop = app('shop', { slave: null, volumes: [], balanced, schedules: [{ volume: 'db' }] });
   expect((await queryRetention(deps, [shop], '', signal)).map(({ node }) => node)).toEqual(balanced.nodes);

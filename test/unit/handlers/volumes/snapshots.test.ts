@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeSnapshotsReply } from '../../../../src/generated/covey/v1/NodeSnapshotsReply.ts';
-import type { Deps } from '../../../../src/handlers/core.ts';
-import type { NodeDeps } from '../../../../src/handlers/nodes/node.ts';
 import { nodeSnapshotsHandler, snapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
+import type { VolumeStore } from '../../../../src/volumes/store.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_master.ddb14';
@@ -17,7 +17,7 @@ const record = { repo_url: 'https://h/shop', branch: 'master', master: 'n1', vol
 /** Simulates n1 and n2, which send the given replies. n3 has failed, and n4 has left. */
 function cluster(replies: Record<string, NodeSnapshotsReply>, records: Record<string, string> = {}) {
   const queries: unknown[] = [];
-  const deps = {
+  const deps = fakeContext({
     members: async () => [
       { name: 'n1', address: '', state: 'alive' },
       { name: 'n2', address: '', state: 'alive' },
@@ -37,7 +37,7 @@ function cluster(replies: Record<string, NodeSnapshotsReply>, records: Record<st
       },
     }),
     bounds: { observe: 1_000 },
-  } as unknown as Deps;
+  });
   return { queries, list: (app: string, node = '') => snapshotsHandler(deps)({ app, node }, call) };
 }
 
@@ -104,7 +104,7 @@ it('a node lists the snapshots of the project and the requested volumes, unfinis
   const store = {
     snapshots: async () =>
       all.map((name) => ({ name, volume: name.split('@')[0], subvolume: { readonly: name !== NEW } })),
-  } as unknown as NodeDeps['store'];
+  } as unknown as VolumeStore;
   const engine = {
     hasImage: async (id: string) => id === 'here',
     pulledAs: async (id: string) => `postgres@${id}`,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Deps } from '../../../../src/handlers/core.ts';
 import { volumesHandler } from '../../../../src/handlers/volumes/volumes.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { node, onMaster, record } from '../volume-fixtures.ts';
 
@@ -13,7 +13,7 @@ describe('the Volumes call', () => {
       broken: '{',
     },
   });
-  const deps = { memory } as unknown as Deps;
+  const deps = fakeContext({ memory });
   const listVolumes = async (name: string) => {
     const call = {
       signal: new AbortController().signal,

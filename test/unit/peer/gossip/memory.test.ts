@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import type { NodeContact } from '../../../../src/cluster/node-gossip.ts';
 import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { NodeState } from '../../../../src/gossip/node-state.ts';
 import { createLeaseObserver } from '../../../../src/lease/observer.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import type { Fact, FactKind } from '../../../../src/observed/facts.ts';
-import type { NodeContact } from '../../../../src/peer/gossip/contacts.ts';
 import { createClusterMemory } from '../../../../src/peer/gossip/memory.ts';
 
 type Facts = { [K in FactKind]?: Fact<K> };
@@ -52,10 +52,8 @@ const make = (options: {
       toLocalTime: (name, _, at) => at - (options.ahead?.[name] ?? 0),
     },
     view: () => options.view,
-    backups: () => undefined,
     changed: createWatched<void>(undefined),
     signs: createLeaseObserver(() => 0),
-    follows: () => new Map(),
   });
 
 describe('a node', () => {

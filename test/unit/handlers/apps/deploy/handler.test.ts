@@ -8,8 +8,8 @@ import type { Progress } from '../../../../../src/generated/covey/v1/Progress.ts
 import type { RollbackRequest__Output } from '../../../../../src/generated/covey/v1/RollbackRequest.ts';
 import { deployHandler } from '../../../../../src/handlers/apps/deploy/handler.ts';
 import { rollbackHandler } from '../../../../../src/handlers/apps/rollback.ts';
-import type { Deps } from '../../../../../src/handlers/core.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' } } as const;
@@ -62,7 +62,7 @@ async function runDeploy(
     },
   };
   const logger = createLogger({ level: 'silent' });
-  const deps = {
+  const deps = fakeContext({
     node: 'n3',
     logger,
     deployRoot: '/deploy',
@@ -101,7 +101,7 @@ async function runDeploy(
     }),
     faults: { reach: async () => undefined },
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
-  } as unknown as Deps;
+  });
   const request = {
     repo: repoOf('bakery'),
     branch: 'master',

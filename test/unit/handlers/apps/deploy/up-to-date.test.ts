@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
 import { finishIfUpToDate } from '../../../../../src/handlers/apps/deploy/up-to-date.ts';
-import type { Deps } from '../../../../../src/handlers/core.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 
 const { signal } = new AbortController();
@@ -14,12 +14,12 @@ const image = { image: 'postgres:17', newest: 'sha256:a', running: 'sha256:a', o
  */
 async function checkImages(outdated: () => Promise<object[]>, requestId = 'r1') {
   const said: unknown[] = [];
-  const deps = {
+  const deps = fakeContext({
     kv: { get: async () => ({ value: JSON.stringify(record), modifyIndex: 7 }) },
     peer: fakePeers({
       Outdated: async () => ({ images: await outdated() }),
     }),
-  } as unknown as Deps;
+  });
   const operation = {
     app: 'shop',
     requestId,

@@ -1,12 +1,12 @@
-import { type ClusterView, type RecordedApp, recordedAppsIn } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
 import type { Engine } from '../docker/engine.ts';
+import { createLeaseKeeper, type LeaseKeeper, openLeaseFile, type RestartApp } from '../lease/keeper.ts';
+import { createLeaseObserver, type LeaseObserver } from '../lease/observer.ts';
+import { createAppStopper } from '../lease/stopping.ts';
 import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { createLeaseKeeper, type LeaseKeeper, openLeaseFile, type RestartApp } from './keeper.ts';
-import { createLeaseObserver, type LeaseObserver } from './observer.ts';
-import { createAppStopper } from './stopping.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn } from './view.ts';
 
 export interface NodeLease {
   keeper: LeaseKeeper;

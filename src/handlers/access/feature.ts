@@ -1,0 +1,56 @@
+import type { PublicUiHandlers } from '../../ui/request-handler.ts';
+import type { Core, Feature } from '../feature.ts';
+import { bindUserHandler } from './bindings.ts';
+import { createSignInEndpoints } from './login/login.ts';
+import { createLoginSessions, type LoginSessions } from './login/sessions.ts';
+import { type NodeAccess, startAccess } from './node-access.ts';
+import { USER_ACCESS_RULES } from './rules.ts';
+import { makeTokenHandler, removeTokenHandler, tokensHandler } from './tokens.ts';
+import { removeUserHandler, setUserHandler, usersHandler, whoAmIHandler } from './users.ts';
+
+export interface AccessFeature extends Feature {
+  /** Authenticates the callers of the gRPC server and the web UI. */
+  admission: Pick<NodeAccess, 'recognise' | 'takesTokens' | 'onRightsChanged'>;
+  /** The web UI's endpoints for single sign-on. */
+  signIn: PublicUiHandlers;
+  signOut: LoginSessions['end'];
+}
+
+/** Users, tokens and single sign-on. Waits briefly for Consul to return the current users. */
+export async function accessFeature({
+  config,
+  signal,
+  consul,
+  peers,
+  cluster,
+}: Core): Promise<AccessFeature> {
+  const { kv, logger } = cluster;
+  const access = await startAccess({ state: config.state, kv: consul.kv, logger, signal });
+  const tokenDeps = { kv, logger, authority: () => peers.tls?.ca ?? '' };
+  const sessions = createLoginSessions(tokenDeps);
+  return {
+    admission: {
+      recognise: access.recognise,
+      // With single sign-on, the first user arrives before any token exists.
+      takesTokens: () => config.login.issuer !== undefined || access.takesTokens(),
+      onRightsChanged: access.onRightsChanged,
+    },
+    signIn: createSignInEndpoints({ settings: config.login, access, sessions, logger }),
+    signOut: sessions.end,
+    rules: USER_ACCESS_RULES,
+    handlers: {
+      Cluster: {
+        WhoAmI: whoAmIHandler(cluster),
+        Users: usersHandler(cluster),
+        SetUser: setUserHandler(cluster),
+        RemoveUser: removeUserHandler(cluster),
+        BindUser: bindUserHandler(cluster),
+        Tokens: tokensHandler(cluster),
+        MakeToken: makeTokenHandler(tokenDeps),
+        RemoveToken: removeTokenHandler(cluster),
+      },
+    },
+    // The watches are already running. The task makes the shutdown wait for them.
+    tasks: { 'users and tokens': () => access.done },
+  };
+}

@@ -1,0 +1,12 @@
+import { type AccessRules, ADMINS_ONLY, ALL_STAFF, noApps } from '../../access/rules.ts';
+
+export const USER_ACCESS_RULES: AccessRules = {
+  WhoAmI: { does: 'view their own identity', staff: ALL_STAFF, tenant: noApps },
+  Users: { does: 'list users', staff: ADMINS_ONLY },
+  SetUser: { does: 'change users', staff: ADMINS_ONLY },
+  RemoveUser: { does: 'remove users', staff: ADMINS_ONLY },
+  BindUser: { does: 'bind users to accounts', staff: ADMINS_ONLY },
+  Tokens: { does: 'list tokens', staff: ADMINS_ONLY },
+  MakeToken: { does: 'create tokens', staff: ADMINS_ONLY },
+  RemoveToken: { does: 'revoke tokens', staff: ADMINS_ONLY },
+};

@@ -1,0 +1,29 @@
+import {
+  type AccessRules,
+  assertWithinLimits,
+  byRepository,
+  ownApp,
+  type TargetApp,
+  WRITERS,
+} from '../../access/rules.ts';
+import type { DeployRequest__Output as DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
+import type { MigrateRequest__Output as MigrateRequest } from '../../generated/covey/v1/MigrateRequest.ts';
+
+export const deployTargets = (request: DeployRequest): TargetApp[] =>
+  byRepository(request).map((app) => ({ ...app, mayBeNew: !request.fromReplica && !request.sameCommit }));
+
+export const migrateTargets = ({ source, target }: MigrateRequest): TargetApp[] => {
+  const empty = { name: '', repo: '', branch: '' };
+  return [source ?? empty, target ?? empty];
+};
+
+export const APP_ACCESS_RULES: AccessRules = {
+  Deploy: {
+    does: 'deploy apps',
+    staff: WRITERS,
+    tenant: { about: deployTargets, within: assertWithinLimits },
+  },
+  Destroy: { does: 'destroy apps', staff: WRITERS, tenant: { about: byRepository } },
+  Rollback: { does: 'roll back apps', staff: WRITERS, tenant: ownApp },
+  Migrate: { does: 'migrate data', staff: WRITERS, tenant: { about: migrateTargets } },
+};

@@ -1,0 +1,82 @@
+import { projectOf } from '../../app/identity.ts';
+import { parseMoment } from '../../app/moment.ts';
+import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { VolumeEntry } from '../../volumes/read-path.ts';
+import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
+import type { DeployDeps } from '../apps/deploy/stages.ts';
+import { type AppBackup, appBackupsOf } from './backup.ts';
+import type { ClusterBackups } from './contents/cluster-data.ts';
+import type { Restic } from './restic/restic.ts';
+import { type BackupStore, clusterTag } from './store/store.ts';
+
+/** Access to the backups in the store, from any node. */
+export interface BackupCatalog extends Pick<BackupStore, 'find' | 'set'> {
+  /** Returns the backups of an app, or of all apps if `app` is empty, oldest first. */
+  list(app: string, signal: AbortSignal): Promise<AppBackup[]>;
+  /** Reads a path of a backup. The path starts with the full name of a volume. */
+  look(id: string, path: string, signal: AbortSignal): AsyncIterable<VolumeEntry | Buffer>;
+  /** The backups of the data that exists only in Consul. */
+  own: ClusterBackups;
+}
+
+/** The dependencies of the backup operations that any node can coordinate. */
+export interface BackupDeps extends DeployDeps {
+  backups: BackupCatalog;
+}
+
+export function createBackupCatalog(
+  backupStore: BackupStore,
+  restic: Restic,
+  own: ClusterBackups,
+): BackupCatalog {
+  return {
+    find: backupStore.find,
+    set: backupStore.set,
+    own,
+    list: async (app, signal) => {
+      const { settings, repository } = await backupStore.open(signal);
+      const tag = clusterTag(settings);
+      const snapshots = await restic.list(repository, signal, app === '' ? tag : `${app},${tag}`);
+      return appBackupsOf(snapshots, settings);
+    },
+    async *look(id, path, signal) {
+      const { repository } = await backupStore.open(signal);
+      yield* restic.readPath(repository, { id, path: `/volumes/${path}` }, signal);
+    },
+  };
+}
+
+/** Returns the backup that the request selects by time or by snapshot name. Errors: `not-found`. */
+export async function selectAppBackup(
+  { backups }: Pick<BackupDeps, 'backups'>,
+  { app, at, snapshots }: Pick<RestoreRequest__Output, 'app' | 'at' | 'snapshots'>,
+  signal: AbortSignal,
+): Promise<AppBackup> {
+  const until = at === '' ? Number.POSITIVE_INFINITY : parseMoment(at, Date.now()) / 1_000;
+  const [snapshotTime] = snapshots.map((name) => (assertSnapshotName(name).at ?? 0) / 1_000);
+  const matches = (backup: AppBackup) =>
+    snapshotTime === undefined ? backup.at <= until : backup.at === snapshotTime;
+  const found = (await backups.list(app, signal)).findLast(matches);
+  if (found) return found;
+  const timeLimit = at === '' ? '' : ` from ${new Date(until).toISOString()} or earlier`;
+  throw new CoveyError('not-found', `There is no backup of ${app}${timeLimit}.`, {
+    hint: 'Run `covey backups` to list the newest backup of each app, or `covey backups APP` to list all backups of one app.',
+  });
+}
+
+/** Reads files from a backup. This also works for an app that has been destroyed. */
+export async function* readBackupFiles(
+  deps: Pick<BackupDeps, 'backups'>,
+  { app, volume, path, at }: { app: string; volume: string; path: string; at: string },
+  signal: AbortSignal,
+): AsyncGenerator<VolumeEntry | Buffer> {
+  const backup = await selectAppBackup(deps, { app, at, snapshots: [] }, signal);
+  const fullName = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
+  const names = path.split('/').filter((name) => name !== '');
+  if (fullName === undefined || names.some((name) => name === '.' || name === '..'))
+    throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {
+      hint: `It contains the volumes ${backup.volumes.join(', ')}.`,
+    });
+  yield* deps.backups.look(backup.id, [fullName, ...names].join('/'), signal);
+}

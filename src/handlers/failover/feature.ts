@@ -1,0 +1,35 @@
+import type { RestartApp } from '../../lease/keeper.ts';
+import { isMachineReachable } from '../../rpc/reachability.ts';
+import { failOverAutomatically } from '../apps/deploy/handler.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
+import { failoverProblemSource } from './readiness.ts';
+
+/**
+ * Automatic failover: takes over the apps whose slave this node is when their master is lost, and
+ * tells the lease which apps of this node it covers.
+ */
+export function failoverFeature(
+  { peers, proxies, watched, guards: { lease }, engine }: Core,
+  { vault }: SecretsFeature,
+  reconciler: { startWithLease: RestartApp },
+): Feature {
+  const deps: FailoverDeps = {
+    ...engine,
+    signs: lease.signs,
+    time: lease.time,
+    answers: (address) => isMachineReachable(address, peers.port),
+    takeOver: (request, signal) => failOverAutomatically({ ...engine, vault }, request, signal),
+  };
+  return {
+    tasks: {
+      'automatic failover': async (signal) => {
+        await proxies.waitForView(signal);
+        lease.follow(watched.view.get, reconciler.startWithLease);
+        await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);
+      },
+    },
+    problems: failoverProblemSource,
+  };
+}

@@ -1,0 +1,29 @@
+import { type AccessRules, byName, type TenantCaller, WRITERS } from '../../access/rules.ts';
+import { CoveyError } from '../../lib/errors.ts';
+
+/**
+ * Limits a tenant to files in volumes. A release directory would reveal how the node confines the
+ * tenant's containers.
+ */
+function assertVolumeFiles(
+  { release, fromBackup }: { release: boolean; fromBackup: boolean },
+  { tenant }: TenantCaller,
+): void {
+  if (fromBackup)
+    throw new CoveyError('denied', `${tenant.name} may not read files from backups.`, {
+      hint: 'Ask an operator of the cluster to do this.',
+    });
+  if (!release) return;
+  throw new CoveyError('denied', `${tenant.name} may not read files from release directories.`, {
+    hint: "Use git to read the files of the release's commit.",
+  });
+}
+
+export const FILE_ACCESS_RULES: AccessRules = {
+  // Viewers may read logs but not files, because an app's data contains its users' passwords.
+  Files: {
+    does: 'read files from volumes',
+    staff: WRITERS,
+    tenant: { about: byName, within: assertVolumeFiles },
+  },
+};

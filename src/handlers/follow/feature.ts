@@ -1,0 +1,51 @@
+import { FOLLOW_PREFIX } from '../../app/keys.ts';
+import type { AccessFeature } from '../access/feature.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { PushFeature } from '../push/feature.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import { branchPollJobs } from './branch-poll-jobs.ts';
+import { declaredFollowJobs } from './declared-follow-jobs.ts';
+import { followHandler } from './follow.ts';
+import { createFollowWatcher, type FollowWatcher } from './follow-watcher.ts';
+import { createGitWebhookHandler, type HandleGitWebhook } from './git-webhooks.ts';
+import { mergeRequestJobs } from './merge-request-jobs.ts';
+import { followProblemSource } from './problems.ts';
+import { FOLLOW_ACCESS_RULES } from './rules.ts';
+import { createCommitStatusSender } from './status-sender.ts';
+
+export interface FollowFeature extends Feature {
+  follows: FollowWatcher;
+  handleWebhook: HandleGitWebhook;
+  /** Returns whether any app accepts webhooks from its git server. */
+  takesWebhooks: () => boolean;
+}
+
+/** Automatic deploys: follows branches, previews merge requests and reports commit statuses. */
+export function followFeature(
+  { signal, consul, docker, peers, watched, cluster: { node, kv, logger }, assembled }: Core,
+  { admission: { recognise } }: AccessFeature,
+  { vault }: SecretsFeature,
+  { git }: PushFeature,
+): FollowFeature {
+  const follows = createFollowWatcher({ kv: consul.kv, changed: watched.memory, logger });
+  return {
+    follows,
+    handleWebhook: createGitWebhookHandler({ kv, vault, follows, view: watched.view.get, logger, signal }),
+    takesWebhooks: () => [...follows.get().values()].some(({ webhook }) => webhook !== undefined),
+    rules: FOLLOW_ACCESS_RULES,
+    handlers: { Cluster: { Follow: followHandler({ node, port: peers.port, kv, vault, logger }) } },
+    jobs: () => {
+      const { calls } = assembled();
+      const sendStatus = createCommitStatusSender({ vault, logger });
+      const deps = { node, kv, follows, git, recognise, sendStatus, logger };
+      return [
+        declaredFollowJobs(deps),
+        branchPollJobs({ ...deps, engine: docker, deploy: calls.Deploy }),
+        mergeRequestJobs({ ...deps, cluster: calls }),
+      ];
+    },
+    tasks: { 'automatic deploys': follows.run },
+    problems: followProblemSource(follows.get),
+    appKeyPrefix: FOLLOW_PREFIX,
+  };
+}

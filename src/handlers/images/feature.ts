@@ -1,0 +1,75 @@
+import { createManifestReader } from '../../docker/images/manifests.ts';
+import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
+import type { RegainImage } from '../../engine/actions/containers.ts';
+import { imageSteps } from '../../engine/actions/table.ts';
+import type { AccessFeature } from '../access/feature.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { ReleasesFeature } from '../releases/feature.ts';
+import type { TenantsFeature } from '../tenants/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
+import { createDigestCache } from './digest-cache.ts';
+import { createMissingImageFetcher, startImageTransfers } from './image-transfers.ts';
+import { createOutdatedCheck } from './outdated.ts';
+import { nodeOutdatedHandler, outdatedHandler } from './outdated-handlers.ts';
+import { IMAGE_ACCESS_RULES } from './rules.ts';
+import { createImageComparison } from './same-image.ts';
+import { createScheduledUpdate, type RunScheduledUpdate } from './scheduled-update.ts';
+
+export interface ImagesFeature extends Feature {
+  registry: ImageRegistry;
+  regainImage: RegainImage;
+  update: RunScheduledUpdate;
+}
+
+/** Builds images, copies them between nodes, and finds newer ones in their registries. */
+export function imagesFeature(
+  { config, signal, consul, docker, peers, watched, cluster, assembled }: Core,
+  { admission: { recognise } }: AccessFeature,
+  { tenants }: TenantsFeature,
+  { pace }: VolumesFeature,
+  { compose }: ReleasesFeature,
+): ImagesFeature {
+  const { node, kv, deployRoot, logger } = cluster;
+  const settings = { dockerConfig: config.docker.config, socket: config.docker.socket };
+  const registry = createRegistry(settings);
+  const transfers = startImageTransfers({ ...peers, engine: docker, pace, logger });
+  const takeImages = peers.tls && transfers.take;
+  const outdated = createOutdatedCheck({
+    node,
+    view: watched.view.get,
+    kv,
+    engine: docker,
+    deployRoot,
+    newest: createDigestCache(registry.digest, signal),
+    isSameImage: createImageComparison({ read: createManifestReader(settings), logger, signal }),
+  });
+  return {
+    registry,
+    regainImage: createMissingImageFetcher({ node, members: consul.members, take: takeImages, logger }),
+    update: createScheduledUpdate({
+      kv,
+      engine: docker,
+      outdated,
+      recognise,
+      logger,
+      deploy: (request, call) => assembled().calls.Deploy(request, call),
+    }),
+    rules: IMAGE_ACCESS_RULES,
+    handlers: {
+      Cluster: { Outdated: outdatedHandler(cluster) },
+      Peer: { Outdated: nodeOutdatedHandler({ outdated }) },
+    },
+    steps: [
+      imageSteps.bind({
+        node,
+        address: peers.address,
+        compose,
+        engine: docker,
+        tenants,
+        takeImages,
+        logBounds: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
+      }),
+    ],
+    streams: transfers,
+  };
+}

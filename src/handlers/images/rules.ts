@@ -1,0 +1,10 @@
+import { filterOutdatedForTenant } from '../../access/response-filters.ts';
+import { type AccessRules, byNameOrAll, READERS } from '../../access/rules.ts';
+
+export const IMAGE_ACCESS_RULES: AccessRules = {
+  Outdated: {
+    does: 'list outdated images',
+    staff: READERS,
+    tenant: { about: byNameOrAll, filterResponse: filterOutdatedForTenant },
+  },
+};

@@ -1,0 +1,68 @@
+import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
+import { version } from '../../lib/version.ts';
+import type { DoctorFeature } from '../doctor/feature.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { TenantsFeature } from '../tenants/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
+import { maintainJoinConfig } from './consul-bootstrap.ts';
+import { gossipHandler } from './gossip-handler.ts';
+import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './leave.ts';
+import { nodesHandler } from './list.ts';
+import { createMembership } from './membership.ts';
+import { createNodeObserver } from './node-observer.ts';
+import { NODE_ACCESS_RULES } from './rules.ts';
+
+/** Lists and removes nodes, and publishes the state of this node through gossip. */
+export function nodesFeature(
+  { config, consul, docker, store, gossip, proxies, watched, cluster }: Core,
+  volumes: VolumesFeature,
+  { diskUsage }: TenantsFeature,
+  { allPeriodicChecks }: DoctorFeature,
+): Feature {
+  const { node, memory, logger } = cluster;
+  const membership = createMembership({
+    members: consul.members,
+    engine: docker,
+    gossip,
+    container: config.consulContainer,
+    logger,
+  });
+  const observer = createNodeObserver({
+    ...volumes.inventory,
+    node,
+    publish: gossip.publish,
+    served: proxies.served,
+    store,
+    logger,
+    onVolumes: watched.volumes.set,
+    container: (name, signal) => docker.container(name, { signal }),
+    tenants: diskUsage,
+    checks: allPeriodicChecks,
+  });
+  watched.routes.subscribe(observer.records);
+  watched.containers.subscribe(observer.containers);
+  watched.clock.subscribe(observer.volumes);
+  volumes.replicationChanges.subscribe(observer.volumes);
+  return {
+    rules: NODE_ACCESS_RULES,
+    handlers: {
+      Cluster: {
+        Nodes: nodesHandler(cluster),
+        Leave: leaveHandler({ ...cluster, membership }),
+        RemoveNode: removeNodeHandler({ ...cluster, membership }),
+      },
+      Peer: {
+        Hello: async () => ({ name: node, version, timeMs: Date.now(), architecture: NODE_ARCHITECTURE }),
+        Observe: async () => memory.nodes().find(({ name }) => name === node) ?? {},
+        Gossip: gossipHandler({ hear: gossip.handleRequest }),
+        Leave: nodeLeaveHandler({ node, membership }),
+        Forget: forgetHandler({ ...cluster, membership }),
+      },
+    },
+    tasks: {
+      'node status': observer.run,
+      "Consul's list of servers": (signal) =>
+        maintainJoinConfig({ consul: consul.client, config, logger }, signal),
+    },
+  };
+}

@@ -1,0 +1,12 @@
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
+import { encodeGossipReply, parseGossipRequest } from '../../gossip/wire.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+
+/** Handles a gossip message from another node. Errors: `invalid`. */
+export function gossipHandler({
+  hear,
+}: {
+  hear: NodeGossip['handleRequest'];
+}): RpcHandlers['Peer']['Gossip'] {
+  return async (request) => ({ ...encodeGossipReply(hear(parseGossipRequest(request))), timeMs: Date.now() });
+}

@@ -1,0 +1,8 @@
+import { filterNodesForTenant } from '../../access/response-filters.ts';
+import { type AccessRules, noApps, READERS, WRITERS } from '../../access/rules.ts';
+
+export const NODE_ACCESS_RULES: AccessRules = {
+  Nodes: { does: 'list nodes', staff: READERS, tenant: { ...noApps, filterResponse: filterNodesForTenant } },
+  Leave: { does: 'make nodes leave the cluster', staff: WRITERS },
+  RemoveNode: { does: 'remove nodes', staff: WRITERS },
+};

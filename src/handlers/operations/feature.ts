@@ -1,0 +1,43 @@
+import { createStepTurns } from '../../engine/guards/turns.ts';
+import { runAutomaticOperation } from '../../engine/operations/operation.ts';
+import { recoverAbandonedOperations } from '../../engine/operations/recover.ts';
+import type { Core, Feature } from '../feature.ts';
+import { historyHandler } from './history.ts';
+import { createProgressLog, nodeStepsHandler, type ProgressLog, stepsHandler } from './progress-log.ts';
+import { OPERATION_ACCESS_RULES } from './rules.ts';
+import { runStepHandler, type StepDeps, undoStepHandler } from './run-step.ts';
+
+export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'>;
+
+/** Runs the steps of operations on this node, reports their progress and history, and recovers them. */
+export function operationsFeature({ consul, guards, engine, assembled }: Core): OperationsFeature {
+  const progressLog = createProgressLog();
+  const stepDeps: StepDeps = {
+    actions: {
+      run: (...args) => assembled().actions.run(...args),
+      undo: (...args) => assembled().actions.undo(...args),
+    },
+    fences: guards.fences,
+    faults: engine.faults,
+    turns: createStepTurns(),
+    watch: guards.onStep,
+  };
+  const recover = (app: string, signal: AbortSignal) =>
+    runAutomaticOperation(engine, { app, kind: 'recover', signal }, async () => undefined);
+  return {
+    withProgressLog: progressLog.withProgressLog,
+    rules: OPERATION_ACCESS_RULES,
+    handlers: {
+      Cluster: { Steps: stepsHandler(engine), History: historyHandler(engine) },
+      Peer: {
+        RunStep: runStepHandler(stepDeps),
+        UndoStep: undoStepHandler(stepDeps),
+        Steps: nodeStepsHandler(progressLog),
+      },
+    },
+    tasks: {
+      'recovery of abandoned operations': (signal) =>
+        recoverAbandonedOperations({ ...engine, locks: consul.locks }, recover, signal),
+    },
+  };
+}

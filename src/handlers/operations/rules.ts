@@ -1,0 +1,16 @@
+import { filterHistoryForTenant, MAX_LIST_LIMIT } from '../../access/response-filters.ts';
+import { type AccessRules, byNameOrAll, isValidLimit, ownApp, READERS } from '../../access/rules.ts';
+
+export const OPERATION_ACCESS_RULES: AccessRules = {
+  Steps: { does: 'view the progress of operations', staff: READERS, tenant: ownApp },
+  History: {
+    does: 'read the history',
+    staff: READERS,
+    tenant: {
+      about: byNameOrAll,
+      rewriteRequest: (request) =>
+        request.app === '' && isValidLimit(request) ? { ...request, limit: MAX_LIST_LIMIT } : request,
+      filterResponse: filterHistoryForTenant,
+    },
+  },
+};

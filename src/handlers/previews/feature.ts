@@ -1,0 +1,27 @@
+import type { Core, Feature } from '../feature.ts';
+import type { FollowFeature } from '../follow/feature.ts';
+import type { PushFeature } from '../push/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
+import { previewRemovalJobs } from './preview-removal-jobs.ts';
+
+/** Removes previews that have expired, or whose merge request or branch is gone. */
+export function previewsFeature(
+  { store, cluster: { node, logger }, assembled }: Core,
+  { doubtClock }: VolumesFeature,
+  { git }: PushFeature,
+  { follows }: FollowFeature,
+): Feature {
+  return {
+    jobs: () => [
+      previewRemovalJobs({
+        node,
+        git,
+        follows,
+        destroy: assembled().calls.Destroy,
+        store,
+        doubt: doubtClock,
+        logger,
+      }),
+    ],
+  };
+}

@@ -1,0 +1,61 @@
+import { createTarStream } from '../../docker/archive.ts';
+import { type Compose, createCompose } from '../../docker/compose/compose.ts';
+import { listArchivedReleases } from '../../docker/release-cleanup.ts';
+import { checkoutSteps } from '../../engine/actions/table.ts';
+import { listReleaseDirs } from '../../lib/release-dirs.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { PushFeature } from '../push/feature.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import type { TenantsFeature } from '../tenants/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
+import { startReleaseTransfers } from './release-transfers.ts';
+import { releasesHandler } from './releases.ts';
+import { RELEASE_ACCESS_RULES } from './rules.ts';
+import { type ReleaseDeps, releaseHandler } from './send-release.ts';
+
+export interface ReleasesFeature extends Feature {
+  /** Runs `docker compose` for a release, with its secrets and its tenant's network. */
+  compose: Compose;
+}
+
+/** Fetches releases from git or from other nodes, and lists the releases that an app retains. */
+export function releasesFeature(
+  { config, docker, peers, cluster }: Core,
+  { files }: SecretsFeature,
+  { tenants }: TenantsFeature,
+  { pace }: VolumesFeature,
+  { git }: PushFeature,
+): ReleasesFeature {
+  const { deployRoot, logger } = cluster;
+  const compose = createCompose({
+    dockerConfig: config.docker.config,
+    socket: config.docker.socket,
+    secrets: files,
+    joinNetwork: tenants.join,
+  });
+  const releases: ReleaseDeps = {
+    deployments: (app) => listReleaseDirs(deployRoot, app),
+    putAway: (app) => listArchivedReleases(deployRoot, app),
+    pack: createTarStream,
+  };
+  const transfers = startReleaseTransfers({ ...peers, releases, pace, logger });
+  return {
+    compose,
+    rules: RELEASE_ACCESS_RULES,
+    handlers: {
+      Cluster: { Releases: releasesHandler(cluster) },
+      Peer: { Release: releaseHandler(releases) },
+    },
+    steps: [
+      checkoutSteps.bind({
+        git,
+        takeRelease: transfers.take,
+        compose,
+        engine: docker,
+        deployRoot,
+        driver: config.driver.name,
+      }),
+    ],
+    streams: transfers,
+  };
+}

@@ -1,0 +1,33 @@
+import type { BackupsFeature } from '../backups/feature.ts';
+import { verificationRows } from '../backups/list-backups.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { FollowFeature } from '../follow/feature.ts';
+import { appHandler, appsHandler } from './apps.ts';
+import { createProblemTimes, type ProblemTimes } from './problem-times.ts';
+import { STATUS_ACCESS_RULES } from './rules.ts';
+import { pollProblems, statusHandler } from './status.ts';
+
+export interface StatusFeature extends Feature {
+  problemTimes: ProblemTimes;
+}
+
+/** Reports the state of the cluster and its apps, with the problems that all features find. */
+export function statusFeature(
+  { cluster, assembled }: Core,
+  { follows }: FollowFeature,
+  { backupState }: BackupsFeature,
+): StatusFeature {
+  const deps = {
+    ...cluster,
+    problemTimes: createProblemTimes(),
+    follows: follows.get,
+    sources: () => assembled().features.flatMap(({ problems }) => problems ?? []),
+    verifications: () => verificationRows(backupState()),
+  };
+  return {
+    problemTimes: deps.problemTimes,
+    rules: STATUS_ACCESS_RULES,
+    handlers: { Cluster: { Status: statusHandler(deps), Apps: appsHandler(deps), App: appHandler(deps) } },
+    tasks: { 'status problems': (signal) => pollProblems(deps, signal) },
+  };
+}

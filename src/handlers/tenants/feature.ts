@@ -1,0 +1,43 @@
+import type { NodeTenants } from '../../engine/actions/admit.ts';
+import { tenantSteps } from '../../engine/actions/table.ts';
+import type { Core, Feature } from '../feature.ts';
+import { createTenantNetworks } from './networks.ts';
+import { createNodeTenants } from './node-tenants.ts';
+
+export interface TenantsFeature extends Feature {
+  tenants: NodeTenants;
+  /** Returns the last measured disk usage of each tenant on this node. */
+  diskUsage: ReturnType<typeof createNodeTenants>['disks']['measured'];
+}
+
+/** Isolates the apps of tenants with networks and cgroups, and enforces their quotas. */
+export function tenantsFeature({
+  config,
+  docker,
+  peers,
+  proxies,
+  watched,
+  cluster: { kv, logger },
+}: Core): TenantsFeature {
+  const { containers, view } = watched;
+  const networks = createTenantNetworks({
+    engine: docker,
+    caddy: config.caddyContainer,
+    port: peers.port,
+    logger,
+  });
+  const tenants = createNodeTenants({ kv, engine: docker, networks, containers, view: view.get, logger });
+  return {
+    tenants,
+    diskUsage: tenants.disks.measured,
+    steps: [tenantSteps.bind({ engine: docker, tenants })],
+    tasks: {
+      'tenant networks': (signal) => networks.reconcile(containers, signal),
+      'tenant disk usage': async (signal) => {
+        await proxies.waitForView(signal);
+        await tenants.disks.run(signal);
+      },
+    },
+    periodicChecks: [...tenants.disks.checks, ...networks.checks],
+  };
+}

@@ -1,0 +1,111 @@
+import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
+import { createWatched, type Watched } from '../../lib/watched.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import { createPurger, findClockProblem, openPurgeTimes } from '../../volumes/purge.ts';
+import { openReplicationStates, type ReplicationStates } from '../../volumes/replicas.ts';
+import type { VolumeSnapshot } from '../../volumes/store.ts';
+import { snapshotIfChanged } from '../../volumes/unchanged.ts';
+import type { Core, Feature } from '../feature.ts';
+import { runDepartedNodeCleanup } from './departed-nodes.ts';
+import { purgeJobs } from './jobs/purge-jobs.ts';
+import { replicationJobs } from './jobs/replication-jobs.ts';
+import { snapshotJobs } from './jobs/snapshot-jobs.ts';
+import { cloneHandler, snapshotHandler } from './restore.ts';
+import { retentionHandler } from './retention.ts';
+import { VOLUME_ACCESS_RULES } from './rules.ts';
+import { nodeSnapshotsHandler, snapshotsHandler } from './snapshots.ts';
+import { startVolumeTransfers, type VolumeTransfers } from './transfers/volume-transfers.ts';
+import { startVolumeDriver } from './volume-driver.ts';
+import { volumeProblemSource, volumesHandler } from './volumes.ts';
+
+export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 'isShared'> {
+  handlers: NonNullable<Feature['handlers']> & {
+    Cluster: Pick<RpcHandlers['Cluster'], 'Snapshot' | 'Clone'>;
+  };
+  /** Returns why this node's clock cannot be trusted for a volume, or null if nothing contradicts it. */
+  doubtClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
+  /** The inputs of `volumeInventory` that this feature has. */
+  inventory: Pick<VolumeTransfers, 'pins'> & {
+    replicas: ReplicationStates;
+    doubt: VolumesFeature['doubtClock'];
+  };
+  /** Set when the replication state of a volume changes. */
+  replicationChanges: Watched<void>;
+}
+
+/** The volume driver, snapshots, transfers, replication and purges. Starts the driver first. */
+export async function volumesFeature({
+  config,
+  docker,
+  store,
+  peers,
+  gossip,
+  watched,
+  guards,
+  cluster,
+  engine,
+}: Core): Promise<VolumesFeature> {
+  const { node, kv, members, logger } = cluster;
+  const { mounts, fences } = guards;
+  const driver = await startVolumeDriver(config, {
+    store,
+    mounts,
+    remakes: guards.hasRunScript,
+    gossip,
+    logger,
+  });
+  const replicationChanges = createWatched<void>(undefined);
+  const replicas = await openReplicationStates(config.state, logger, replicationChanges.set);
+  const purgeTimes = await openPurgeTimes(config.state, logger);
+  const transfers = await startVolumeTransfers({ ...peers, config, store, fences, kv, logger });
+  const { pins, guard, pace, replicate, handOff, isPinned, isShared } = transfers;
+  const doubtClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
+    findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
+  const purger = createPurger({ store, pins, replicas, guard, doubt: doubtClock });
+  return {
+    pace,
+    isShared,
+    doubtClock,
+    inventory: {
+      replicas,
+      pins,
+      // It is not worth a report that the other nodes have not sent their time yet.
+      doubt: (volume, snapshots) => doubtClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
+    },
+    replicationChanges,
+    rules: VOLUME_ACCESS_RULES,
+    handlers: {
+      Cluster: {
+        Volumes: volumesHandler(cluster),
+        Snapshots: snapshotsHandler(cluster),
+        Snapshot: snapshotHandler(engine),
+        Clone: cloneHandler(engine),
+      },
+      Peer: {
+        Snapshots: nodeSnapshotsHandler({ store, engine: docker }),
+        Retention: retentionHandler({ node, view: watched.view.get, purger, kv }),
+      },
+    },
+    steps: [
+      volumeSteps.bind({ engine: docker, store, mounts }),
+      transferSteps.bind({ store, handOff, isPinned }),
+    ],
+    streams: transfers,
+    jobs: () => [
+      replicationJobs({ node, replicas, replicate, logger }),
+      snapshotJobs({
+        node,
+        store,
+        snapshot: (volume, signal) => snapshotIfChanged(store, volume, { signal }),
+        logger,
+      }),
+      purgeJobs({ node, times: purgeTimes, kv, purger, logger }),
+    ],
+    tasks: {
+      'cleanup after removed nodes': (signal) =>
+        runDepartedNodeCleanup({ members, pins, replicas, logger }, signal),
+    },
+    problems: volumeProblemSource,
+    close: () => driver.close(),
+  };
+}

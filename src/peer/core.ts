@@ -1,0 +1,185 @@
+import { lockKey } from '../app/keys.ts';
+import type { ClusterContext } from '../cluster/context.ts';
+import { withLastKnownRecords } from '../cluster/gate.ts';
+import { startLease } from '../cluster/node-lease.ts';
+import type { ClusterView, ViewSources } from '../cluster/view.ts';
+import type { Config } from '../config/schema.ts';
+import type { Container } from '../docker/containers.ts';
+import { createDockerEngine } from '../docker/engine.ts';
+import { openFences } from '../engine/guards/fences.ts';
+import { createMountGuard } from '../engine/guards/mounts.ts';
+import { joinObservers } from '../engine/operations/log.ts';
+import { remotePerformer } from '../engine/operations/remote-steps.ts';
+import { tlsPathsOf } from '../handlers/certificates/renewal.ts';
+import type { AssembledPeer, Core } from '../handlers/feature.ts';
+import { createMetrics, type PeerMetrics } from '../handlers/metrics/metrics.ts';
+import { createAppStopper } from '../lease/stopping.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { faultsIn } from '../lib/faults.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sweepReleaseDirs } from '../lib/release-dirs.ts';
+import { version } from '../lib/version.ts';
+import { createWatched } from '../lib/watched.ts';
+import { createPeerChannels } from '../rpc/channels.ts';
+import { createPeerClients } from '../rpc/peer-client.ts';
+import { openLiveTls } from '../rpc/tls.ts';
+import { openVolumeStore } from '../volumes/store.ts';
+import { checkConfiguredAddress, createAddressResolver } from './address.ts';
+import { createNodeConsul, destroyStaleSessions } from './consul.ts';
+import { createNodeGossip } from './gossip/gossip.ts';
+import { createClusterMemory } from './gossip/memory.ts';
+import { startProxies } from './proxies/proxies.ts';
+import { createUncommittedGuard, type UncommittedGuard } from './reconcile/uncommitted.ts';
+
+const TIMEOUTS_MS = { acknowledge: 15_000, hold: 5_000, observe: 3_000, examine: 8_000, undo: 10 * 60_000 };
+
+/** The core, with the parts that only src/peer uses. */
+export interface PeerCore extends Core {
+  uncommitted: UncommittedGuard;
+  /** Counts the gRPC calls for the metrics. */
+  watchCall: PeerMetrics['watchCall'];
+  /** Sets the result of `assembled`. */
+  setAssembled(peer: AssembledPeer): void;
+  /** Aborts `signal`. */
+  abort(): void;
+}
+
+/** Starts the lease, opens the volume store, and starts the proxies with the last known records. */
+export async function startCore(config: Config, logger: Logger): Promise<PeerCore> {
+  const closing = new AbortController();
+  const { signal } = closing;
+  const { node } = config;
+  const { port } = config.listen;
+  const tls = config.tls.enabled ? await openLiveTls({ paths: tlsPathsOf(config), node, logger }) : undefined;
+  const counters = createMetrics(version);
+  const consul = createNodeConsul(config);
+  const { members, locks } = consul;
+  const docker = createDockerEngine({ socket: config.docker.socket });
+  const lease = await startLease({ config, kv: consul.urgentKv, engine: docker, logger });
+  const store = await openVolumeStore(config.store);
+  await sweepReleaseDirs(config.deploy);
+  await destroyStaleSessions(consul.client, node, { logger, signal });
+  await checkConfiguredAddress(members, config.address, { logger, signal });
+
+  const watched: Core['watched'] = {
+    view: createWatched<ClusterView | undefined>(undefined),
+    routes: createWatched<ClusterView | undefined>(undefined),
+    containers: createWatched<readonly Container[]>([]),
+    apps: createWatched<void>(undefined),
+    volumes: createWatched<void>(undefined),
+    clock: createWatched<void>(undefined),
+    memory: createWatched<void>(undefined),
+  };
+  const view = watched.view.get;
+  const peers = { channels: createPeerChannels({ tls }), port, address: createAddressResolver(members), tls };
+  const gossip = createNodeGossip({
+    node,
+    members,
+    channels: peers.channels,
+    port,
+    logger,
+    changed: watched.memory,
+    counter: counters.gossip,
+    onClock: watched.clock.set,
+  });
+  let sources: ViewSources | undefined;
+  const proxies = await startProxies({
+    config,
+    engine: docker,
+    kv: consul.kv,
+    members,
+    logger,
+    signal,
+    onContainers: (containers) => {
+      watched.containers.set(containers);
+      watched.apps.set();
+    },
+    onSources: (newest) => {
+      sources = newest;
+    },
+    onRecords: (newest) => {
+      // This is called again with the same view when the proxies start serving it.
+      if (newest !== view()) {
+        watched.view.set(newest);
+        watched.apps.set();
+      }
+      watched.routes.set(newest);
+      watched.memory.set();
+    },
+  });
+  const kv = withLastKnownRecords(
+    consul.kv,
+    () => sources?.apps ?? [],
+    () => sources,
+  );
+  const uncommitted = createUncommittedGuard({
+    node,
+    kv,
+    view,
+    logger,
+    reaches: (other) => gossip.contacts().get(other)?.reached ?? false,
+    stop: createAppStopper(docker, logger),
+  });
+  const fences = await openFences(config.state, {
+    lockIndex: async (app) => (await kv.get(lockKey(app), { consistent: true }))?.modifyIndex,
+    logger,
+  });
+
+  let assembledPeer: AssembledPeer | undefined;
+  function assembled(): AssembledPeer {
+    if (assembledPeer) return assembledPeer;
+    throw new CoveyError('internal', 'A feature used the assembled peer before all features were created.');
+  }
+
+  const cluster: ClusterContext = {
+    node,
+    logger,
+    kv,
+    members: () => members.list(),
+    memory: createClusterMemory({ node, gossip, view, changed: watched.memory, signs: lease.signs }),
+    peer: createPeerClients(peers),
+    bounds: TIMEOUTS_MS,
+    deployRoot: config.deploy,
+    insecure: tls === undefined,
+  };
+  const observers = () => [
+    counters.operations,
+    ...assembled().features.flatMap(({ observer }) => observer ?? []),
+  ];
+  return {
+    config,
+    signal,
+    metrics: counters.registry,
+    consul,
+    docker,
+    store,
+    peers,
+    gossip,
+    proxies,
+    watched,
+    guards: {
+      lease,
+      fences,
+      mounts: createMountGuard(node, view, lease.keeper.forbids),
+      onStep: uncommitted.step,
+      hasRunScript: uncommitted.recreatesVolumes,
+    },
+    cluster,
+    engine: {
+      ...cluster,
+      acquire: locks.acquire,
+      fenceWithoutLock: locks.fenceWithoutLock,
+      performerFor: (operation) => remotePerformer(cluster.peer, operation),
+      faults: faultsIn(config.state),
+      observer: { operation: (event) => joinObservers(observers(), logger).operation(event) },
+      appKeyPrefixes: () => assembled().features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? []),
+    },
+    assembled,
+    uncommitted,
+    watchCall: counters.watchCall,
+    setAssembled: (peer) => {
+      assembledPeer = peer;
+    },
+    abort: () => closing.abort(new CoveyError('cancelled', 'The peer is shutting down.')),
+  };
+}

@@ -1,0 +1,111 @@
+import type { AccessFeature } from '../handlers/access/feature.ts';
+import type { Feature } from '../handlers/feature.ts';
+import type { FollowFeature } from '../handlers/follow/feature.ts';
+import type { MetricsFeature } from '../handlers/metrics/feature.ts';
+import type { WebUiFeature } from '../handlers/web-ui/feature.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep } from '../lib/sleep.ts';
+import { version } from '../lib/version.ts';
+import { serveRpc } from '../rpc/server.ts';
+import { assembleFeatures } from './assemble.ts';
+import type { PeerCore } from './core.ts';
+import { runScheduler } from './scheduler.ts';
+
+export interface RunningPeer {
+  stop(): Promise<void>;
+}
+
+/** All features, and those of them that the peer's servers are built from. */
+export interface PeerFeatures {
+  all: readonly Feature[];
+  access: AccessFeature;
+  follow: FollowFeature;
+  webUi: WebUiFeature;
+  metrics: MetricsFeature;
+}
+
+/** Starts the gRPC server, then the background tasks, and then the metrics server. */
+export async function runPeer(
+  core: PeerCore,
+  { all: features, access, follow, webUi, metrics }: PeerFeatures,
+): Promise<RunningPeer> {
+  const { config, signal, consul, peers, gossip, proxies, watched, guards, cluster } = core;
+  const { kv, logger } = cluster;
+  const { handlers, actions, protocols } = assembleFeatures(features, cluster);
+  const server = await serveRpc({
+    ...access.admission,
+    config,
+    tls: peers.tls,
+    handlers,
+    logger,
+    protocols,
+    onBrowser: webUi.server.accept,
+    takesWebhooks: follow.takesWebhooks,
+    watchCall: core.watchCall,
+  });
+  core.setAssembled({ features, calls: handlers.Cluster, actions, port: server.port });
+  logger.info({ port: server.port, version }, 'The peer is listening');
+
+  const coreTasks: Feature['tasks'] = {
+    gossip: gossip.run,
+    scheduler: async () => {
+      await proxies.waitForView(signal);
+      const kinds = features.flatMap(({ jobs }) => jobs?.() ?? []);
+      await runScheduler({ kinds, view: watched.view, volumes: watched.volumes, kv, logger }, signal);
+    },
+  };
+  const running = [...features.map(({ tasks = {} }) => tasks), coreTasks]
+    .flatMap((tasks) => Object.entries(tasks))
+    .map(([name, task]) => runTask(name, task, logger, signal));
+  server.setServing(true);
+  const metricsServer = await metrics.serve(server);
+
+  return {
+    stop: async () => {
+      server.setServing(false);
+      await webUi.server.close();
+      await server.stop();
+      for (const { streams } of features) await streams?.close();
+      await guards.lease.close();
+      core.abort();
+      await Promise.allSettled(running);
+      await closeAll(
+        [metricsServer.close, ...features.flatMap(({ close }) => close ?? []), proxies.close],
+        logger,
+      );
+      peers.channels.close();
+      consul.client.close();
+    },
+  };
+}
+
+/** Runs a task until it returns or the signal aborts. An error is logged and restarts the task. */
+async function runTask(
+  name: string,
+  task: (signal: AbortSignal) => Promise<unknown>,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      await task(signal);
+      return;
+    } catch (thrown) {
+      if (signal.aborted) return;
+      logger.warn(`Restarting the background task "${name}" after an error: ${asCoveyError(thrown).message}`);
+      await sleep(1_000, signal);
+    }
+  }
+}
+
+/** Calls the closers in order. A failure is logged and does not stop the remaining ones. */
+async function closeAll(closers: readonly (() => Promise<unknown>)[], logger: Logger): Promise<void> {
+  for (const close of closers) {
+    try {
+      await close();
+    } catch (thrown) {
+      logger.warn(`Cannot shut down a component cleanly: ${asCoveyError(thrown).message}`);
+    }
+  }
+}
