@@ -2,8 +2,8 @@
 import biome from './biome.json' with { type: 'json' };
 
 /**
- * The directories of src from the lowest layer to the highest, each with the directories that it may
- * import besides `lib`. Type imports count too.
+ * The directories of src from the lowest layer to the highest, each with the directories that it
+ * may import besides `lib`. Type imports count too.
  */
 const layers = {
   lib: [],

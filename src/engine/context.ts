@@ -14,6 +14,8 @@ export interface EngineContext extends ClusterContext {
   faults: Faults;
   /** Is notified when an operation starts or ends. Never throws. */
   observer: ReturnType<typeof joinObservers>;
-  /** Returns the prefixes of the features' keys `PREFIX + APP`, which are deleted with the record. */
+  /**
+   * Returns the prefixes of the features' keys `PREFIX + APP`, which are deleted with the record.
+   */
   appKeyPrefixes: () => readonly string[];
 }

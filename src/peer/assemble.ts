@@ -8,8 +8,8 @@ import { clusterMethods, peerMethods } from '../rpc/proto.ts';
 /**
  * Combines the calls, steps and stream protocols of all features, and puts the `Cluster` handlers
  * behind their access rules.
- * @throws CoveyError `internal` if a call has no handler or no rule, if a step kind is not bound, or
- * if two features define the same handler, rule or protocol
+ * @throws CoveyError `internal` if a call has no handler or no rule, if a step kind is not bound,
+ * or if two features define the same handler, rule or protocol
  */
 export function assembleFeatures(
   features: readonly Feature[],

@@ -1,3 +1,5 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { loadConfig } from '../../src/config/load.ts';
 import type { AssembledPeer } from '../../src/handlers/feature.ts';
 import { sleep } from '../../src/lib/sleep.ts';
@@ -12,6 +14,7 @@ import { fakeMemory } from './memory.ts';
  * driver's socket are in `directory`. Consul has no keys, and Docker and the proxies are absent.
  */
 export function fakeCore(directory: string): PeerCore {
+  mkdirSync(join(directory, 'snapshots'));
   const defaults = loadConfig({ env: { COVEY_NODE: 'n1' }, readFile: () => undefined });
   const config = {
     ...defaults,
@@ -35,7 +38,7 @@ export function fakeCore(directory: string): PeerCore {
   const core: { [Name in keyof PeerCore]?: unknown } = {
     config,
     signal: closing.signal,
-    consul: { client: {}, kv, locks: {}, members: {}, registration: {} },
+    consul: { client: { raw: {} }, kv, locks: {}, members: {}, registration: {} },
     docker: {},
     store: { root: directory, snapshots: async () => [] },
     // Any TLS material enables the jobs that copy certificates.

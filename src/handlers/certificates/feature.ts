@@ -10,7 +10,9 @@ export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'ro
   storage: SiteCertificates['here']['storage'];
 }
 
-/** The certificates of sites, the internal root CA, and the renewal of the peer's own certificate. */
+/**
+ * The certificates of sites, the internal root CA, and the renewal of the peer's own certificate.
+ */
 export function certificatesFeature({
   config,
   consul: { members },

@@ -6,7 +6,9 @@ import { containerExecHandler, execHandler } from './exec.ts';
 import { containerLogsHandler, logsHandler } from './logs.ts';
 import { CONTAINER_ACCESS_RULES } from './rules.ts';
 
-/** Starts and stops an app's containers for an operation, and gives access to their logs and shells. */
+/**
+ * Starts and stops an app's containers for an operation, and gives access to their logs and shells.
+ */
 export function containersFeature(
   { config, docker, store, guards: { mounts }, cluster }: Core,
   { compose }: ReleasesFeature,

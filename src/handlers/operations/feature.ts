@@ -9,7 +9,9 @@ import { runStepHandler, type StepDeps, undoStepHandler } from './run-step.ts';
 
 export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'>;
 
-/** Runs the steps of operations on this node, reports their progress and history, and recovers them. */
+/**
+ * Runs the steps of operations on this node, reports their progress and history, and recovers them.
+ */
 export function operationsFeature({ consul, guards, engine, assembled }: Core): OperationsFeature {
   const progressLog = createProgressLog();
   const stepDeps: StepDeps = {

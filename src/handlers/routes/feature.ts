@@ -6,7 +6,9 @@ import { cleanUpHolds } from './hold-cleanup.ts';
 import { nodeRenderHandler, renderHandler } from './render.ts';
 import { ROUTE_ACCESS_RULES } from './rules.ts';
 
-/** Lets operations validate and switch routes, shows the proxy configuration, and cleans up holds. */
+/**
+ * Lets operations validate and switch routes, shows the proxy configuration, and cleans up holds.
+ */
 export function routesFeature({
   config,
   consul: { locks },

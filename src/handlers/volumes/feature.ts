@@ -22,7 +22,10 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
   handlers: NonNullable<Feature['handlers']> & {
     Cluster: Pick<RpcHandlers['Cluster'], 'Snapshot' | 'Clone'>;
   };
-  /** Returns why this node's clock cannot be trusted for a volume, or null if nothing contradicts it. */
+  /**
+   * Returns why this node's clock cannot be trusted for a volume, or null if nothing contradicts
+   * it.
+   */
   doubtClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
   /** The inputs of `volumeInventory` that this feature has. */
   inventory: Pick<VolumeTransfers, 'pins'> & {

@@ -16,7 +16,9 @@ import type { Vault } from '../../secrets/vault/vault.ts';
 import type { AppOwner } from '../../tenants/ownership.ts';
 import type { ObtainReleaseInput } from './obtain.ts';
 
-/** The engine, and the app's secrets, which a deploy compares with those that the release requests. */
+/**
+ * The engine, and the app's secrets, which a deploy compares with those that the release requests.
+ */
 export interface DeployDeps extends EngineContext {
   vault: Vault;
 }
