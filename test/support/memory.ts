@@ -1,9 +1,9 @@
 import type { Follow } from '../../src/app/follow.ts';
-import type { BackupState } from '../../src/backups/backup-state.ts';
+import type { Memory } from '../../src/cluster/memory.ts';
 import { type ClusterView, readApp } from '../../src/cluster/view.ts';
 import type { Member } from '../../src/consul/members.ts';
 import type { NodeStatus } from '../../src/generated/covey/v1/NodeStatus.ts';
-import type { Memory } from '../../src/handlers/status/memory.ts';
+import type { BackupState } from '../../src/handlers/backups/backup-state.ts';
 import type { ObservedLease } from '../../src/lease/observer.ts';
 import { createWatched } from '../../src/lib/watched.ts';
 
@@ -22,8 +22,14 @@ export interface MemoryState {
   backups?: BackupState;
 }
 
+/** A `Memory`, and the cached state of the follow and backups features. */
+export interface FakeMemory extends Memory {
+  follows(): ReadonlyMap<string, Follow>;
+  backups(): BackupState | undefined;
+}
+
 /** Returns a fake `Memory` with a fixed state. */
-export function fakeMemory({ nodes = [], members, records = {}, ...rest }: MemoryState): Memory {
+export function fakeMemory({ nodes = [], members, records = {}, ...rest }: MemoryState): FakeMemory {
   const view: ClusterView = {
     apps: Object.entries(records).map(([name, value], index) => readApp(name, value, index + 1)),
     maintenance: new Set(rest.maintenance),

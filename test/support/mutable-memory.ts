@@ -1,6 +1,6 @@
+import type { Memory } from '../../src/cluster/memory.ts';
 import type { WatchCallbacks } from '../../src/consul/blocking.ts';
 import type { Kv, KvEntry } from '../../src/consul/kv.ts';
-import type { Memory } from '../../src/handlers/status/memory.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { createWatched } from '../../src/lib/watched.ts';
 import { createFeed, type Feed } from './feed.ts';
@@ -18,10 +18,8 @@ export function mutableMemory(initial: MemoryState): Memory & { becomes(next: Me
     view: () => current.view(),
     consulAnswers: () => current.consulAnswers(),
     consulHasLeader: () => current.consulHasLeader(),
-    follows: () => current.follows(),
     lease: (node) => current.lease(node),
     faultyCertificates: (node) => current.faultyCertificates(node),
-    backups: () => current.backups(),
     changes: changed.changes,
     becomes: (next) => {
       current = fakeMemory(next);

@@ -1,11 +1,11 @@
+import { GIT_SERVER_TOKEN_SECRET } from '../../app/follow.ts';
 import type { Release } from '../../app/release.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { SecretHolder } from '../../secrets/cipher.ts';
-import type { Vault } from '../../secrets/vault.ts';
-import { GIT_SERVER_TOKEN_SECRET } from '../apps/follow.ts';
+import type { SecretHolder } from './vault/cipher.ts';
+import type { Vault } from './vault/vault.ts';
 
 /**
  * Compares the app's stored secrets with those that the release requests. Returns a warning for the

@@ -2,25 +2,28 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identify } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { appBackupsOf } from '../../../../src/backups/backup.ts';
-import { type BackupContents, createBackupContents } from '../../../../src/backups/contents.ts';
-import { createRestic } from '../../../../src/backups/restic.ts';
-import { clusterTag, createBackupStore } from '../../../../src/backups/store.ts';
 import type { AcquireLock } from '../../../../src/consul/lock.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { appBackupsOf } from '../../../../src/handlers/backups/backup.ts';
+import {
+  type BackupContents,
+  createBackupContents,
+} from '../../../../src/handlers/backups/contents/contents.ts';
 import { backupHandler } from '../../../../src/handlers/backups/create-backup.ts';
 import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/node-handlers.ts';
+import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import { clusterTag, createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
+import { generateSecretKey, type SecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
+import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { generateSecretKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
-import { createVault } from '../../../../src/secrets/vault.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { disk } from '../../../support/disk-fixture.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';
@@ -104,7 +107,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
     undo: ({ node, action }, result, { signal: until }) =>
       of(node).perform({ action, undo: { result }, by: 'n1', fence: own, signal: until }),
   });
-  const deps = {
+  const deps = fakeContext({
     node: 'n1',
     logger: createLogger({ level: 'silent' }),
     kv,
@@ -149,7 +152,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
     bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },
-  } as unknown as Deps;
+  });
   const url = join(home, 'repository');
   await mkdir(url);
 

@@ -2,20 +2,20 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { parseBackupState } from '../../../../src/backups/backup-state.ts';
-import { createClusterBackups } from '../../../../src/backups/cluster-data.ts';
-import { createRestic } from '../../../../src/backups/restic.ts';
-import { createBackupStore } from '../../../../src/backups/store.ts';
+import { parseBackupState } from '../../../../src/handlers/backups/backup-state.ts';
 import {
   backupClusterHandler,
   restoreClusterHandler,
 } from '../../../../src/handlers/backups/cluster-backup.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
+import { createClusterBackups } from '../../../../src/handlers/backups/contents/cluster-data.ts';
+import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
+import { createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
+import { generateSecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
+import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
-import { createVault } from '../../../../src/secrets/vault.ts';
+import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { installRestic } from '../../../support/restic.ts';
 import { MEMORY } from './backup-cluster.ts';
@@ -70,7 +70,7 @@ async function cluster(url: string, more: object = {}) {
     adopt: false,
   };
   await where.set({ url, ...change, ...more }, 'root', signal);
-  const deps = { kv, vault, backups, logger: createLogger({ level: 'silent' }) } as unknown as Deps;
+  const deps = fakeContext({ kv, vault, backups, logger: createLogger({ level: 'silent' }) });
   const defaults = { at: '', id: '', overwrite: false, planOnly: false };
   return {
     kv,
