@@ -7,7 +7,7 @@ const intro = `# Metrics
 Each peer exports these metrics at \`/metrics\`, in the Prometheus text format.
 [Monitoring](../guides/monitoring.md#prometheus) explains how to scrape them, and
 [examples/monitoring](../../examples/monitoring/README.md) contains a dashboard and alert rules. \`npm run docs\` generates
-this page from \`src/monitoring\`.
+this page from \`src/handlers/metrics\`.
 
 - A peer also exports the default Node.js metrics of \`prom-client\`: \`process_…\` (CPU, memory and open files) and
   \`nodejs_…\` (garbage collection, handles, and the event loop lag in \`nodejs_eventloop_lag_seconds\`).

@@ -37,7 +37,7 @@ export type AccessRules = {
 
 export interface TenantAccessRule<Request, Answer> {
   /** Returns the apps that a request affects. Each must belong to the tenant. */
-  about(request: Request): readonly TargetApp[];
+  targetApps(request: Request): readonly TargetApp[];
   /** @throws CoveyError `denied` if the request exceeds the tenant's limits */
   within?(request: Request, caller: TenantCaller): void;
   /** Rewrites the request, so that enough of the response remains after filtering. */
@@ -75,8 +75,8 @@ export const byRepository = ({ repo, branch }: { repo: string; branch: string })
   { name: '', repo, branch },
 ];
 
-export const noApps = { about: () => [] };
-export const ownApp = { about: byName };
+export const noApps = { targetApps: () => [] };
+export const ownApp = { targetApps: byName };
 
 const changeHint = (name: string, flag: string) =>
   `To change this, an admin can run \`covey user set ${name} ${flag}\`.`;

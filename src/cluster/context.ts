@@ -29,7 +29,7 @@ export interface ClusterContext {
   members: () => Promise<Member[]>;
   memory: Memory;
   peer: PeerClients;
-  bounds: ClusterTimeouts;
+  timeouts: ClusterTimeouts;
   /** The directory that contains the release directories, on every node. */
   deployRoot: string;
   /** The peers have no certificates, so they transfer neither volumes nor images. */

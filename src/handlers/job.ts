@@ -10,12 +10,12 @@ export interface ScheduledJob {
    */
   subject: { app?: string; volume?: string; to?: string; master?: string };
   /** Set to false to run the job regardless of the app's lock. */
-  givesWay?: boolean;
+  waitsForLock?: boolean;
   /**
    * Set to true to let a run finish even if the job is no longer listed. A job needs this if its
    * own work removes it from the list.
    */
-  isWhole?: boolean;
+  runsToCompletion?: boolean;
   /** Changes with the job's input. A new version resets the back-off. */
   version?: number;
   /** When the job should start, in Unix milliseconds. */

@@ -138,7 +138,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     members: () => members.list(),
     memory: createClusterMemory({ node, gossip, view, changed: watched.memory, signs: lease.signs }),
     peer: createPeerClients(peers),
-    bounds: TIMEOUTS_MS,
+    timeouts: TIMEOUTS_MS,
     deployRoot: config.deploy,
     insecure: tls === undefined,
   };

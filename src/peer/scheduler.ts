@@ -16,7 +16,7 @@ const LIST_RETRY_MS = 5_000;
 
 /**
  * Runs the due jobs of all kinds, the most overdue first. A running job that is no longer listed is
- * aborted, unless it sets `isWhole`. A job that missed runs while the peer was down runs once.
+ * aborted, unless it sets `runsToCompletion`. A job that missed runs while the peer was down runs once.
  * Returns after the signal has aborted and all jobs have finished.
  */
 export async function runScheduler(
@@ -47,8 +47,8 @@ export async function runScheduler(
 
   const keyOf = (kind: JobKind, { key }: ScheduledJob) => `${kinds.indexOf(kind)} ${key}`;
   const versionOf = ({ version = 0 }: ScheduledJob) => version + revision;
-  const isUnblocked = ({ subject: { app }, givesWay = true }: ScheduledJob) =>
-    app === undefined || !givesWay || locks?.has(lockKey(app)) === false;
+  const isUnblocked = ({ subject: { app }, waitsForLock = true }: ScheduledJob) =>
+    app === undefined || !waitsForLock || locks?.has(lockKey(app)) === false;
 
   function warnOnce(key: string, fields: ScheduledJob['subject'], text: string): void {
     if (logFilter.isNew(text, key)) logger.warn(fields, text);
@@ -110,7 +110,7 @@ export async function runScheduler(
       const jobs = jobsByKind.get(kind) ?? [];
       const keys = new Set(jobs.map((job) => keyOf(kind, job)));
       for (const [key, entry] of running)
-        if (entry.kind === kind && !entry.job.isWhole && !keys.has(key)) entry.stop.abort();
+        if (entry.kind === kind && !entry.job.runsToCompletion && !keys.has(key)) entry.stop.abort();
       next = Math.min(next, startDueJobs(kind, jobs));
     }
     return next;

@@ -67,9 +67,9 @@ export function createPurger(deps: {
   replicas: Pick<ReplicationStates, 'snapshots'>;
   guard: Pick<VolumeGuard, 'purge'>;
   /** Returns why the clock cannot be trusted for this volume, or null if nothing contradicts it. */
-  doubt: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
+  checkClock: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
 }): Purger {
-  const { store, pins, replicas, guard, doubt } = deps;
+  const { store, pins, replicas, guard, checkClock } = deps;
 
   async function computePlan({
     volume,
@@ -79,7 +79,7 @@ export function createPurger(deps: {
   }: PurgeRequest): Promise<PurgePlan & { isDoubted?: boolean }> {
     const all = await store.snapshots(volume);
     const held = (reason: string) => ({ snapshots: all.length, remove: [], held: reason });
-    const clockProblem = doubt(volume, all);
+    const clockProblem = checkClock(volume, all);
     if (clockProblem !== null) return { ...held(clockProblem), isDoubted: true };
     const common = partner === null ? [] : pins.common(volume, partner);
     // Before the first replication, or without pins.json, any snapshot may be the only common one.
@@ -121,7 +121,7 @@ export function createPurger(deps: {
         await guard.purge(volume, async () => {
           signal.throwIfAborted();
           const volumeSnapshots = all.filter((each) => each.volume === volume);
-          if (doubt(volume, volumeSnapshots) !== null) return;
+          if (checkClock(volume, volumeSnapshots) !== null) return;
           if (!pins.isPinned(name) && (await store.removeSnapshot(name, { signal }))) removed(name);
         });
       }

@@ -23,11 +23,11 @@ export interface VolumeReplacer {
   /**
    * Creates or replaces a volume with the subvolume that `make` creates. The subvolume is renamed
    * into place, so a partial volume is never visible. Leftovers are deleted. If that fails, the
-   * call still succeeds and `troubles` reports them.
+   * call still succeeds and `blockingLeftovers` reports them.
    */
   replace(volume: string, make: (staging: string) => Promise<void>): Promise<void>;
   /** Returns the leftovers that could not be deleted and still exist. */
-  troubles(): Promise<VolumeLeftover[]>;
+  blockingLeftovers(): Promise<VolumeLeftover[]>;
 }
 
 /** Returns the path for a temporary subvolume of the volume. It is deleted after a crash. */
@@ -106,7 +106,7 @@ export async function openVolumeReplacer(
       }
     },
 
-    async troubles() {
+    async blockingLeftovers() {
       const found: VolumeLeftover[] = [];
       for (const blocker of failed.values()) if (await lstatOrNull(blocker.path)) found.push(blocker);
       return found;

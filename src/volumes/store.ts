@@ -66,7 +66,7 @@ export interface VolumeStore {
   /** Returns the sorted names of the live volumes that are placeholders and will be replaced. */
   provisional(): Promise<string[]>;
   /** Returns the leftovers that could not be deleted. Each blocks the replacement of its volume. */
-  troubles(): Promise<VolumeLeftover[]>;
+  blockingLeftovers(): Promise<VolumeLeftover[]>;
   /** Maps each live volume that has nested subvolumes to their paths in the volume. */
   subvolumes(): Promise<Map<string, string[]>>;
   /**
@@ -198,7 +198,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     snapshots,
     exists: async (volume) => isSubvolume(volumePath(volume)),
     newest,
-    troubles: replacer.troubles,
+    blockingLeftovers: replacer.blockingLeftovers,
     subvolumes: () => listNestedSubvolumes(volumesDir),
 
     async create(volume, { copyOnWrite = true, signal } = {}) {

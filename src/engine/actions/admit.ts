@@ -23,7 +23,7 @@ export interface NodeTenants {
    */
   join(tenant: string, signal: AbortSignal | undefined): Promise<void>;
   /** Errors: `refused` if the tenant's disk usage on this node exceeds their limits. */
-  assertRoom(tenant: string, signal: AbortSignal): Promise<void>;
+  assertWithinQuota(tenant: string, signal: AbortSignal): Promise<void>;
 }
 
 /**
@@ -53,7 +53,7 @@ export const admitStep = defineNodeStep({
         },
       );
     }
-    if (grows) await tenants.assertRoom(tenant, signal);
+    if (grows) await tenants.assertWithinQuota(tenant, signal);
     await tenants.join(tenant, signal).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;

@@ -45,7 +45,7 @@ export function hangTimeoutOf(holdMs: number, waitedMs: number | undefined): num
  */
 export async function waitUntilHanging(
   engine: Pick<Engine, 'containers' | 'usage'>,
-  options: { project: string; except: readonly string[]; patience: number; isSilent: () => boolean },
+  options: { project: string; except: readonly string[]; hangTimeoutMs: number; isSilent: () => boolean },
   signal: AbortSignal,
   { idle, poll } = { idle: IDLE_MS, poll: POLL_INTERVAL_MS },
 ): Promise<void> {
@@ -65,7 +65,7 @@ export async function waitUntilHanging(
       const isIdle =
         sample.cpu - baseline.cpu <= MAX_IDLE_CPU_SHARE * span &&
         sample.diskBytes - baseline.diskBytes <= (MAX_IDLE_BYTES_PER_SECOND * span) / 1000;
-      if (isIdle && options.isSilent() && sample.at - startedAt >= options.patience) return;
+      if (isIdle && options.isSilent() && sample.at - startedAt >= options.hangTimeoutMs) return;
       samples = samples.slice(samples.indexOf(baseline));
     }
     await sleepOrThrow(poll, signal);

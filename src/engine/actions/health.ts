@@ -84,7 +84,7 @@ export const healthStep = defineNodeStep({
     const holdEnds = waited === undefined ? undefined : performance.now() + hold - waited;
     const isKnown = ({ service, imageId }: Container) =>
       knownImages[service] === null || knownImages[service] === imageId;
-    const up = await waitUntilUp(deps, { ...action, isKnown, patience: hangTimeoutMs, holdEnds }, options);
+    const up = await waitUntilUp(deps, { ...action, isKnown, hangTimeoutMs, holdEnds }, options);
     return { unnamed: writableAnonymousVolumes(up) };
   },
   undo: null,
@@ -106,7 +106,7 @@ export async function waitUntilUp(
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
   network = CLUSTER_NETWORK,
 ): Promise<Container[]> {
-  const { project, sites, except = [], isKnown, patience: hangTimeoutMs, isUrgent = false } = target;
+  const { project, sites, except = [], isKnown, hangTimeoutMs, isUrgent = false } = target;
   const { holdEnds = Number.POSITIVE_INFINITY } = target;
   const waitStartedAt = performance.now();
   using deadline = createDeadline(timeout);
@@ -117,7 +117,7 @@ export async function waitUntilUp(
   const probeSignal = AbortSignal.any([signal, expired]);
   const unresponsive = new Set<string>();
   if (hangTimeoutMs !== undefined) {
-    const options = { project, except, patience: hangTimeoutMs, isSilent: () => unresponsive.size > 0 };
+    const options = { project, except, hangTimeoutMs, isSilent: () => unresponsive.size > 0 };
     waitUntilHanging(engine, options, AbortSignal.any([signal, finished.signal])).then(
       () => hanging.abort(),
       () => undefined, // The watch is aborted when this function returns.
@@ -180,10 +180,10 @@ interface ReadinessTarget {
    */
   isKnown?: ((container: Container) => boolean) | undefined;
   /**
-   * These two are set if requests are held. `patience` is how long the release may hang, in
+   * These two are set if requests are held. `hangTimeoutMs` is how long the release may hang, in
    * milliseconds, and `holdEnds` is the time at which the requests get the maintenance page.
    */
-  patience?: number | undefined;
+  hangTimeoutMs?: number | undefined;
   holdEnds?: number | undefined;
   /** Time out after `health.timeout`, even if a healthcheck allows more. */
   isUrgent?: boolean;

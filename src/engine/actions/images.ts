@@ -42,7 +42,7 @@ interface BuildDeps {
   /** Undefined if the peers have no certificates, which image transfers require. */
   takeImages: CopyImagesFromNode | undefined;
   /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
-  logBounds: ContainerLogLimits | undefined;
+  logLimits: ContainerLogLimits | undefined;
 }
 
 /** The image IDs of a release, by name in the compose files (`images`) and by service. */
@@ -108,7 +108,7 @@ export const buildStep = defineNodeStep({
     return { ...action, ids: { ...sourceResult.services, ...action.ids }, ...source };
   },
   run: async (deps: BuildDeps, action, options) => {
-    const { compose, engine, logBounds } = deps;
+    const { compose, engine } = deps;
     const { folder, project, reuse } = action;
     const { signal } = options;
     const added: string[] = [];
@@ -187,7 +187,7 @@ export const buildStep = defineNodeStep({
     // Pinning takes no signal. If it were aborted, an app that runs from this directory would be
     // started by image names again.
     const tenant = owner === undefined ? undefined : await deps.tenants.tenancy(owner, signal);
-    const logLimits = hasDefaultLogging ? logBounds : undefined;
+    const logLimits = hasDefaultLogging ? deps.logLimits : undefined;
     const members = action.members && (await locateMembers(deps, action.members));
     await compose.pin(folder, project, { images: named, logLimits, tenant, members });
     for (const service of others) await engine.untagImage(aliasOf(project, service), { signal });

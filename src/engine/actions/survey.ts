@@ -143,7 +143,7 @@ export const surveyStep = defineNodeStep({
     const existing = new Set([...inDocker, ...(await store.list())]);
     for (const volume of await store.provisional()) existing.delete(volume);
     const containers = await engine.containers({ project, signal });
-    const blocked = (await store.troubles())
+    const blocked = (await store.blockingLeftovers())
       .filter(({ volume }) => volumes.includes(volume))
       .map(blockedWarning);
     return {

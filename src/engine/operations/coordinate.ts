@@ -119,7 +119,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   };
 
   const acknowledge = async (signal: AbortSignal): Promise<void> => {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.acknowledge)]);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.acknowledge)]);
     const expected = { app, generation, nodes: liveMemberNames(await deps.members()) };
     const unconfirmed = await findUnconfirmedNodes(deps, expected, () => deadline);
     unreachable = unconfirmed.flatMap(({ node, isUnreachable }) => (isUnreachable ? [node] : []));

@@ -74,7 +74,7 @@ export function createRequestHold(
     required: readonly string[],
     signal: AbortSignal,
   ) => {
-    const { acknowledge, hold } = deps.bounds;
+    const { acknowledge, hold } = deps.timeouts;
     const unconfirmed = await findUnconfirmedNodes(deps, { app, generation, nodes }, (node) =>
       AbortSignal.any([signal, AbortSignal.timeout(required.includes(node) ? acknowledge : hold)]),
     );

@@ -44,7 +44,7 @@ export async function loadDestroyedRevision(
 export const isFromOlderBackup = (lastKnown: StoredLastKnown | undefined): boolean =>
   lastKnown?.value !== undefined && 'record' in lastKnown.value && lastKnown.value.instead !== 0;
 
-type RestoreDeps = Pick<EngineContext, 'kv' | 'members' | 'performerFor' | 'bounds' | 'logger'>;
+type RestoreDeps = Pick<EngineContext, 'kv' | 'members' | 'performerFor' | 'timeouts' | 'logger'>;
 
 /**
  * Writes the last known record back to Consul if Consul has an older one or none, and adds its
@@ -103,7 +103,7 @@ const loadReleaseList = ({ kv, logger }: Pick<RestoreDeps, 'kv' | 'logger'>, app
 
 /** Runs a step on the app's master. Returns undefined if that fails: the next deploy catches up. */
 async function runOnMaster(
-  { members, performerFor, bounds: timeouts, logger }: RestoreDeps,
+  { members, performerFor, timeouts, logger }: RestoreDeps,
   { app, record: { master }, lock }: { app: string; record: AppRecord; lock: Lock },
   title: string,
   action: Action,

@@ -91,7 +91,7 @@ export async function runOperation(
   };
   const undoPrepared = async (prepared: Step): Promise<void> => {
     try {
-      const deadline = AbortSignal.timeout(deps.bounds.undo);
+      const deadline = AbortSignal.timeout(deps.timeouts.undo);
       const undone = await remote.undo(prepared, undefined, { signal: deadline, report: () => {} });
       const { node } = prepared;
       const notes = undoRemarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
@@ -152,7 +152,7 @@ export async function runOperation(
           onChange,
           signal,
           holding: lock.signal,
-          undoTimeoutMs: deps.bounds.undo,
+          undoTimeoutMs: deps.timeouts.undo,
           journal,
         }).catch(async (error: unknown) => {
           // If the journal is pending, recovery needs the prepared state to undo or finish the

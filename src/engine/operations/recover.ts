@@ -75,7 +75,7 @@ export async function recoverOperation(
   const options = {
     performer: createCoordinator(deps, context).performer,
     onChange,
-    undoTimeoutMs: deps.bounds.undo,
+    undoTimeoutMs: deps.timeouts.undo,
     journal,
     signal: lock.signal,
   };

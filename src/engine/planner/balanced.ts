@@ -32,23 +32,23 @@ interface Roles {
 }
 
 function rolesOf(input: DeployInput): Roles {
-  const { existing, record, further, survey, oldSurvey = survey } = input;
+  const { existing, record, additionalSurveys, survey, oldSurvey = survey } = input;
   const old = existing?.record;
   const stoppedLast = isOldMasterStoppedLast(input) ? old?.master : undefined;
-  const oldNodes = (old ? additionalNodes(old) : []).filter((node) => further[node] !== undefined);
+  const oldNodes = (old ? additionalNodes(old) : []).filter((node) => additionalSurveys[node] !== undefined);
   const newNodes = additionalNodes(record).filter(
-    (node) => further[node] !== undefined && node !== old?.master,
+    (node) => additionalSurveys[node] !== undefined && node !== old?.master,
   );
   const rank = (nodeSurvey: NodeSurvey | undefined) => updateRankOf(record, nodeSurvey);
   const targets = newNodes
     .filter((node) => node !== record.master)
-    .toSorted((a, b) => rank(further[a]) - rank(further[b]));
+    .toSorted((a, b) => rank(additionalSurveys[a]) - rank(additionalSurveys[b]));
   const runningOld = targets.filter((node) => oldNodes.includes(node));
-  const isRunningElsewhere = runningOld.some((node) => further[node]?.running);
+  const isRunningElsewhere = runningOld.some((node) => additionalSurveys[node]?.running);
   const isMasterFirst = isRunningElsewhere && !(oldSurvey.running && (oldSurvey.answers?.http ?? true));
   const isCovered =
     old !== undefined &&
-    runningOld.some((node) => further[node]?.running && further[node].answers?.https) &&
+    runningOld.some((node) => additionalSurveys[node]?.running && additionalSurveys[node].answers?.https) &&
     isFullyBalanced(old) &&
     isFullyBalanced(record);
   return {
@@ -60,7 +60,9 @@ function rolesOf(input: DeployInput): Roles {
     promoted: oldNodes.find((node) => node === record.master),
     skipsHold: isCovered || (isMasterFirst && !oldSurvey.running) || stoppedLast !== undefined,
     // If the master is not serving while other nodes are, they keep running until it serves again.
-    afterMaster: isMasterFirst ? targets : targets.filter((node) => rank(further[node]) > rank(oldSurvey)),
+    afterMaster: isMasterFirst
+      ? targets
+      : targets.filter((node) => rank(additionalSurveys[node]) > rank(oldSurvey)),
     stoppedLast,
   };
 }
@@ -93,9 +95,9 @@ function updateRankOf({ balanced }: AppRecord, survey: NodeSurvey | undefined): 
  * Checks that all quorum members are reachable. With one missing, no other may be stopped.
  * @throws CoveyError `refused`
  */
-export function assertQuorumReachable({ record, further, data }: DeployInput): void {
+export function assertQuorumReachable({ record, additionalSurveys, data }: DeployInput): void {
   const { quorum } = record.balanced ?? {};
-  const unreachable = additionalNodes(record).filter((node) => further[node] === undefined);
+  const unreachable = additionalNodes(record).filter((node) => additionalSurveys[node] === undefined);
   // A failover must proceed regardless.
   if (quorum === undefined || unreachable.length === 0 || data.from === 'replicas') return;
   const services = quorum.join(', ');
@@ -132,7 +134,7 @@ export function addAdditionalNodeSteps(steps: PlanBuilder, input: DeployInput, b
 }
 
 function addBuilds(steps: PlanBuilder, input: DeployInput, from: string): void {
-  const { record, further, existing } = input;
+  const { record, additionalSurveys, existing } = input;
   const { targets, runningOld } = rolesOf(input);
   for (const node of targets) {
     addAdmit(steps, input, node);
@@ -144,14 +146,14 @@ function addBuilds(steps: PlanBuilder, input: DeployInput, from: string): void {
       addCertificates(steps, input, { node, from: existing.record.master });
     addImages(steps, input, node, {
       from,
-      images: further[node]?.images ?? {},
+      images: additionalSurveys[node]?.images ?? {},
       services: servicesOf(record),
     });
   }
 }
 
 function addRollingUpdate(steps: PlanBuilder, input: DeployInput, nodes: readonly string[]): void {
-  const { identity, folder, record, release, further } = input;
+  const { identity, folder, record, release, additionalSurveys } = input;
   const { project } = identity;
   const { runningOld } = rolesOf(input);
   const services = servicesOf(record);
@@ -162,7 +164,7 @@ function addRollingUpdate(steps: PlanBuilder, input: DeployInput, nodes: readonl
     const wasServing = runningOld.includes(node);
     if (wasServing) addRouteAway(steps, input, node);
     if (wasServing) addStopOnNode(steps, input, node);
-    const newVolumes = local.filter((full) => !further[node]?.volumes.includes(full));
+    const newVolumes = local.filter((full) => !additionalSurveys[node]?.volumes.includes(full));
     steps.add(node, `start ${services.join(', ')}`, { kind: 'start', folder, project, newVolumes, services });
     steps.add(node, 'wait until the containers are healthy', { kind: 'health', folder, project, sites });
     if (wasServing) addRouteBack(steps, input, node);
@@ -219,10 +221,10 @@ export function addAdditionalNodeCleanup(steps: PlanBuilder, input: DeployInput)
 }
 
 /** Warns of the nodes that the plan skips: the old master, and those that are unreachable. */
-export function balanceWarnings({ record, further, existing }: DeployInput): Problem[] {
+export function balanceWarnings({ record, additionalSurveys, existing }: DeployInput): Problem[] {
   const services = servicesOf(record).join(', ');
   return additionalNodes(record)
-    .filter((node) => further[node] === undefined || node === existing?.record.master)
+    .filter((node) => additionalSurveys[node] === undefined || node === existing?.record.master)
     .map((node) =>
       createWarning('node-skipped', {
         node,
@@ -252,12 +254,13 @@ function balanceOf({ identity, existing }: DeployInput) {
 
 function addStopOnNode(
   steps: PlanBuilder,
-  { existing, identity, root, further, oldSurvey }: DeployInput,
+  { existing, identity, root, additionalSurveys, oldSurvey }: DeployInput,
   node: string,
 ): void {
   if (existing === undefined) return;
   const { name, record } = existing;
-  const { images = {}, running = false } = (node === record.master ? oldSurvey : further[node]) ?? {};
+  const { images = {}, running = false } =
+    (node === record.master ? oldSurvey : additionalSurveys[node]) ?? {};
   const deployment = deploymentOf(root, name, identity.project, record);
   const services = servicesOf(record);
   steps.add(node, 'stop the containers', { kind: 'stop', ...deployment, images, running, services });

@@ -59,7 +59,7 @@ export interface DeployInput {
   /** The app's current state on the old master, if that is another node. */
   oldSurvey: NodeSurvey | undefined;
   /** The surveys of the additional nodes that run or will run services, and that can take part. */
-  further: Readonly<Record<string, NodeSurvey>>;
+  additionalSurveys: Readonly<Record<string, NodeSurvey>>;
   update: boolean;
   inMaintenance: boolean;
   /** The app's list of releases. */

@@ -121,10 +121,10 @@ function importAction(input: DeployInput) {
 
 /** Returns warnings about volumes whose storage changes, or does not change as declared. */
 export function volumeDriverWarnings(input: DeployInput): Problem[] {
-  const { record, release, survey, further } = input;
+  const { record, release, survey, additionalSurveys } = input;
   const imported = volumesToImport(input);
   const unnamed = imported.length > 0 ? (survey.unnamed ?? []) : [];
-  const surveys: [string, NodeSurvey][] = [[record.master, survey], ...Object.entries(further)];
+  const surveys: [string, NodeSurvey][] = [[record.master, survey], ...Object.entries(additionalSurveys)];
   const others = release.volumes.filter(({ replicated }) => !replicated);
   return [
     ...imported.map(({ full: volume }) =>

@@ -178,12 +178,12 @@ export function droppedVolumes(record: AppRecord, old: AppRecord): string[] {
 
 /** Untags the images that no rollback can use any longer, on every node that may have them. */
 export function addPrune(steps: PlanBuilder, input: DeployInput, built: string): void {
-  const { existing, record, releases, further, live } = input;
+  const { existing, record, releases, additionalSurveys, live } = input;
   const before = existing?.record.slave;
   const nodes = new Set([
     ...releases.map(({ images }) => images.node),
     record.master,
-    ...Object.keys(further),
+    ...Object.keys(additionalSurveys),
     ...(before && before !== record.slave ? [before] : []),
   ]);
   const staying = [record.master, record.slave, ...additionalNodes(record)];

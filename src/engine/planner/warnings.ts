@@ -56,10 +56,17 @@ function slaveRemovedWarning(former: string, { master, volumes }: AppRecord): Pr
 }
 
 /** Warns if the release may not run with the same images as before, or not on every node. */
-function imageWarnings({ record, live, further, target, images, insecure }: DeployInput): Problem[] {
+function imageWarnings({
+  record,
+  live,
+  additionalSurveys,
+  target,
+  images,
+  insecure,
+}: DeployInput): Problem[] {
   const { master, slave } = record;
   const isRebuilt = images ? images.areLost : target !== undefined;
-  const others = [slave, ...additionalNodes(record).filter((node) => node in further)];
+  const others = [slave, ...additionalNodes(record).filter((node) => node in additionalSurveys)];
   const isSpread = others.some((node) => node !== null && node !== master && live.includes(node));
   const rebuilt = createWarning('images-rebuilt', {
     node: master,

@@ -164,7 +164,7 @@ async function admitTenant(
   // `assertRole` has rejected tenants if the call has no rule for them.
   const rule = tenantRule as TenantAccessRule<unknown, unknown>;
   const isRead = staff.some((role) => role === 'viewer');
-  const tenantCaller = await loadTenantApps(rule.about(request), { tenant, isRead, signal }, deps);
+  const tenantCaller = await loadTenantApps(rule.targetApps(request), { tenant, isRead, signal }, deps);
   rule.within?.(request, tenantCaller);
   const currentView = trackTenantView(tenant.name, requestStrings(request), deps);
   return {

@@ -53,9 +53,9 @@ export async function startAccess(deps: {
   kv: Pick<Kv, 'watch'>;
   logger: Logger;
   signal: AbortSignal;
-  patience?: number;
+  initialLoadTimeoutMs?: number;
 }): Promise<NodeAccess> {
-  const { kv, logger, signal, patience: initialLoadTimeoutMs = INITIAL_LOAD_TIMEOUT_MS } = deps;
+  const { kv, logger, signal, initialLoadTimeoutMs = INITIAL_LOAD_TIMEOUT_MS } = deps;
   const file = await openStateFile(join(deps.state, 'access.json'), {
     schema: accessFileSchema,
     empty: { tokens: {} },

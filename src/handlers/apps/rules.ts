@@ -21,9 +21,9 @@ export const APP_ACCESS_RULES: AccessRules = {
   Deploy: {
     does: 'deploy apps',
     staff: WRITERS,
-    tenant: { about: deployTargets, within: assertWithinLimits },
+    tenant: { targetApps: deployTargets, within: assertWithinLimits },
   },
-  Destroy: { does: 'destroy apps', staff: WRITERS, tenant: { about: byRepository } },
+  Destroy: { does: 'destroy apps', staff: WRITERS, tenant: { targetApps: byRepository } },
   Rollback: { does: 'roll back apps', staff: WRITERS, tenant: ownApp },
-  Migrate: { does: 'migrate data', staff: WRITERS, tenant: { about: migrateTargets } },
+  Migrate: { does: 'migrate data', staff: WRITERS, tenant: { targetApps: migrateTargets } },
 };

@@ -57,12 +57,12 @@ export type BackupClockCheck = (volumes: readonly string[]) => string | null;
 /**
  * Returns the IDs of the backups that the retention pattern `keep` does not cover. They never
  * include the newest backup, or the verified one, whose time is `proven`.
- * @throws CoveyError `refused` if there are expired backups and `doubt` gives a reason to distrust
+ * @throws CoveyError `refused` if there are expired backups and `clockProblem` gives a reason to distrust
  * the clock
  */
 export function expiredBackupIds(
   backups: readonly Pick<AppBackup, 'id' | 'at'>[],
-  { keep, proven, doubt }: { keep: string; proven?: number | undefined; doubt: string | null },
+  { keep, proven, clockProblem }: { keep: string; proven?: number | undefined; clockProblem: string | null },
 ): string[] {
   const defaults = { volume: '', kind: 'plain', mark: null, subvolume: { readonly: true } } as const;
   const candidates = backups.map(({ id, at }) => ({ ...defaults, name: id, at: at * 1_000 }));
@@ -72,10 +72,10 @@ export function expiredBackupIds(
     now: Date.now(),
     isProtected,
   });
-  if (ids.length === 0 || doubt === null) return ids;
+  if (ids.length === 0 || clockProblem === null) return ids;
   throw new CoveyError(
     'refused',
-    joinSentences([`This node cannot determine the age of the backups: ${doubt}`]),
+    joinSentences([`This node cannot determine the age of the backups: ${clockProblem}`]),
     {
       hint: 'See docs/guides/retention.md, "Clocks".',
     },

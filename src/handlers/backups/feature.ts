@@ -45,22 +45,22 @@ export interface BackupsFeature extends Feature {
 export function backupsFeature(
   { config, docker, store, cluster, engine }: Core,
   { vault, files }: SecretsFeature,
-  { doubtClock }: VolumesFeature,
+  { checkClock: checkVolumeClock }: VolumesFeature,
   { compose }: ReleasesFeature,
   { registry, regainImage }: ImagesFeature,
   { storage }: CertificatesFeature,
 ): BackupsFeature {
   const { node, kv, members, deployRoot, logger } = cluster;
   const workDir = join(store.root, 'backups');
-  const doubt: BackupClockCheck = (volumes) =>
-    ['', ...volumes].map((volume) => doubtClock(volume, [])).find(Boolean) ?? null;
+  const checkClock: BackupClockCheck = (volumes) =>
+    ['', ...volumes].map((volume) => checkVolumeClock(volume, [])).find(Boolean) ?? null;
   const restic = createRestic({
     workDir,
     ssh: () => gitSshCommand(config.git.ssh),
-    isClockWrong: () => doubt([]) !== null,
+    isClockWrong: () => checkClock([]) !== null,
   });
   const backupStore = createBackupStore({ node, kv, vault, restic, workDir });
-  const repository = { node, kv, vault, restic, backupStore, doubt, memory: TMPFS_DIR };
+  const repository = { node, kv, vault, restic, backupStore, checkClock, memory: TMPFS_DIR };
   const contents = createBackupContents({
     ...repository,
     store,

@@ -214,7 +214,7 @@ async function restoreMissingApp(
     // After a failure or a dry run, remove the secrets that the download has restored.
     if (!isRestored)
       for (const name of secrets)
-        await deps.vault.remove({ app, owner: record?.owner, name }, AbortSignal.timeout(deps.bounds.undo));
+        await deps.vault.remove({ app, owner: record?.owner, name }, AbortSignal.timeout(deps.timeouts.undo));
   }
 }
 

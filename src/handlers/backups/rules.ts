@@ -13,7 +13,7 @@ import { cloneRule } from '../volumes/rules.ts';
  * Tenants may not restore backups, which could contain data of an earlier app with the same name.
  */
 export const restoreRule = {
-  about: byName,
+  targetApps: byName,
   within: (request: { to: string; fromBackup: boolean }, caller: TenantCaller): void => {
     if (request.fromBackup)
       throw new CoveyError('denied', `${caller.tenant.name} may not restore from backups.`, {

@@ -73,7 +73,7 @@ export function certificateCopyJobs({
         return {
           key,
           subject: { app: copy.app, master: copy.master },
-          givesWay: false,
+          waitsForLock: false,
           due,
           retry: { first: times.first, longest: times.retry },
           run: async (signal) => {

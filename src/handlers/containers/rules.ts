@@ -4,7 +4,7 @@ export const CONTAINER_ACCESS_RULES: AccessRules = {
   Exec: {
     does: 'run commands in containers',
     staff: WRITERS,
-    tenant: { about: ({ start }) => (start ? byName(start) : []) },
+    tenant: { targetApps: ({ start }) => (start ? byName(start) : []) },
   },
   Logs: { does: 'read logs', staff: READERS, tenant: ownApp },
 };

@@ -4,7 +4,7 @@ import type { RunNodeChecks } from '../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 
-type DoctorDeps = Pick<ClusterContext, 'node' | 'members' | 'peer' | 'bounds'> & { examine: RunNodeChecks };
+type DoctorDeps = Pick<ClusterContext, 'node' | 'members' | 'peer' | 'timeouts'> & { examine: RunNodeChecks };
 
 /**
  * Collects the results of the checks that each node runs on itself. This node's checks are called
@@ -57,7 +57,7 @@ async function checkThisNode(
 async function checkNode(deps: DoctorDeps, node: string, signal: AbortSignal): Promise<Finding[]> {
   if (node === deps.node) return checkThisNode(deps, signal);
   try {
-    const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.examine)]);
+    const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.examine)]);
     return (await deps.peer(node).Doctor({}, { signal: timeoutSignal })).findings;
   } catch (thrown) {
     const error = asCoveyError(thrown);

@@ -5,6 +5,6 @@ export const EVENT_ACCESS_RULES: AccessRules = {
   Watch: {
     does: 'watch the cluster',
     staff: READERS,
-    tenant: { about: byNameOrAll, filterResponse: filterClusterEventForTenant },
+    tenant: { targetApps: byNameOrAll, filterResponse: filterClusterEventForTenant },
   },
 };

@@ -11,13 +11,13 @@ import { diffFinishedOperations, diffStartedOperations } from './detect/operatio
 const MAX_BACKLOG_EVENTS = 1_000;
 
 export function watchHandler(
-  deps: ClusterEventDeps & { kv: Pick<Kv, 'watch'>; most?: number },
+  deps: ClusterEventDeps & { kv: Pick<Kv, 'watch'>; maxBacklog?: number },
 ): RpcHandlers['Cluster']['Watch'] {
   return async function* ({ app, node, kinds }, { signal }) {
     const filter = { app, node, kinds: parseEventKinds(kinds) };
     const stop = new AbortController();
     const watchSignal = AbortSignal.any([signal, stop.signal]);
-    const backlog = createEventBacklog({ maxSize: deps.most ?? MAX_BACKLOG_EVENTS, now: Date.now });
+    const backlog = createEventBacklog({ maxSize: deps.maxBacklog ?? MAX_BACKLOG_EVENTS, now: Date.now });
     const publish = (occurrence: ClusterEvent): void => {
       if (matchesEventFilter(filter, occurrence)) backlog.push(occurrence);
     };

@@ -13,7 +13,7 @@ export function filesFeature({ store, watched, cluster }: Core, { catalog }: Bac
       Peer: {
         VolumeFiles: volumeFilesHandler({
           store,
-          lookAt: readVolumePath,
+          readPath: readVolumePath,
           view: watched.view.get,
           deployRoot: cluster.deployRoot,
         }),

@@ -59,12 +59,12 @@ const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHE
 /** Reads files from a volume, a snapshot or a release directory on this node. */
 export function volumeFilesHandler({
   store,
-  lookAt,
+  readPath,
   view,
   deployRoot,
 }: {
   store: Pick<VolumeStore, 'volumePath' | 'snapshotPath'>;
-  lookAt: typeof readVolumePath;
+  readPath: typeof readVolumePath;
   view: () => ClusterView | undefined;
   deployRoot: string;
 }): RpcHandlers['Peer']['VolumeFiles'] {
@@ -76,7 +76,7 @@ export function volumeFilesHandler({
   return async function* ({ app, volume, snapshot, path, release }, { signal }) {
     const volumeRoot = () => (snapshot === '' ? store.volumePath(volume) : store.snapshotPath(snapshot));
     const root = release ? releaseRoot(app) : volumeRoot();
-    for await (const item of lookAt(root, path)) {
+    for await (const item of readPath(root, path)) {
       signal.throwIfAborted();
       yield toFilesMessage(item);
     }

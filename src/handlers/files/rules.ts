@@ -24,6 +24,6 @@ export const FILE_ACCESS_RULES: AccessRules = {
   Files: {
     does: 'read files from volumes',
     staff: WRITERS,
-    tenant: { about: byName, within: assertVolumeFiles },
+    tenant: { targetApps: byName, within: assertVolumeFiles },
   },
 };

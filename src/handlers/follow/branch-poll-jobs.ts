@@ -256,7 +256,13 @@ export function branchPollJobs(deps: {
           return outcome;
         };
         // Turning off following must not abort a deploy that is in progress.
-        const job = { key: app, subject: { app }, isWhole: true, version: requestedAt, retry: times.retry };
+        const job = {
+          key: app,
+          subject: { app },
+          runsToCompletion: true,
+          version: requestedAt,
+          retry: times.retry,
+        };
         return [{ ...job, due: dueAt(app, requestedAt), run }];
       });
     },

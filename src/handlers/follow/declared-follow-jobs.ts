@@ -29,7 +29,7 @@ export function declaredFollowJobs(deps: {
           applied.set(app, id);
           return 'done';
         };
-        return [{ key: app, subject: { app }, givesWay: false, due: 0, retry: RETRY_MS, run }];
+        return [{ key: app, subject: { app }, waitsForLock: false, due: 0, retry: RETRY_MS, run }];
       }),
   };
 }

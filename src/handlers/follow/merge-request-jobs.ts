@@ -166,7 +166,7 @@ export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
           };
           // Closing the merge request does not abort a running deploy. The preview is removed
           // later.
-          return [{ key, subject: { app }, isWhole: true, version, due: 0, retry, run }];
+          return [{ key, subject: { app }, runsToCompletion: true, version, due: 0, retry, run }];
         });
       });
     },

@@ -67,7 +67,7 @@ export function imagesFeature(
         engine: docker,
         tenants,
         takeImages,
-        logBounds: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
+        logLimits: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
       }),
     ],
     streams: transfers,

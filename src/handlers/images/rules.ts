@@ -5,6 +5,6 @@ export const IMAGE_ACCESS_RULES: AccessRules = {
   Outdated: {
     does: 'list outdated images',
     staff: READERS,
-    tenant: { about: byNameOrAll, filterResponse: filterOutdatedForTenant },
+    tenant: { targetApps: byNameOrAll, filterResponse: filterOutdatedForTenant },
   },
 };

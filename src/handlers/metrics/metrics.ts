@@ -109,7 +109,7 @@ function countOperations(registry: Registry): OperationObserver {
 
 function countGossip(registry: Registry): {
   conversations(contacts: readonly GossipContact[]): void;
-  heard(request: Pick<GossipRequestMessage, 'kind'>): void;
+  countRequest(request: Pick<GossipRequestMessage, 'kind'>): void;
 } {
   const registers = [registry];
   const rounds = new Counter({
@@ -139,6 +139,6 @@ function countGossip(registry: Registry): {
       for (const { error } of contacts)
         conversations.inc({ outcome: error === undefined ? 'answered' : 'failed' });
     },
-    heard: ({ kind }) => messages.inc({ kind }),
+    countRequest: ({ kind }) => messages.inc({ kind }),
   };
 }

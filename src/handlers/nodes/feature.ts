@@ -54,7 +54,7 @@ export function nodesFeature(
       Peer: {
         Hello: async () => ({ name: node, version, timeMs: Date.now(), architecture: NODE_ARCHITECTURE }),
         Observe: async () => memory.nodes().find(({ name }) => name === node) ?? {},
-        Gossip: gossipHandler({ hear: gossip.handleRequest }),
+        Gossip: gossipHandler({ handleRequest: gossip.handleRequest }),
         Leave: nodeLeaveHandler({ node, membership }),
         Forget: forgetHandler({ ...cluster, membership }),
       },

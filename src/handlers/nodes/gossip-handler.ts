@@ -4,9 +4,12 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 
 /** Handles a gossip message from another node. Errors: `invalid`. */
 export function gossipHandler({
-  hear,
+  handleRequest,
 }: {
-  hear: NodeGossip['handleRequest'];
+  handleRequest: NodeGossip['handleRequest'];
 }): RpcHandlers['Peer']['Gossip'] {
-  return async (request) => ({ ...encodeGossipReply(hear(parseGossipRequest(request))), timeMs: Date.now() });
+  return async (request) => ({
+    ...encodeGossipReply(handleRequest(parseGossipRequest(request))),
+    timeMs: Date.now(),
+  });
 }

@@ -70,11 +70,11 @@ export function nodeLeaveHandler(deps: {
  * its member list. Returns false on timeout.
  */
 async function waitUntilLeft(
-  { members, bounds, logger }: Pick<ClusterContext, 'members' | 'bounds' | 'logger'>,
+  { members, timeouts, logger }: Pick<ClusterContext, 'members' | 'timeouts' | 'logger'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const deadline = Date.now() + bounds.acknowledge;
+  const deadline = Date.now() + timeouts.acknowledge;
   const state = async () => (await members()).find(({ name }) => name === node)?.state ?? 'left';
   while ((await state()) !== 'left') {
     if (Date.now() > deadline) {
@@ -134,11 +134,11 @@ const FORGET_RETRY_DELAY_MS = 200;
  * @throws CoveyError `timeout` if some may still list it
  */
 async function forgetEverywhere(
-  { peer, members, bounds }: Pick<ClusterContext, 'peer' | 'members' | 'bounds'>,
+  { peer, members, timeouts }: Pick<ClusterContext, 'peer' | 'members' | 'timeouts'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(bounds.acknowledge)]);
+  const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(timeouts.acknowledge)]);
   let wasListed = false;
 
   /** Returns undefined once `at` no longer lists the node, or on timeout the reason why it may. */

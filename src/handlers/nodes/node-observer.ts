@@ -56,11 +56,11 @@ export function createNodeObserver(deps: {
   served: Pick<ServedRoutes, 'generation' | 'quarantines'>;
   store: Pick<
     VolumeStore,
-    'root' | 'list' | 'provisional' | 'snapshots' | 'subvolumes' | 'troubles' | 'volumePath'
+    'root' | 'list' | 'provisional' | 'snapshots' | 'subvolumes' | 'blockingLeftovers' | 'volumePath'
   >;
   replicas: Pick<ReplicationStates, 'of'>;
   pins: Pick<SnapshotPins, 'common'>;
-  doubt: Parameters<typeof volumeInventory>[0]['doubt'];
+  checkClock: Parameters<typeof volumeInventory>[0]['checkClock'];
   onVolumes: () => void;
   /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
@@ -70,7 +70,7 @@ export function createNodeObserver(deps: {
   tenants(): readonly Fact<'tenant'>[];
   logger: Logger;
 }): NodeObserver {
-  const { node, publish, served, store, replicas, pins, doubt, logger } = deps;
+  const { node, publish, served, store, replicas, pins, checkClock, logger } = deps;
   let lastContainers: readonly Container[] | undefined;
   let outsideStore: ReadonlySet<string> = new Set();
   let view: ClusterView | undefined;
@@ -79,7 +79,7 @@ export function createNodeObserver(deps: {
   let lastScan:
     | Pick<
         Parameters<typeof volumeInventory>[0],
-        'live' | 'snapshots' | 'subvolumes' | 'troubles' | 'origins'
+        'live' | 'snapshots' | 'subvolumes' | 'blockingLeftovers' | 'origins'
       >
     | undefined;
 
@@ -147,7 +147,7 @@ export function createNodeObserver(deps: {
       view,
       replicas,
       pins,
-      doubt,
+      checkClock,
       ...lastScan,
       outsideStore,
       now: Date.now(),
@@ -158,12 +158,12 @@ export function createNodeObserver(deps: {
   /** Logs errors instead of throwing them. */
   async function scanVolumes(): Promise<void> {
     try {
-      const [all, provisional, snapshots, subvolumes, troubles] = await Promise.all([
+      const [all, provisional, snapshots, subvolumes, blockingLeftovers] = await Promise.all([
         store.list(),
         store.provisional(),
         store.snapshots(),
         store.subvolumes(),
-        store.troubles(),
+        store.blockingLeftovers(),
       ]);
       const live = all.filter((volume) => !provisional.includes(volume));
       const withOnlyCopy = new Set(snapshots.filter(isOnlyCopy).map(({ volume }) => volume));
@@ -172,7 +172,7 @@ export function createNodeObserver(deps: {
         live.filter((volume) => withOnlyCopy.has(volume)),
       );
       const before = lastScan?.live.join('/') ?? '';
-      lastScan = { live, snapshots, subvolumes, troubles, origins };
+      lastScan = { live, snapshots, subvolumes, blockingLeftovers, origins };
       publishVolumes();
       if (before !== live.join('/')) deps.onVolumes();
       publishServing();

@@ -7,7 +7,7 @@ export const OPERATION_ACCESS_RULES: AccessRules = {
     does: 'read the history',
     staff: READERS,
     tenant: {
-      about: byNameOrAll,
+      targetApps: byNameOrAll,
       rewriteRequest: (request) =>
         request.app === '' && isValidLimit(request) ? { ...request, limit: MAX_LIST_LIMIT } : request,
       filterResponse: filterHistoryForTenant,

@@ -16,17 +16,21 @@ import { cloneRule } from '../volumes/rules.ts';
  * Checks a planned request like the request itself. If several are set, this picks the same one as
  * the handler.
  */
-function planRule(request: PlanRequest): Pick<TenantAccessRule<void, never>, 'about' | 'within'> {
+function planRule(request: PlanRequest): Pick<TenantAccessRule<void, never>, 'targetApps' | 'within'> {
   const { deploy, destroy, snapshot, restore, clone, migrate, rollback } = request;
   if (deploy)
-    return { about: () => deployTargets(deploy), within: (_, caller) => assertWithinLimits(deploy, caller) };
-  if (destroy) return { about: () => byRepository(destroy) };
-  if (snapshot) return { about: () => byName(snapshot) };
+    return {
+      targetApps: () => deployTargets(deploy),
+      within: (_, caller) => assertWithinLimits(deploy, caller),
+    };
+  if (destroy) return { targetApps: () => byRepository(destroy) };
+  if (snapshot) return { targetApps: () => byName(snapshot) };
   if (restore)
-    return { about: () => byName(restore), within: (_, caller) => restoreRule.within(restore, caller) };
-  if (clone) return { about: () => byName(clone), within: (_, caller) => cloneRule.within(clone, caller) };
-  if (migrate) return { about: () => migrateTargets(migrate) };
-  return rollback ? { about: () => byName(rollback) } : noApps; // the handler rejects an empty request
+    return { targetApps: () => byName(restore), within: (_, caller) => restoreRule.within(restore, caller) };
+  if (clone)
+    return { targetApps: () => byName(clone), within: (_, caller) => cloneRule.within(clone, caller) };
+  if (migrate) return { targetApps: () => migrateTargets(migrate) };
+  return rollback ? { targetApps: () => byName(rollback) } : noApps; // the handler rejects an empty request
 }
 
 export const PLAN_ACCESS_RULES: AccessRules = {
@@ -34,7 +38,7 @@ export const PLAN_ACCESS_RULES: AccessRules = {
     does: 'plan operations',
     staff: WRITERS,
     tenant: {
-      about: (request) => planRule(request).about(),
+      targetApps: (request) => planRule(request).targetApps(),
       within: (request, caller) => planRule(request).within?.(undefined, caller),
     },
   },

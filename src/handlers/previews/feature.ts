@@ -7,7 +7,7 @@ import { previewRemovalJobs } from './preview-removal-jobs.ts';
 /** Removes previews that have expired, or whose merge request or branch is gone. */
 export function previewsFeature(
   { store, cluster: { node, logger }, assembled }: Core,
-  { doubtClock }: VolumesFeature,
+  { checkClock }: VolumesFeature,
   { git }: PushFeature,
   { follows }: FollowFeature,
 ): Feature {
@@ -19,7 +19,7 @@ export function previewsFeature(
         follows,
         destroy: assembled().calls.Destroy,
         store,
-        doubt: doubtClock,
+        checkClock,
         logger,
       }),
     ],

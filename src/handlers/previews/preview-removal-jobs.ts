@@ -18,7 +18,7 @@ export interface PreviewRemovalDeps {
   destroy: RpcHandlers['Cluster']['Destroy'];
   store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>;
   /** Returns the reason why this node's clock is suspect, or null if nothing contradicts it. */
-  doubt(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
+  checkClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
   logger: Logger;
   times?: typeof TIMES_MS;
 }
@@ -31,7 +31,7 @@ const TIMES_MS = { every: 30 * 60_000, retry: { first: 10_000, longest: 10 * 60_
  * The master of a preview destroys it and deletes its snapshots.
  */
 export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
-  const { node, git, follows, destroy, store, doubt: findClockProblem, logger, times = TIMES_MS } = deps;
+  const { node, git, follows, destroy, store, checkClock: findClockProblem, logger, times = TIMES_MS } = deps;
   /** For each preview, the time of the next branch check, in Unix milliseconds. */
   const nextBranchChecks = new Map<string, number>();
   /** For each removed preview, its expiry time. Its record leaves the view a moment later. */
@@ -107,7 +107,13 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
         };
         const next = isClosed(record) ? 0 : Math.min(until, branchCheckAt);
         const due = removed.get(app) === preview.until ? branchCheckAt : next;
-        const job = { key: app, subject: { app }, isWhole: true, version: preview.until, retry: times.retry };
+        const job = {
+          key: app,
+          subject: { app },
+          runsToCompletion: true,
+          version: preview.until,
+          retry: times.retry,
+        };
         return [{ ...job, due, run }];
       });
     },

@@ -18,7 +18,7 @@ import { resolveAppIdentity } from '../tenants/ownership.ts';
 /** This node's copies of the commits from `covey push`. */
 export interface PushedHere {
   /** The size limit of one copy, in bytes. */
-  most: number;
+  maxBytes: number;
   /** Fetches the commit from another node, unless this node has it. Errors: `unavailable`. */
   obtain(app: string, pushed: PushedBranch, signal: AbortSignal): Promise<void>;
   /** Adds a git pack, and calls `onStored` before any other work on the app's copy starts. */
@@ -51,7 +51,7 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
     const { app, isNew, keepers, live } = await resolvePushTarget(deps, start, call);
     const before = await loadPushed(kv, app, signal);
     const hasPrevious = before !== undefined && (await tryObtainPrevious(deps, app, before, signal));
-    yield { there: { commit: before?.commit ?? '', known: hasPrevious, most: pushed.most } };
+    yield { there: { commit: before?.commit ?? '', known: hasPrevious, maxBytes: pushed.maxBytes } };
 
     const recordPush = async () => {
       const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];

@@ -131,15 +131,21 @@ export function createPushedCommits(
       );
       return 'done';
     };
-    const job = { key: app, subject: { app }, givesWay: false, version: pushed.at, retry: RETRY_DELAY_MS };
+    const job = {
+      key: app,
+      subject: { app },
+      waitsForLock: false,
+      version: pushed.at,
+      retry: RETRY_DELAY_MS,
+    };
     // A removal updates the list before it deletes the copy. That update must not cancel the job.
-    const isWhole = next.what === 'drop';
-    return [{ ...job, isWhole, due: next.due, run }];
+    const runsToCompletion = next.what === 'drop';
+    return [{ ...job, runsToCompletion, due: next.due, run }];
   }
 
   return {
     here: {
-      most: MAX_PUSHED_BYTES,
+      maxBytes: MAX_PUSHED_BYTES,
       obtain,
       add: (app, pack, incoming, onStored, signal) =>
         withLock(

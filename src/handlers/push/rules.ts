@@ -10,7 +10,7 @@ import type { PushInput__Output as PushInput } from '../../generated/covey/v1/Pu
 
 /** A push is checked like the deploy that follows it. */
 const pushRule = {
-  about: ({ start }: PushInput): TargetApp[] =>
+  targetApps: ({ start }: PushInput): TargetApp[] =>
     start ? byRepository(start).map((app) => ({ ...app, mayBeNew: true })) : [],
   within: ({ start }: PushInput, caller: TenantCaller): void => {
     if (start) assertWithinLimits(start, caller);

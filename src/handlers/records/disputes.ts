@@ -50,7 +50,7 @@ function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
  * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
  */
 export function recordsHandler(
-  deps: Pick<EngineContext, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'bounds'>,
+  deps: Pick<EngineContext, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'timeouts'>,
 ): RpcHandlers['Cluster']['Records'] {
   return async (_, { signal }) => ({
     records: await Promise.all(
@@ -166,7 +166,7 @@ function summarizeRecord(app: string, value: string): RecordSummary {
   return { master, slave: slave ?? '', commit, deployDate: date };
 }
 
-type SurveyDeps = Pick<EngineContext, 'fenceWithoutLock' | 'performerFor' | 'bounds'>;
+type SurveyDeps = Pick<EngineContext, 'fenceWithoutLock' | 'performerFor' | 'timeouts'>;
 
 /**
  * Returns what the master in Consul's record has of the app's volumes, if another node runs the
@@ -218,18 +218,14 @@ function assertHasData(app: string, master: string, volumes: readonly DisputedVo
 }
 
 async function surveyVolumes(
-  { fenceWithoutLock: fenceOfNobody, performerFor, bounds }: SurveyDeps,
+  { fenceWithoutLock, performerFor, timeouts }: SurveyDeps,
   { app, node, volumes }: { app: string; node: string; volumes: string[] },
   signal: AbortSignal,
 ): Promise<NodeSurvey> {
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeouts.examine)]);
   const query = { name: app, project: projectOf(app), volumes, replicas: true };
-  return prepareInBackground(
-    { node, fenceWithoutLock: fenceOfNobody, performerFor },
-    app,
-    deadline,
-    async (step) =>
-      surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
+  return prepareInBackground({ node, fenceWithoutLock, performerFor }, app, deadline, async (step) =>
+    surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
   );
 }
 

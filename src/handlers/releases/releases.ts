@@ -61,12 +61,12 @@ const summarizeRelease = ({ record, ended }: PastRelease) => ({
  * `invalid` if the stored list is unreadable.
  */
 export async function listAppReleases(
-  deps: Pick<ClusterContext, 'kv' | 'peer' | 'bounds' | 'members' | 'insecure'>,
+  deps: Pick<ClusterContext, 'kv' | 'peer' | 'timeouts' | 'members' | 'insecure'>,
   { name: app, record }: ExistingRecord,
   signal: AbortSignal,
 ): Promise<{ problem: string; releases: PastReleaseMessage[] }> {
   const stored = await loadReleases(deps.kv, app, signal);
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.observe)]);
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.observe)]);
   let masterReply: NodeSnapshotsReply = {};
   let problem = '';
   try {
@@ -114,7 +114,7 @@ export function releaseInventoryRequest(
   return { project: projectOf(app), volumes: [...new Set(volumes)], images: [...new Set(images)] };
 }
 
-type ImageLookupDeps = Pick<ClusterContext, 'peer' | 'bounds' | 'insecure'>;
+type ImageLookupDeps = Pick<ClusterContext, 'peer' | 'timeouts' | 'insecure'>;
 
 /** Maps each node to those of the requested images that it has. */
 type ImagesByNode = ReadonlyMap<string, readonly string[]>;
@@ -147,13 +147,13 @@ async function findImagesByNode(
 
 /** Sends the request to each node. The reply of an unreachable node is empty. */
 function queryNodes(
-  { peer, bounds }: Pick<ClusterContext, 'peer' | 'bounds'>,
+  { peer, timeouts }: Pick<ClusterContext, 'peer' | 'timeouts'>,
   nodes: readonly string[],
   request: ReturnType<typeof releaseInventoryRequest>,
   signal: AbortSignal,
 ): Promise<(NodeSnapshotsReply & { node: string })[]> {
   const replies = nodes.map(async (node) => {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeouts.observe)]);
     const reply = await peer(node)
       .Snapshots(request, { signal: deadline })
       .catch(() => ({})); // another node may have the same data
@@ -222,7 +222,7 @@ export function findRollbackTarget(
  * @throws CoveyError `refused`, naming the missing snapshots and the nodes that have them
  */
 export async function assertSnapshotsOnMaster(
-  deps: Pick<ClusterContext, 'peer' | 'bounds'>,
+  deps: Pick<ClusterContext, 'peer' | 'timeouts'>,
   options: {
     existing: ExistingRecord;
     target: PastRelease;

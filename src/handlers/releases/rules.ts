@@ -5,6 +5,6 @@ export const RELEASE_ACCESS_RULES: AccessRules = {
   Releases: {
     does: 'list releases',
     staff: READERS,
-    tenant: { about: byNameOrAll, filterResponse: filterReleasesForTenant },
+    tenant: { targetApps: byNameOrAll, filterResponse: filterReleasesForTenant },
   },
 };

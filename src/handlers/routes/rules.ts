@@ -6,6 +6,6 @@ export const ROUTE_ACCESS_RULES: AccessRules = {
   Render: {
     does: 'view the proxy configuration',
     staff: WRITERS,
-    tenant: { about: byName, filterResponse: filterRenderForTenant },
+    tenant: { targetApps: byName, filterResponse: filterRenderForTenant },
   },
 };

@@ -13,7 +13,7 @@ import {
  * a request has both a name and a repository, both are checked.
  */
 const ownSecret = {
-  about: (request: { app: string; repo: string; branch: string }): TargetApp[] => [
+  targetApps: (request: { app: string; repo: string; branch: string }): TargetApp[] => [
     ...byNameOrAll(request),
     ...(request.repo === '' && request.app !== ''
       ? []

@@ -40,7 +40,7 @@ interface Measurement {
 
 export interface TenantDisks {
   /** Errors: `refused` if the tenant exceeds a quota. */
-  assertRoom(tenant: string, signal: AbortSignal): Promise<void>;
+  assertWithinQuota(tenant: string, signal: AbortSignal): Promise<void>;
   /** The checks that report the latest measurements in `covey status`. */
   checks: Check[];
   /** Returns the latest measurements as facts, which the tenants themselves can see. */
@@ -83,7 +83,7 @@ export function createTenantDisks(deps: {
   }
 
   return {
-    async assertRoom(tenant, signal) {
+    async assertWithinQuota(tenant, signal) {
       const isOverQuota = (measurement: Measurement) => checkDiskQuota(tenant, measurement).state === 'error';
       const last = measurements.get(tenant);
       if (last && !isOverQuota(last)) return;

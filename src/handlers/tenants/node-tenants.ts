@@ -57,7 +57,7 @@ export function createNodeTenants(deps: {
       return (await limitCgroup(cgroups, name, await limits(tenant, signal))) ? name : undefined;
     },
     join: networks.join,
-    assertRoom: disks.assertRoom,
+    assertWithinQuota: disks.assertWithinQuota,
     disks,
   };
 }

@@ -53,7 +53,7 @@ export function nodeTrafficHandler(deps: {
  * for the requests that it served.
  */
 export function trafficHandler(
-  deps: Pick<ClusterContext, 'memory' | 'peer' | 'bounds'>,
+  deps: Pick<ClusterContext, 'memory' | 'peer' | 'timeouts'>,
 ): RpcHandlers['Cluster']['Traffic'] {
   return async ({ app }, { signal }) => {
     if (!deps.memory.view().apps.some(({ name }) => name === app)) throw appNotFoundError(app);
@@ -61,7 +61,7 @@ export function trafficHandler(
     const problems: string[] = [];
     const replies = await Promise.all(
       live.map(async ({ name }) => {
-        const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.observe)]);
+        const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.observe)]);
         try {
           return [await deps.peer(name).Traffic({ app }, { signal: timeoutSignal })];
         } catch (thrown) {

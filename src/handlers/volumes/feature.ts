@@ -26,11 +26,11 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
    * Returns why this node's clock cannot be trusted for a volume, or null if nothing contradicts
    * it.
    */
-  doubtClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
+  checkClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
   /** The inputs of `volumeInventory` that this feature has. */
   inventory: Pick<VolumeTransfers, 'pins'> & {
     replicas: ReplicationStates;
-    doubt: VolumesFeature['doubtClock'];
+    checkClock: VolumesFeature['checkClock'];
   };
   /** Set when the replication state of a volume changes. */
   replicationChanges: Watched<void>;
@@ -62,18 +62,19 @@ export async function volumesFeature({
   const purgeTimes = await openPurgeTimes(config.state, logger);
   const transfers = await startVolumeTransfers({ ...peers, config, store, fences, kv, logger });
   const { pins, guard, pace, replicate, handOff, isPinned, isShared } = transfers;
-  const doubtClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
+  const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
-  const purger = createPurger({ store, pins, replicas, guard, doubt: doubtClock });
+  const purger = createPurger({ store, pins, replicas, guard, checkClock });
   return {
     pace,
     isShared,
-    doubtClock,
+    checkClock,
     inventory: {
       replicas,
       pins,
       // It is not worth a report that the other nodes have not sent their time yet.
-      doubt: (volume, snapshots) => doubtClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
+      checkClock: (volume, snapshots) =>
+        checkClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
     },
     replicationChanges,
     rules: VOLUME_ACCESS_RULES,

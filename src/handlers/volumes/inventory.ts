@@ -22,17 +22,17 @@ export function volumeInventory(input: {
   /**
    * Returns why the node's clock cannot be trusted for a volume, or null if nothing contradicts it.
    */
-  doubt: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
+  checkClock: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
   /** Unix milliseconds. */
   now: number;
   subvolumes: Awaited<ReturnType<VolumeStore['subvolumes']>>;
-  troubles: Awaited<ReturnType<VolumeStore['troubles']>>;
+  blockingLeftovers: Awaited<ReturnType<VolumeStore['blockingLeftovers']>>;
   /** The UUIDs of the snapshots that live volumes were restored from. */
   origins: ReadonlySet<string>;
   /** Volumes that containers on this node mount from outside the store. */
   outsideStore?: ReadonlySet<string>;
 }): Fact<'volume'>[] {
-  const { node, view, replicas, pins, doubt, now, origins } = input;
+  const { node, view, replicas, pins, checkClock, now, origins } = input;
   const live = new Set(input.live);
   const byVolume = Map.groupBy(input.snapshots, ({ volume }) => volume);
   const localFacts = (volume: string) => {
@@ -57,11 +57,11 @@ export function volumeInventory(input: {
         const snapshots = byVolume.get(volume) ?? [];
         const isReplicatedFromHere = record.master === node && record.volumes.includes(volume);
         const to = isReplicatedFromHere ? record.slave : null;
-        const trouble = input.troubles.find((each) => each.volume === volume);
+        const trouble = input.blockingLeftovers.find((each) => each.volume === volume);
         const isMisplaced = isReplicatedFromHere && (input.outsideStore?.has(volume) ?? false);
         if (!live.has(volume) && snapshots.length === 0 && to === null && !trouble && !isMisplaced) return [];
         const state = to === null ? null : replicas.of(volume, to);
-        const clockDoubt = (retentionOn(node, record, volume) && doubt(volume, snapshots)) ?? '';
+        const clockDoubt = (retentionOn(node, record, volume) && checkClock(volume, snapshots)) ?? '';
         // Another node may have dated the common snapshots, so a wrong clock cannot compute their
         // age.
         const common = to === null || clockDoubt !== '' ? [] : pins.common(volume, to);

@@ -18,7 +18,7 @@ import type { Purger } from '../../volumes/purge.ts';
  * @param app the name of one app, or empty for all
  */
 export async function queryRetention(
-  { peer, bounds }: Pick<ClusterContext, 'peer' | 'bounds'>,
+  { peer, timeouts }: Pick<ClusterContext, 'peer' | 'timeouts'>,
   records: readonly ExistingRecord[],
   app: string,
   signal: AbortSignal,
@@ -33,7 +33,7 @@ export async function queryRetention(
   const replies = await Promise.all(
     [...names].map(async (node) => {
       try {
-        const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
+        const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(timeouts.examine)]);
         return (await peer(node).Retention({ app }, { signal: timeoutSignal })).retention;
       } catch (thrown) {
         const held = `the node could not be queried: ${asCoveyError(thrown).message}`;

@@ -11,7 +11,7 @@ import {
 import { CoveyError } from '../../lib/errors.ts';
 
 export const cloneRule = {
-  about: byName,
+  targetApps: byName,
   within: ({ to }: { to: string }, { tenant, found }: TenantCaller): void => {
     const [app] = found;
     if (to === '' || app === undefined || to.startsWith(`${app.project}_`)) return;
@@ -28,6 +28,6 @@ export const VOLUME_ACCESS_RULES: AccessRules = {
   Volumes: {
     does: 'list volumes',
     staff: READERS,
-    tenant: { about: byNameOrAll, filterResponse: filterVolumesForTenant },
+    tenant: { targetApps: byNameOrAll, filterResponse: filterVolumesForTenant },
   },
 };

@@ -95,7 +95,7 @@ function membersToQuery(members: Member[], node: string): Member[] {
 }
 
 async function querySnapshots(
-  { peer, bounds }: ClusterContext,
+  { peer, timeouts }: ClusterContext,
   { name, state }: Member,
   query: { project: string; volumes: string[] },
   signal: AbortSignal,
@@ -104,7 +104,7 @@ async function querySnapshots(
   if (state !== 'alive')
     throw new CoveyError('unavailable', `The node is not alive: Consul reports it as "${state}".`);
   return peer(name).Snapshots(query, {
-    signal: AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]),
+    signal: AbortSignal.any([signal, AbortSignal.timeout(timeouts.observe)]),
   });
 }
 

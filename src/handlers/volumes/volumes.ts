@@ -23,7 +23,7 @@ import { queryRetention } from './retention.ts';
  * of their replicas. With `retention`, also lists what a purge would remove.
  */
 export function volumesHandler(
-  deps: Pick<ClusterContext, 'memory' | 'peer' | 'bounds'>,
+  deps: Pick<ClusterContext, 'memory' | 'peer' | 'timeouts'>,
 ): RpcHandlers['Cluster']['Volumes'] {
   return async ({ app, retention }, { signal }) => {
     const records = recordsOf(deps.memory.view().apps);

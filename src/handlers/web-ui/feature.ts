@@ -22,7 +22,7 @@ export function webUiFeature(
       answerHook: handleWebhook,
       ca: () => peers.tls?.ca ?? '',
       listens: () => ({ host: config.listen.host ?? '127.0.0.1', port: assembled().port }),
-      guests: signIn,
+      publicEndpoints: signIn,
       isOwn: (address) =>
         isLoopback(address) ||
         (watched.view.get()?.members.some((member) => member.address === address) ?? false),

@@ -37,7 +37,7 @@ export interface WebUiServer {
 
 /** The session of one token, shared by all pages that are open with it. */
 interface TokenSession {
-  desk: UiSession;
+  uiSession: UiSession;
   connection: PeerConnection;
   /** Aborts when the token's access is revoked. */
   revoked: AbortController;
@@ -58,7 +58,7 @@ export function createWebUiServer(deps: {
   /** Returns the address of this peer's gRPC server, once that is listening. */
   listens: () => { host: string; port: number };
   access: Required<Pick<Admission, 'recognise' | 'onRightsChanged'>>;
-  guests?: PublicUiHandlers;
+  publicEndpoints?: PublicUiHandlers;
   /** Returns whether an address belongs to a node of the cluster. */
   isOwn?: (address: string) => boolean;
   /** Ends the session of the token with this ID. */
@@ -66,11 +66,11 @@ export function createWebUiServer(deps: {
   logger: Logger;
   answerHook: HandleGitWebhook;
   folder?: URL;
-  patience?: typeof UNAUTHENTICATED_LIMITS;
+  limits?: typeof UNAUTHENTICATED_LIMITS;
 }): WebUiServer {
   const { node, ca, listens, access, logger, answerHook } = deps;
-  const { folder: assetsDir = ASSETS_DIR, patience: limits = UNAUTHENTICATED_LIMITS } = deps;
-  const { guests = {}, isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
+  const { folder: assetsDir = ASSETS_DIR, limits = UNAUTHENTICATED_LIMITS } = deps;
+  const { publicEndpoints = {}, isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
   const attempts = createLoginAttemptLimiter();
   const warn = createThrottledWarn(logger);
   const closing = new AbortController();
@@ -84,8 +84,8 @@ export function createWebUiServer(deps: {
   function openSession(token: string): TokenSession {
     const tls = { ca: ca(), cert: '', key: '', token };
     const connection = connectToPeer({ ...listens(), name: node }, { tls });
-    const desk = createUiSession({ connection: async () => connection, discard: () => undefined });
-    return { desk, connection, revoked: new AbortController(), activeRequests: 0 };
+    const uiSession = createUiSession({ connection: async () => connection, discard: () => undefined });
+    return { uiSession, connection, revoked: new AbortController(), activeRequests: 0 };
   }
 
   function closeSession(token: string, { connection, leaving: idleTimer }: TokenSession): void {
@@ -97,7 +97,7 @@ export function createWebUiServer(deps: {
   /** Closes the session after the idle timeout, but not while one of its operations is running. */
   function closeWhenIdle(token: string, session: TokenSession): void {
     const closeIfIdle = () => {
-      const isBusy = session.desk.operations.all.get().some(({ ended }) => ended === undefined);
+      const isBusy = session.uiSession.operations.all.get().some(({ ended }) => ended === undefined);
       if (isBusy) closeWhenIdle(token, session);
       else closeSession(token, session);
     };
@@ -144,7 +144,7 @@ export function createWebUiServer(deps: {
       session.activeRequests += 1;
       clearTimeout(session.leaving);
       return {
-        ...session.desk,
+        ...session.uiSession,
         signal: AbortSignal.any([closing.signal, session.revoked.signal]),
         signOut: (signal) => signOut(readToken(token).id, signal),
         [Symbol.dispose]: () => {
@@ -157,7 +157,7 @@ export function createWebUiServer(deps: {
     // Exempt the connection from the idle timeout while the identity provider is being queried.
     publicHandlers: ({ socket }) =>
       Object.fromEntries(
-        Object.entries(guests).map(([path, endpoint]) => [
+        Object.entries(publicEndpoints).map(([path, endpoint]) => [
           path,
           async (request, signal) => {
             unauthenticated.untrack(socket);

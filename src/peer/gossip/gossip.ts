@@ -48,7 +48,7 @@ const DEPARTED_RETENTION_MS = 7 * 24 * 3_600_000;
 /** Receives all gossip traffic, for measurements. */
 export interface GossipCounter {
   conversations(ended: readonly GossipContact[]): void;
-  heard(request: GossipRequestMessage): void;
+  countRequest(request: GossipRequestMessage): void;
 }
 
 export function createNodeGossip(deps: {
@@ -194,7 +194,7 @@ export function createNodeGossip(deps: {
       noteChange();
     },
     handleRequest: (request) => {
-      counter?.heard(request);
+      counter?.countRequest(request);
       const reply = gossip.receive(request);
       noteChange();
       return reply;

@@ -40,7 +40,7 @@ async function startNode(stateDir?: string, client = consul.client) {
   const log: string[] = [];
   const state = stateDir ?? (await mkdtemp(join(tmpdir(), 'covey-access-')));
   const stopping = new AbortController();
-  const deps = { state, kv: createKv(client), signal: stopping.signal, patience: 500 };
+  const deps = { state, kv: createKv(client), signal: stopping.signal, initialLoadTimeoutMs: 500 };
   const capturingLogger = createLogger({ level: 'error' }, { write: (line) => log.push(line) });
   const access = await startAccess({ ...deps, logger: capturingLogger });
   const stop = async () => {

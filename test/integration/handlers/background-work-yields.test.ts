@@ -68,7 +68,7 @@ async function fakeNode(endless: ActionKind) {
       },
       undo: async () => undefined,
     }),
-    bounds: { undo: 1_000 },
+    timeouts: { undo: 1_000 },
     observer: { operation: () => undefined },
   });
   return { deps, started, reached: reached.promise };

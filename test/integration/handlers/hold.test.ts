@@ -80,7 +80,7 @@ function cluster({ fails, dies, loses, silent = [], refuses }: Faults = {}) {
         return { error: node === refuses && state === 'held' ? 'no room' : '' };
       },
     }),
-    bounds: { undo: 10_000, acknowledge: 500, hold: 100, observe: 1_000 },
+    timeouts: { undo: 10_000, acknowledge: 500, hold: 100, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: {
       reach: async (point: string) => {

@@ -99,7 +99,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
         list: async () => [],
         provisional: async () => [],
         subvolumes: async () => new Map(),
-        troubles: async () => [],
+        blockingLeftovers: async () => [],
       },
       host: { dockerDisk: async () => ({ root: '/var/lib/docker', free: 1e12 }) },
       cutover: { hold: 0 },
@@ -133,7 +133,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
     }),
     deployRoot: '/deploy',
     vault: { list: async () => new Map() },
-    bounds: { undo: 10_000, observe: 1_000, acknowledge: 1_000 },
+    timeouts: { undo: 10_000, observe: 1_000, acknowledge: 1_000 },
   });
   return {
     read,

@@ -82,7 +82,7 @@ async function startNode(
     engine: testEngine.engine,
     deployRoot,
     takeImages: images.take,
-    logBounds: undefined,
+    logLimits: undefined,
     compose: createCompose({ dockerConfig, socket: testEngine.host.replace('unix://', '') }),
     takeRelease: releases.take,
     tenants: { ownerOf: () => undefined },

@@ -134,7 +134,7 @@ describe('a leftover of a failed deletion', () => {
       'nowhere else',
     );
     expect(await leftovers()).toEqual([]);
-    expect(await store.troubles()).toEqual([]);
+    expect(await store.blockingLeftovers()).toEqual([]);
     expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
   });
 
@@ -148,7 +148,7 @@ describe('a leftover of a failed deletion', () => {
       await mkdir(leftover);
       await writeFile(path.join(leftover, 'file'), 'whose?');
       await reopenStore();
-      expect(await store.troubles()).toEqual([
+      expect(await store.blockingLeftovers()).toEqual([
         { volume: 'db', path: leftover, error: expect.stringContaining('is not a BTRFS subvolume') },
       ]);
       expect((await store.restore('other', await store.snapshot('other'))).kept).not.toBeNull();
@@ -161,7 +161,7 @@ describe('a leftover of a failed deletion', () => {
       expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
       expect(await readFile(path.join(leftover, 'file'), 'utf8')).toBe('whose?');
       await runCommand('rm', ['-r', leftover]);
-      expect(await store.troubles()).toEqual([]);
+      expect(await store.blockingLeftovers()).toEqual([]);
       expect((await store.restore('db', snapshot)).from).toBe(snapshot);
     },
   );

@@ -49,7 +49,7 @@ async function setUp(): Promise<Fixture> {
     store,
     pins,
     replicas,
-    purger: createPurger({ store, pins, replicas, guard: createVolumeGuard(), doubt: () => null }),
+    purger: createPurger({ store, pins, replicas, guard: createVolumeGuard(), checkClock: () => null }),
     put: async (daysAgo, suffix = '', readonly = true) => {
       const name = `${formatSnapshotName('db', (Date.now() - daysAgo * DAY) * 1000)}${suffix}`;
       await snapshotSubvolume(store.volumePath('db'), store.snapshotPath(name), { readonly });

@@ -43,7 +43,7 @@ const record = (deployId: string, master = 'n1') =>
 
 /** @param roles the roles of n1 (the master), n2 and n3. A node that is left out is unreachable. */
 function plan(roles: [Role, ...Role[]], more: Partial<DeployInput> = {}) {
-  const further = roles.slice(1).map((role, at) => [`n${at + 2}`, survey(role)]);
+  const additionalSurveys = roles.slice(1).map((role, at) => [`n${at + 2}`, survey(role)]);
   return planDeploy({
     coordinator: 'n1',
     folder: '/deploy/db-new',
@@ -54,7 +54,7 @@ function plan(roles: [Role, ...Role[]], more: Partial<DeployInput> = {}) {
     release: { commit: 'new', volumes: [], warnings: [], hasUpdateScript: false } as unknown as Release,
     survey: survey(roles[0]),
     oldSurvey: undefined,
-    further: Object.fromEntries(further),
+    additionalSurveys: Object.fromEntries(additionalSurveys),
     update: false,
     insecure: false,
     inMaintenance: false,
@@ -92,7 +92,7 @@ describe('quorum members', () => {
       record: record('new', 'n2'),
       survey: survey('replica'),
       oldSurvey: survey('leader'),
-      further: { n1: survey('leader'), n2: survey('replica'), n3: survey('replica') },
+      additionalSurveys: { n1: survey('leader'), n2: survey('replica'), n3: survey('replica') },
     });
     const down = new Set<string>();
     const stopped: string[] = [];

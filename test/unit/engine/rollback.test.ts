@@ -71,7 +71,7 @@ function input(each: Case = {}): DeployInput & { existing: ExistingRecord } {
       creates: false,
     },
     inMaintenance: false,
-    further: {},
+    additionalSurveys: {},
     releases: [past],
     target: past,
     data: codeOnly
@@ -104,7 +104,7 @@ describe('a rollback', () => {
       ...one,
       record: at(one.record),
       existing: { ...one.existing, record: at(one.existing.record) },
-      further: { n2: { ...one.survey, answers: { http: true, https: true } } },
+      additionalSurveys: { n2: { ...one.survey, answers: { http: true, https: true } } },
       survey: { ...one.survey, running: true },
     });
     const steps = ids(all);

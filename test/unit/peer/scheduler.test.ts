@@ -126,10 +126,10 @@ describe('the scheduler', () => {
     await expect.poll(() => [old.log, fresh.log]).toEqual([['begin', 'aborted'], ['begin']]);
   });
 
-  it('lets a job with `isWhole` finish even if it is no longer listed', async () => {
+  it('lets a job with `runsToCompletion` finish even if it is no longer listed', async () => {
     const { change } = setUp();
     const [old, fresh] = [blockingJob('old'), blockingJob('fresh')];
-    old.task.isWhole = true;
+    old.task.runsToCompletion = true;
     change([old.task]);
     await expect.poll(() => old.log).toEqual(['begin']);
     change([fresh.task]);
@@ -164,7 +164,7 @@ describe('the scheduler', () => {
     const [shop, blog, free] = [blockingJob('shop'), blockingJob('blog'), blockingJob('free')];
     shop.task.subject = { app: 'shop' };
     blog.task.subject = { app: 'blog' };
-    Object.assign(free.task, { subject: { app: 'shop' }, givesWay: false });
+    Object.assign(free.task, { subject: { app: 'shop' }, waitsForLock: false });
     change([shop.task, blog.task, free.task]);
     await expect.poll(() => [blog.log, free.log]).toEqual([['begin'], ['begin']]);
     expect(shop.log).toEqual([]);

@@ -22,7 +22,7 @@ function setUp(options: { pinned?: string[]; common?: string[]; named?: string[]
   const guard = createVolumeGuard();
   const fake = {
     remove: async (_name: string): Promise<boolean> => true,
-    doubt: null as string | null,
+    checkClock: null as string | null,
   };
   const purger = createPurger({
     store: {
@@ -42,7 +42,7 @@ function setUp(options: { pinned?: string[]; common?: string[]; named?: string[]
     },
     replicas: { snapshots: () => options.named ?? [] },
     guard,
-    doubt: () => fake.doubt,
+    checkClock: () => fake.checkClock,
   });
   const request = {
     volume: 'db',
@@ -92,11 +92,11 @@ describe('purge', () => {
   it('removes neither snapshots nor parts while the clock is suspect, and reports that it is not done', async () => {
     const { removed, world: fake, purger, purge } = setUp({ parts: [`${datedDaysAgo(15)}@+part-257-3`] });
     const sweep = () => purger.sweepParts({ signal, removed: (name) => removed.push(name) });
-    fake.doubt = 'its clock is 366 d ahead of node2';
-    expect(await purge()).toEqual({ done: false, held: fake.doubt });
+    fake.checkClock = 'its clock is 366 d ahead of node2';
+    expect(await purge()).toEqual({ done: false, held: fake.checkClock });
     await sweep();
     expect(removed).toEqual([]);
-    fake.doubt = null;
+    fake.checkClock = null;
     await purge();
     await sweep();
     expect(removed).toHaveLength(4);

@@ -46,7 +46,7 @@ export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promi
     images: await imagesToReuse(deps, deploy),
     inMaintenance: await isInMaintenance(deps.kv, name, signal),
     // After a failover, the other nodes follow the record automatically.
-    further: isTakeover
+    additionalSurveys: isTakeover
       ? {}
       : await surveyAdditionalNodes({
           operation,

@@ -87,7 +87,7 @@ export function createClusterBackups(deps: {
   backupStore: Pick<BackupStore, 'open'>;
   /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
-  doubt: BackupClockCheck;
+  checkClock: BackupClockCheck;
 }): ClusterBackups {
   const { node, kv, vault, restic, backupStore, memory } = deps;
   const locked = createKeyedLock();

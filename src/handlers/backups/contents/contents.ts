@@ -128,7 +128,7 @@ export function createBackupContents(deps: {
   memory: string;
   engine: Parameters<typeof createBackupImages>[0]['engine'];
   registry: Pick<ImageRegistry, 'has' | 'pull'>;
-  doubt: BackupClockCheck;
+  checkClock: BackupClockCheck;
 }): BackupContents {
   const { node, kv, vault, store, deployRoot, certificates, restic, backupStore, memory } = deps;
   const workRoot = join(store.root, 'backups');

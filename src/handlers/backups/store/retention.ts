@@ -46,9 +46,9 @@ export function createBackupRetention(deps: {
   kv: Pick<Kv, 'get'>;
   restic: Pick<Restic, 'list' | 'forget' | 'prune'>;
   backupStore: Pick<BackupStore, 'open'>;
-  doubt: BackupClockCheck;
+  checkClock: BackupClockCheck;
 }): BackupRetention {
-  const { kv, restic, backupStore, doubt } = deps;
+  const { kv, restic, backupStore, checkClock } = deps;
   /** By app, when a full store was last pruned for it, on the monotonic clock. */
   const prunedFor = new Map<string, number>();
 
@@ -60,7 +60,10 @@ export function createBackupRetention(deps: {
     const toExpired = (keep: string, ids: string[]) => ({ ids, hasPattern: parseRetention(keep).length > 0 });
     if (app === CLUSTER_APP_NAME) {
       const backups = snapshots.filter(({ tags }) => tags.includes(consulDataTag(settings)));
-      return toExpired(settings.keep, expiredBackupIds(backups, { keep: settings.keep, doubt: doubt([]) }));
+      return toExpired(
+        settings.keep,
+        expiredBackupIds(backups, { keep: settings.keep, clockProblem: checkClock([]) }),
+      );
     }
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined) return { ids: [], hasPattern: false };
@@ -69,7 +72,11 @@ export function createBackupRetention(deps: {
     const verifiedAt = await readVerifiedBackupTime(kv, app, signal);
     return toExpired(
       keep,
-      expiredBackupIds(backups, { keep, proven: verifiedAt, doubt: doubt(backups.at(-1)?.volumes ?? []) }),
+      expiredBackupIds(backups, {
+        keep,
+        proven: verifiedAt,
+        clockProblem: checkClock(backups.at(-1)?.volumes ?? []),
+      }),
     );
   }
 
@@ -92,7 +99,7 @@ export function createBackupRetention(deps: {
     const hasPattern = expired.some((each) => each.hasPattern);
     const backups = new Set(expired.flatMap(({ ids }) => ids));
     const remaining = snapshots.filter(({ id }) => !backups.has(id));
-    const images = hasPattern && doubt([]) === null ? unusedImageBackups(remaining, settings) : [];
+    const images = hasPattern && checkClock([]) === null ? unusedImageBackups(remaining, settings) : [];
     const ids = [...backups, ...images];
     await restic.forget(repository, ids, signal, lockWaitMs);
     const prune = () => restic.prune(repository, settings, { signal, lockWaitMs });

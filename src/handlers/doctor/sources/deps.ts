@@ -15,7 +15,7 @@ export interface NodeCheckDeps {
   tls: TlsMaterial | undefined;
   engine: Engine;
   compose: Pick<Compose, 'version'>;
-  store: Pick<VolumeStore, 'root' | 'snapshots' | 'troubles'>;
+  store: Pick<VolumeStore, 'root' | 'snapshots' | 'blockingLeftovers'>;
   consul: ConsulClient;
   members: ConsulMembers;
   peer: PeerClients;

@@ -14,7 +14,7 @@ import type { NodeCheckDeps } from './deps.ts';
 const STALE_STAGING_AGE_MS = 24 * 60 * 60_000;
 
 export function createStoreSource({
-  store: { root, snapshots, troubles },
+  store: { root, snapshots, blockingLeftovers },
 }: Pick<NodeCheckDeps, 'store'>): StoreSource {
   return {
     root,
@@ -35,7 +35,7 @@ export function createStoreSource({
     },
     backingFile: () => readBackingFile(root),
     supportsIncremental: () => canReceiveIncrements({ root }),
-    blockingLeftovers: troubles,
+    blockingLeftovers,
     leftovers: async () => {
       const staged = await listStagingDirectories({ root });
       const times = await Promise.all(staged.map((directory) => ifExists(stat(directory))));

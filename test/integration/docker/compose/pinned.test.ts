@@ -11,7 +11,7 @@ import { compose, dir, dockerConfig, project, useCompose, write } from '../compo
 useCompose();
 
 const engine = createDockerEngine();
-const logBounds = { maxSize: '10m', maxFile: 3 };
+const logLimits = { maxSize: '10m', maxFile: 3 };
 const logging = { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } };
 /** Runs compose as an operator would: only the directory selects the project and its files. */
 const plainCompose = (args: string[], cwd = dir) =>
@@ -96,7 +96,7 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
     const before = await compose.config(dir, project);
     await compose.pin(dir, project, {
       images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' },
-      logLimits: logBounds,
+      logLimits,
     });
     expect(await compose.config(dir, project)).toEqual(before);
 
@@ -122,7 +122,7 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
     expect(await readFile(path.join(dir, '.env'), 'utf8')).toBe(files['.env'] ?? '');
 
     const tenant = { name: 'alice', runtime: 'runsc' };
-    await compose.pin(dir, project, { images: { web: 'covey-kept/x:1' }, logLimits: logBounds, tenant });
+    await compose.pin(dir, project, { images: { web: 'covey-kept/x:1' }, logLimits, tenant });
     expect(await compose.config(dir, project)).toEqual(before);
   },
 );
@@ -142,7 +142,7 @@ it('covey and a manual `up` start the pinned image after its name has moved to a
     expect(id).toBe(await engine.imageId(name));
     const pinnedName = retainedImageName(project, id ?? '');
     await engine.tagImage(id ?? '', pinnedName);
-    await compose.pin(dir, project, { images: { web: pinnedName }, logLimits: logBounds });
+    await compose.pin(dir, project, { images: { web: pinnedName }, logLimits });
     // Simulate another app that builds an image with the same name.
     await runCommand('docker', ['tag', TINY_IMAGE, name]);
 

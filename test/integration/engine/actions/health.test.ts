@@ -18,13 +18,20 @@ afterEach(() => app?.remove());
  */
 function startWaiting(
   { project, name }: AppContainer,
-  { http = true, timeout = 60_000, patience }: { http?: boolean; timeout?: number; patience?: number } = {},
+  {
+    http = true,
+    timeout = 60_000,
+    hangTimeoutMs,
+  }: { http?: boolean; timeout?: number; hangTimeoutMs?: number } = {},
 ) {
   const reported: string[] = [];
   const sites = [{ container: name, port: PORT, http }];
   const deps = { engine, health: { timeout, steady: 3_600_000 } };
   const report = (_: number, detail: string) => void reported.push(detail);
-  return { said: reported, up: waitUntilUp(deps, { project, sites, patience }, { signal, report }, NETWORK) };
+  return {
+    said: reported,
+    up: waitUntilUp(deps, { project, sites, hangTimeoutMs }, { signal, report }, NETWORK),
+  };
 }
 
 it('waits for a container that opens its port late', async () => {
@@ -64,7 +71,7 @@ describe('the health check while requests are held', () => {
     ['a container that accepts connections but never responds', { SILENT: '/' }],
   ])('%s fails early if it is idle', async (_, env) => {
     app = await startApp(env);
-    await expect(startWaiting(app, { patience: 1_000 }).up).rejects.toMatchObject({
+    await expect(startWaiting(app, { hangTimeoutMs: 1_000 }).up).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
         `^Container ${app.name} did not respond on port 8080 within \\d+ s, and is idle while requests are held\\.$`,
@@ -92,7 +99,7 @@ describe('the health check while requests are held', () => {
 
   it('waits until the full timeout for a busy container', async () => {
     app = await startApp({ LATE: '1', BUSY: '1' });
-    await expect(startWaiting(app, { patience: 1_000, timeout: 9_000 }).up).rejects.toThrow(
+    await expect(startWaiting(app, { hangTimeoutMs: 1_000, timeout: 9_000 }).up).rejects.toThrow(
       'did not respond on port 8080 within 9 s.',
     );
   });

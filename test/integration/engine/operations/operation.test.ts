@@ -59,7 +59,7 @@ function cluster(crash: () => void = () => undefined) {
     members: async () => [],
     performerFor: () => performer,
     peer: fakePeers(),
-    bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
+    timeouts: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
   });
   const operation = (kind: 'deploy' | 'recover', body: (operation: AppOperation) => Promise<void>) =>
@@ -162,7 +162,7 @@ describe('destroying an app whose master is down', () => {
         })),
       performerFor: () => ({ run: async () => ({}) }),
       peer: fakePeers(),
-      bounds: { acknowledge: 1_000, undo: 1_000 },
+      timeouts: { acknowledge: 1_000, undo: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },
     });

@@ -88,7 +88,7 @@ async function runNextOperation(
     members: async () => members,
     performerFor: () => performer,
     peer: fakePeers(),
-    bounds: { undo: 1_000, acknowledge: 1_000, hold: 100, observe: 1_000 },
+    timeouts: { undo: 1_000, acknowledge: 1_000, hold: 100, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },
   });

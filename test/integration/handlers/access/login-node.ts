@@ -80,7 +80,7 @@ export async function startNode(
     access,
     logger,
     signOut: sessions.end,
-    guests: createSignInEndpoints({ settings, access, sessions, logger }),
+    publicEndpoints: createSignInEndpoints({ settings, access, sessions, logger }),
     answerHook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });

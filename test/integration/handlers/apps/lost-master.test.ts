@@ -58,7 +58,7 @@ describe.each(Object.entries(OPERATIONS))('%s, if Consul reports the master as f
       kv,
       deployRoot: '/deploy',
       observer: joinObservers([], logger),
-      bounds: { undo: 1_000 },
+      timeouts: { undo: 1_000 },
       members: async () =>
         ['n1', 'n2', 'n3'].map((name) => ({ name, state: name === 'n2' ? 'alive' : 'failed' })),
       acquire: async () => {

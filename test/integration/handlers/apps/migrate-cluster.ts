@@ -198,7 +198,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
     performerFor: performer,
     peer: fakePeers(),
     deployRoot,
-    bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
+    timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: {
       reach: async (point: string) => {

@@ -187,7 +187,7 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
       }),
       deployRoot: common,
       vault: { list: async () => new Map() },
-      bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
+      timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async (point: string) => void (await onEvent(point)) },
     });

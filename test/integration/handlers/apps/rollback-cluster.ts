@@ -216,7 +216,7 @@ export function cluster() {
     }),
     deployRoot: store.root,
     vault: { list: async () => new Map() },
-    bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
+    timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: coordinator.reach },
   });

@@ -78,7 +78,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
     machines.set(node, machine);
     const certificates = { certificates: async () => [], store: async () => 'kept' as const };
     const { store, engine, root: deployRoot } = machine;
-    const base = { node, kv, vault, store, engine, deployRoot, memory, registry, doubt: () => null };
+    const base = { node, kv, vault, store, engine, deployRoot, memory, registry, checkClock: () => null };
     const nodeContents = createBackupContents({ ...base, certificates, restic, backupStore: where });
     contents.set(node, {
       load: async (backupRef, options) => {
@@ -149,7 +149,7 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
       },
     },
     deployRoot: common,
-    bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
+    timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },
   });

@@ -48,8 +48,8 @@ async function cluster(url: string, more: object = {}) {
   const vault = createVault({ node: 'n1', kv, keys: { of, make: async () => key, spread: async () => [] } });
   const restic = createRestic({ workDir: join(workDir, 'own'), ssh: async () => 'ssh' });
   const where = createBackupStore({ node: 'n1', kv, vault, restic, workDir });
-  const clock = { doubt: null as string | null };
-  const doubt = () => clock.doubt;
+  const clock = { checkClock: null as string | null };
+  const checkClock = () => clock.checkClock;
   const own = createClusterBackups({
     node: 'n1',
     kv,
@@ -57,7 +57,7 @@ async function cluster(url: string, more: object = {}) {
     restic,
     backupStore: where,
     memory: MEMORY,
-    doubt,
+    checkClock,
   });
   const backups = { ...where, own };
   const change = {
@@ -141,12 +141,12 @@ describe("a backup of Consul's data", () => {
     await old.backup();
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 366 * 86_400_000 });
     onTestFinished(() => void vi.useRealTimers());
-    old.clock.doubt = 'its clock is 366 d ahead of n2';
+    old.clock.checkClock = 'its clock is 366 d ahead of n2';
     expect((await old.backup()).warnings).toEqual([
       'Expired backups were not removed: This node cannot determine the age of the backups: its clock is 366 d ahead of n2.',
     ]);
     expect(await old.own.list(signal)).toHaveLength(2);
-    old.clock.doubt = null;
+    old.clock.checkClock = null;
     vi.setSystemTime(Date.now() + 1_000);
     await old.backup();
     expect((await old.own.list(signal)).map(({ at }) => at > Date.now() - 86_400_000)).toEqual([true, true]);

@@ -160,7 +160,7 @@ it('a node reports a warning two months before its certificate expires, and late
     const text = JSON.stringify({ ...settings, tls: { ca, cert, key } });
     const config = loadConfig({ env: { COVEY_CONFIG: 'test' }, readFile: () => text });
     const tls = await openLiveTls({ paths: pathsOf('node1'), node: 'node1', logger });
-    const store = { root: dir, snapshots: async () => [], troubles: async () => [] };
+    const store = { root: dir, snapshots: async () => [], blockingLeftovers: async () => [] };
     const engine = { containers: async () => [] };
     const all = await runChecks(periodicNodeChecks({ config, tls, store, engine }), signal);
     const names = ['store', 'store space', 'host disk', 'service names', 'certificate dates'];

@@ -22,7 +22,7 @@ async function startUi() {
     '/usr/bin/stty:/bin/stty:ro',
   ]);
   const { node1 } = await startExecCluster();
-  const desk = createUiSession({ connection: async () => node1, discard: () => undefined });
+  const uiSession = createUiSession({ connection: async () => node1, discard: () => undefined });
   const responses: Record<string, object> = {
     WhoAmI: { name: 'alice', role: 'admin' },
     Apps: { apps: [] },
@@ -55,7 +55,7 @@ async function startUi() {
   };
   const key = randomBytes(16).toString('hex');
   const directory = new URL('../../../../dist/web/', import.meta.url);
-  const server = await serveUi({ session: { ...desk, call: ask }, key, directory }, 0);
+  const server = await serveUi({ session: { ...uiSession, call: ask }, key, directory }, 0);
   cleanup.add(() => server.close());
   return { served: server, key };
 }

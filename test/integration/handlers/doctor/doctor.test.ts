@@ -121,7 +121,7 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
   const deps = {
     node: name,
     members: async () => members,
-    bounds: { acknowledge: 1, hold: 1, observe: 1, examine: 8_000, undo: 1 },
+    timeouts: { acknowledge: 1, hold: 1, observe: 1, examine: 8_000, undo: 1 },
     examine,
   };
   const server = await startServer(

@@ -45,7 +45,7 @@ const nodes = (state = 'running') => [node('node1'), node('node2', { containers:
 async function startWatchServer(request: object = {}, maxBacklog?: number) {
   const memory = mutableMemory({ nodes: nodes() });
   const kv = watchableKeys();
-  const deps = { node: 'node1', memory, kv, ...(maxBacklog !== undefined && { most: maxBacklog }) };
+  const deps = { node: 'node1', memory, kv, ...(maxBacklog !== undefined && { maxBacklog }) };
   const server = await startServer(peer, { Cluster: { Watch: watchHandler(deps) } });
   cleanup.add(() => server.stop(0));
   const connection = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: alice });

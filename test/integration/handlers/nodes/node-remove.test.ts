@@ -61,7 +61,7 @@ const removeAt = (node: string) =>
       logger: createLogger({ level: 'silent' }),
       peer: (other: string) =>
         createPeerClients({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' })(other),
-      bounds: { acknowledge: 15_000 },
+      timeouts: { acknowledge: 15_000 },
     }),
   )({ node: 'node4' }, call);
 

@@ -65,7 +65,7 @@ function cluster() {
       acquire: createLocks(consul.client).acquire,
       members: async () => [{ name: 'n1', address: '', state: 'alive' }],
       performerFor: () => performer,
-      bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
+      timeouts: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },
     });

@@ -147,7 +147,7 @@ function openNode(gitConfig: string) {
     performerFor: () => performer,
     peer: fakePeers(),
     faults: { reach: async () => undefined },
-    bounds: { undo: 60_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
+    timeouts: { undo: 60_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   });
   return {
     record: async () => (await loadRecords(kv, signal)).readable[0]?.record,

@@ -131,7 +131,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
         ),
     }),
     deployRoot: '/deploy',
-    bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
+    timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: {
       reach: async (point: string) => {

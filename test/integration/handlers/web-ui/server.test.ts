@@ -28,7 +28,7 @@ async function startPeer(Cluster: Partial<RpcHandlers['Cluster']>, limits = UNAU
     node: 'node1',
     ca: () => node1.ca,
     access,
-    patience: limits,
+    limits,
     logger: pino({ level: 'silent' }),
     answerHook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: server.port }),

@@ -63,7 +63,9 @@ async function startNode(name: string, consul: Consul, port: number, round?: num
     tls.get(name),
     {
       Peer: {
-        Gossip: gossipHandler({ hear: (request) => (receive as NodeGossip['handleRequest'])(request) }),
+        Gossip: gossipHandler({
+          handleRequest: (request) => (receive as NodeGossip['handleRequest'])(request),
+        }),
       },
     },
     { config: { listen: { host: addressOf(name), port }, insecure: false } },

@@ -22,7 +22,7 @@ async function admit({ runtimes = ['runc', 'runsc'], grows = true, error = '' })
     engine: { runtimes: async () => runtimes },
     tenants: {
       tenancy: async (name: string) => ({ name, runtime: 'runsc' }),
-      assertRoom: async () => fail('look at the disk'),
+      assertWithinQuota: async () => fail('look at the disk'),
       join: async (tenant: string) => fail(`join ${tenant}`),
     },
   };

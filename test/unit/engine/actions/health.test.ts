@@ -156,7 +156,7 @@ describe('a release that does not respond while requests are held', () => {
   async function hangs(
     containers: readonly Partial<Container>[],
     cpu: (poll: number) => number | undefined,
-    { moved = (): number => 0, patience: hangTimeoutMs = 0, isSilent = (): boolean => true } = {},
+    { moved = (): number => 0, hangTimeoutMs = 0, isSilent = (): boolean => true } = {},
   ): Promise<boolean> {
     const controller = new AbortController();
     let polls = 0;
@@ -171,7 +171,7 @@ describe('a release that does not respond while requests are held', () => {
         return used === undefined ? undefined : { cpu: used, diskBytes: moved(), memory: 0 };
       },
     };
-    const options = { project: 'foo', except: ['old'], patience: hangTimeoutMs, isSilent };
+    const options = { project: 'foo', except: ['old'], hangTimeoutMs, isSilent };
     return waitUntilHanging(engine, options, controller.signal, { idle: 50, poll: 10 }).then(
       () => true,
       () => false,
@@ -198,7 +198,7 @@ describe('a release that does not respond while requests are held', () => {
       [[running()], idle, { moved: () => performance.now() }],
       true,
     ],
-    ['does not hang before the hang timeout', [[running()], idle, { patience: 60_000 }], false],
+    ['does not hang before the hang timeout', [[running()], idle, { hangTimeoutMs: 60_000 }], false],
     ['does not hang if all probed containers respond', [[running()], idle, { isSilent: () => false }], false],
     [
       'does not hang while a healthcheck is starting',

@@ -62,7 +62,7 @@ async function surveyNode(
       list: async () => [],
       provisional: async () => [],
       subvolumes: async () => new Map(),
-      troubles: async () => [],
+      blockingLeftovers: async () => [],
     },
     cutover: { hold: 0, drain: 0 },
   } as unknown as StepFakes;

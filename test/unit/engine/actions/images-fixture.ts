@@ -37,7 +37,7 @@ export interface FakeNodeOptions {
   given?: string[] | null;
   containers?: Partial<Container>[];
   driver?: string;
-  logBounds?: StepFakes['logBounds'];
+  logLimits?: StepFakes['logLimits'];
   /** Image ID -> its CPU architecture, if that is not the node's. */
   architectures?: Record<string, string>;
   /** The `platform` of every service. */
@@ -177,7 +177,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     for (const name of requested) tag(name, `${name} as it is here`);
     return { bytes: 1 };
   };
-  const { logBounds } = setup;
+  const { logLimits } = setup;
   const takeImages = setup.given === null ? undefined : copyImages;
   const tenants = {
     ownerOf: () => setup.owner,
@@ -185,7 +185,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     cgroup: async (name: string) => `covey/${name}`,
   };
   const address = async (name: string) => ({ n1: '10.0.0.1', n2: '10.0.0.2' })[name];
-  const deps = { node: 'n1', address, engine, compose, takeImages, logBounds, tenants };
+  const deps = { node: 'n1', address, engine, compose, takeImages, logLimits, tenants };
   const actions = actionsWith(deps as unknown as StepFakes);
   const options = {
     signal: new AbortController().signal,

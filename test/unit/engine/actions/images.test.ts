@@ -220,14 +220,14 @@ it('the undo removes only the tags that the build added', async () => {
   ]);
 });
 
-it.each<[string, FakeNodeOptions['logBounds'], boolean]>([
+it.each<[string, FakeNodeOptions['logLimits'], boolean]>([
   ['json-file', { maxSize: '1m', maxFile: 2 }, true],
   ['local', { maxSize: '1m', maxFile: 2 }, false],
   ['json-file', undefined, false],
 ])(
   'with the logging driver %s and the log limits %j, pins the limits: %s',
   async (driver, logLimits, hasLimits) => {
-    const { build, pins } = await createFakeNode({ ...buildable, driver, logBounds: logLimits });
+    const { build, pins } = await createFakeNode({ ...buildable, driver, logLimits });
     await build();
     expect(pins.map((pin) => pin.logLimits)).toEqual([hasLimits ? logLimits : undefined]);
   },

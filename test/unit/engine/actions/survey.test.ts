@@ -31,7 +31,7 @@ function createSurvey(
       volumePath: (volume: string) => `/store/${volume}`,
       provisional: async () => [],
       subvolumes: async () => new Map(),
-      troubles: async () => [],
+      blockingLeftovers: async () => [],
     },
     cutover: { hold: 0, drain: 0 },
     deployRoot: '/deploy',

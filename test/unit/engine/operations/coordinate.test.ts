@@ -17,7 +17,7 @@ const step = (kind: 'commit' | 'acknowledge') => ({ id: kind, action: { kind } }
 function coordinator() {
   const deps = fakeContext({
     faults: { reach: async () => undefined },
-    bounds: { acknowledge: 1_000 },
+    timeouts: { acknowledge: 1_000 },
     kv: { transaction: async () => ({ ok: false, failures: [] }) },
     members: async () => ['node1', 'node2', 'node3'].map((name) => ({ name, state: 'alive' })),
     peer: fakePeers({

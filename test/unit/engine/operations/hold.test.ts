@@ -26,7 +26,7 @@ function cluster(
   let stored = before && formatHold(before);
   const state = () => (stored === undefined ? 'record' : (parseHold(stored)?.state ?? 'record'));
   const deps = fakeContext({
-    bounds: { acknowledge: 60, hold: 20 },
+    timeouts: { acknowledge: 60, hold: 20 },
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' })),
     kv: {
       get: async () => (stored === undefined ? undefined : { value: stored, modifyIndex: 7 }),

@@ -27,7 +27,7 @@ function planMultiNode(pastReleases: typeof releases) {
     ...given,
     existing: existing && { ...existing, record: { ...existing.record, ...on('n1', 'n2', 'n3') } },
     record: { ...given.record, ...on('n1', 'n2') },
-    further: { n2: survey, n3: survey },
+    additionalSurveys: { n2: survey, n3: survey },
     releases: pastReleases,
   });
 }

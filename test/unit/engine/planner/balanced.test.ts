@@ -81,7 +81,7 @@ function plan(before: Placement | undefined, after: Placement, more: Partial<Dep
     inMaintenance: false,
     releases: [],
     live: ['n1', 'n2', 'n3', 'n4'],
-    further: { n2: survey(), n3: survey() },
+    additionalSurveys: { n2: survey(), n3: survey() },
     images: null,
     data: { from: 'volumes' },
     now: 0,
@@ -146,9 +146,11 @@ describe('a deploy to several nodes', () => {
   });
 
   it('holds requests if no other node is running or reachable', () => {
-    const further = { n2: survey({ running: false }) };
-    expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further })).toContain('hold@n1');
-    expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further: {} })).toContain('hold@n1');
+    const additionalSurveys = { n2: survey({ running: false }) };
+    expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { additionalSurveys })).toContain('hold@n1');
+    expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { additionalSurveys: {} })).toContain(
+      'hold@n1',
+    );
   });
 
   it.each<[string, NodeSurvey['answers']]>([
@@ -156,8 +158,8 @@ describe('a deploy to several nodes', () => {
     ['does not serve the sites', { http: false, https: false }],
     ['is too old to report whether it serves the sites', undefined],
   ])('holds requests if the only other node %s', (_label, answers) => {
-    const further = { n2: survey({ answers }) };
-    const steps = ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further });
+    const additionalSurveys = { n2: survey({ answers }) };
+    const steps = ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { additionalSurveys });
     expect(steps).toContain('hold@n1');
     expect(steps).not.toContain('balance-out@n1');
     expect(steps.indexOf('balance-in@n2')).toBeLessThan(steps.indexOf('hold@n1'));
@@ -199,7 +201,7 @@ describe('a deploy to several nodes', () => {
     const steps = ids(
       { nodes: ['n1', 'n2'] },
       { nodes: ['n1', 'n2'] },
-      { survey: down, further: { n2: down } },
+      { survey: down, additionalSurveys: { n2: down } },
     );
     expect(steps.indexOf('start@n2')).toBeLessThan(steps.indexOf('start@n1'));
   });
@@ -207,7 +209,8 @@ describe('a deploy to several nodes', () => {
   it('warns about a slow stop only if no other node serves the sites', () => {
     const nodes = { nodes: ['n1', 'n2'] };
     const warned = (answers: NodeSurvey['answers']) =>
-      plan(nodes, nodes, { survey: survey({ slowStop: 50 }), further: { n2: survey({ answers }) } }).warnings;
+      plan(nodes, nodes, { survey: survey({ slowStop: 50 }), additionalSurveys: { n2: survey({ answers }) } })
+        .warnings;
     expect(warned({ http: true, https: true })).toEqual([]);
     expect(warned({ http: false, https: false })).toEqual([
       aWarning('slow-stop', { message: expect.stringContaining('60 s to stop') }),
@@ -218,7 +221,7 @@ describe('a deploy to several nodes', () => {
     const { steps, warnings } = plan(
       { nodes: ['n1', 'n2', 'n3'] },
       { nodes: ['n1', 'n2', 'n3'] },
-      { further: { n2: survey() } },
+      { additionalSurveys: { n2: survey() } },
     );
     expect(steps.filter(({ node }) => node === 'n3')).toEqual([]);
     expect(warnings).toEqual([

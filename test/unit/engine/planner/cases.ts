@@ -133,7 +133,7 @@ export const input = ({
   root: '/deploy',
   existing: before && { name: identity.name, record: record(before, 'old'), index: 5 },
   record: record(after, 'new'),
-  further: {},
+  additionalSurveys: {},
   release: { ...release(after, script), swap },
   survey:
     before && before.master === after.master

@@ -24,7 +24,7 @@ it('without peer certificates, each node builds its own images, with a single wa
   const balanced = { nodes: ['n1', 'n3'], services: ['web'], hosts: [] };
   const multiNode = {
     record: { ...record({ master: 'n1', slave: 'n2' }, 'new'), balanced },
-    further: { n3: survey },
+    additionalSurveys: { n3: survey },
   };
   expect(planned({ ...multiNode, insecure: true })).toEqual({
     builds: ['n1: build the images', 'n3: build the images', 'n2: build the images'],

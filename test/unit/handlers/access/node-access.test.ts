@@ -38,7 +38,13 @@ async function rolesAfterStart(responses: Responses) {
   };
   const stopping = new AbortController();
   const logger = createLogger({ level: 'silent' });
-  const access = await startAccess({ state, kv: { watch }, logger, signal: stopping.signal, patience: 20 });
+  const access = await startAccess({
+    state,
+    kv: { watch },
+    logger,
+    signal: stopping.signal,
+    initialLoadTimeoutMs: 20,
+  });
   stopping.abort();
   await access.done;
   const roleOf = (name: string, role: string) => {

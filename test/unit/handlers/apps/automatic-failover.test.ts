@@ -48,7 +48,7 @@ it.each<[string, object, string]>([
       transaction: async () => ({ ok: true, indexes: new Map() }),
     },
     observer: { operation: ({ kind, phase }: OperationEvent) => events.push(`${kind} ${phase}`) },
-    bounds: { undo: 1_000 },
+    timeouts: { undo: 1_000 },
   });
   const fence = { kind: 'fence', holder: 'node1', incarnation: 'x', counter: 1, notBefore: 0 } as const;
   await expect(

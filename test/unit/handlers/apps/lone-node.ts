@@ -107,7 +107,7 @@ export function loneNode(
       Hello: async () => ({ architecture: 'arm64' }),
     }),
     deployRoot: '/deploy',
-    bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
+    timeouts: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
     observer: joinObservers([], logger),
   });
   return { deps, done, written };

@@ -30,9 +30,9 @@ function cluster(
         );
       },
     }),
-    bounds: { examine: 50 },
+    timeouts: { examine: 50 },
   };
-  return deps as unknown as Pick<TestContext, 'node' | 'members' | 'peer' | 'bounds'> & {
+  return deps as unknown as Pick<TestContext, 'node' | 'members' | 'peer' | 'timeouts'> & {
     examine: () => Promise<CheckResult[]>;
   };
 }
@@ -81,7 +81,7 @@ it('checks this node even if Consul is unreachable', async () => {
 
 it('is cancelled when the caller cancels', async () => {
   const controller = new AbortController();
-  const running = doctorHandler({ ...cluster(), bounds: { examine: 60_000 } as TestContext['bounds'] })(
+  const running = doctorHandler({ ...cluster(), timeouts: { examine: 60_000 } as TestContext['timeouts'] })(
     { node: 'n3', all: false },
     { ...call, signal: controller.signal },
   );

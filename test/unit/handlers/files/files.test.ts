@@ -40,7 +40,7 @@ function cluster(state = 'alive') {
     deploy_id: 'id-1',
   };
   const nodeHandler = volumeFilesHandler({
-    lookAt: readVolumePath,
+    readPath: readVolumePath,
     view: () => viewOfRecords(new Map([[APP, record]])),
     deployRoot: root,
     store: {

@@ -118,7 +118,7 @@ it('gossip rounds, exchanges and messages are counted', async () => {
   const { gossip, ...metrics } = metricsFor(() => emptyState);
   gossip.conversations([]);
   gossip.conversations([{ node: 'node2' }, { node: 'node3', error: new Error('refused') }]);
-  gossip.heard({ kind: 'news' });
+  gossip.countRequest({ kind: 'news' });
   expect(await scrape({ gossip, ...metrics }, 'covey_gossip')).toEqual([
     'covey_gossip_rounds_total 1',
     'covey_gossip_conversations_total{outcome="answered"} 1',

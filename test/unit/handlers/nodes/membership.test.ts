@@ -79,7 +79,7 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
         now[node] = 'left';
       },
     },
-    bounds: { acknowledge: 1_000 },
+    timeouts: { acknowledge: 1_000 },
   };
   return { deps: fakeContext(deps), did, warn };
 }
@@ -103,7 +103,7 @@ describe('a live node', () => {
     );
     expect(await leave(world)).toEqual({ node: 'node4' });
     const other = cluster();
-    other.deps.bounds.acknowledge = 10;
+    other.deps.timeouts.acknowledge = 10;
     other.deps.peer = fakePeers({ Leave: () => Promise.reject(cutOff) }, other.deps.peer);
     await expect(leave(other)).rejects.toBe(cutOff);
   });

@@ -46,7 +46,7 @@ function cluster(responses: Record<string, Responses>, localState: Member['state
         return { listed: response };
       },
     }),
-    bounds: { acknowledge: 1_000 },
+    timeouts: { acknowledge: 1_000 },
   };
   const world = fakeContext(deps);
   const remove = (context = call) => removeNodeHandler(world)({ node: 'node4' }, context);
@@ -80,7 +80,7 @@ describe('removing a node that has left', () => {
   it('times out with the nodes that may still list it and a hint', async () => {
     const unreachable = new CoveyError('unavailable', 'no route');
     const { world, remove } = cluster({ node1: [false], node2: [true], node3: [unreachable] });
-    world.bounds.acknowledge = 10;
+    world.timeouts.acknowledge = 10;
     await expect(remove()).rejects.toMatchObject({
       code: 'timeout',
       message:
@@ -92,7 +92,7 @@ describe('removing a node that has left', () => {
   it('stops when the caller cancels', async () => {
     const controller = new AbortController();
     const { world, remove } = cluster({ node1: [true] });
-    world.bounds.acknowledge = 60_000;
+    world.timeouts.acknowledge = 60_000;
     const removing = remove({ signal: controller.signal, caller });
     controller.abort(new CoveyError('cancelled', 'Ctrl-C'));
     await expect(removing).rejects.toMatchObject({ message: 'Ctrl-C' });

@@ -73,7 +73,7 @@ function start(quarantines: QuarantinedPart[] = [], appFindings: AppFinding[] = 
     served: { generation: () => 7, quarantines: () => quarantines },
     store: {
       subvolumes: async () => new Map([['shop_db', ['machines']]]),
-      troubles: async () => [{ volume: 'shop_db', path: '/store/.old@shop_db', error: 'busy' }],
+      blockingLeftovers: async () => [{ volume: 'shop_db', path: '/store/.old@shop_db', error: 'busy' }],
       list: async () => {
         scans += 1;
         return live;
@@ -85,7 +85,7 @@ function start(quarantines: QuarantinedPart[] = [], appFindings: AppFinding[] = 
     },
     replicas: { of: () => ({ equalAt: replicated.at, snapshot: null, failure: null, pending: null }) },
     pins: { common: () => [] },
-    doubt: () => null,
+    checkClock: () => null,
     onVolumes: () => undefined,
     tenants: () => [tenant],
     checks: () => [

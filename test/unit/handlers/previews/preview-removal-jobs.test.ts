@@ -49,7 +49,7 @@ function start(branches: readonly string[], clockProblem: string | null = null, 
     node: 'node1',
     follows,
     store,
-    doubt: () => clockProblem,
+    checkClock: () => clockProblem,
     logger: createLogger({ level: 'silent' }),
     git: {
       resolve: async (_, branch) => {

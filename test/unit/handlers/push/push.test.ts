@@ -26,7 +26,7 @@ function node(overrides: Partial<PushedHere> = {}) {
   });
   const added: unknown[] = [];
   const pushed: PushedHere = {
-    most: 100,
+    maxBytes: 100,
     obtain: async () => undefined,
     add: async (...[app, pack, incoming, settle]) => {
       added.push([app, Buffer.concat(await Array.fromAsync(pack)).toString(), incoming]);
@@ -64,7 +64,7 @@ it('reports the stored commit, receives the pack, and records which nodes have i
   const { kv, added, send } = node();
   kv.write(`covey/pushed/${APP}`, formatPushed(before));
   expect(await send()).toEqual([
-    { there: { commit: old, known: true, most: 100 } },
+    { there: { commit: old, known: true, maxBytes: 100 } },
     { end: { app: APP, nodes: ['n1'], lacking: [] } },
   ]);
   await send({ force: true });

@@ -88,7 +88,7 @@ async function setUpConflicts({
       locked.push(key);
       return lock;
     },
-    bounds: { examine: 1_000 },
+    timeouts: { examine: 1_000 },
     fenceWithoutLock: async () => 1,
     performerFor: () => ({
       run: async ({ node, action }: Step) => {
@@ -329,7 +329,7 @@ it('recovery drops a journal from an older backup even before a node has publish
     node: 'n1',
     logger,
     kv: withLastKnownRecords(said, () => remembered),
-    bounds: { undo: 1_000 },
+    timeouts: { undo: 1_000 },
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
   });
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;

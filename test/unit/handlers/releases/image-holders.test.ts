@@ -22,7 +22,7 @@ function cluster(held: Record<string, string[] | undefined>, insecure = false) {
   const entry = (key: string) => ({ key, value: stored[key] ?? '', modifyIndex: 1, createIndex: 1 });
   const deps = fakeContext({
     insecure,
-    bounds: { observe: 1_000 },
+    timeouts: { observe: 1_000 },
     kv: {
       list: async (prefix: string) => (prefix === 'app/' ? [entry('app/shop')] : []),
       get: async (key: string) => (key in stored ? entry(key) : undefined),

@@ -54,7 +54,7 @@ it('rejects a rollback to a snapshot that the master lacks, and names the nodes 
   const choices = releaseSnapshotChoices(past, ['db']);
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
   const deps = fakeContext({
-    bounds: { observe: 1_000 },
+    timeouts: { observe: 1_000 },
     peer: fakePeers({
       Snapshots: async (node: string) => {
         if (node === 'n3') throw new CoveyError('unavailable', 'n3 is away');

@@ -84,7 +84,7 @@ async function callApp(scenario: Scenario, name = NAME) {
       Outdated: async () => ({ images: await outdated() }),
     }),
     problemTimes: createProblemTimes(),
-    bounds: { observe: 1_000 },
+    timeouts: { observe: 1_000 },
   });
   const { signal } = new AbortController();
   return await appHandler(deps)({ app: name }, { signal, caller: { name: 'alice', role: 'operator' } });

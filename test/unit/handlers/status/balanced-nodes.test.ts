@@ -157,7 +157,7 @@ describe('an app on several nodes', () => {
     const kv = { get: async () => undefined };
     const peer = fakePeers({ Snapshots: async () => ({}), Outdated: async () => ({ images: [] }) });
     const problemTimes = createProblemTimes();
-    const deps = fakeContext({ memory, problemTimes, kv, peer, bounds: { observe: 1_000 } });
+    const deps = fakeContext({ memory, problemTimes, kv, peer, timeouts: { observe: 1_000 } });
     const one = await appHandler(deps)({ app: 'shop' }, call);
     expect(one.app?.balanced).toEqual(balanced);
     expect(identities(one.details)).toEqual(['service-down shop n2 web', 'app-node-unreachable shop n3']);

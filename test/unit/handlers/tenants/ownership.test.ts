@@ -129,7 +129,7 @@ async function runDeploy(scenario: Scenario) {
     }),
     peer: fakePeers(),
     faults: { reach: async () => undefined },
-    bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
+    timeouts: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   });
   const request = {
     repo: repoOf('bakery'),

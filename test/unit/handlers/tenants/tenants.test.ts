@@ -54,16 +54,18 @@ it('a tenant who is over quota is refused until space is freed, and other tenant
     { tenant: 'alice', diskBytes: 0, imageBytes: 3 * GIB },
     { tenant: 'bob', diskBytes: 0, imageBytes: 0 },
   ]);
-  await expect(disks.assertRoom('alice', signal)).rejects.toMatchObject({
+  await expect(disks.assertWithinQuota('alice', signal)).rejects.toMatchObject({
     code: 'refused',
     message:
       'Cannot deploy an app of a tenant who is over quota: the images of alice use 3.0 of 2.0 GiB on this node.',
   });
-  await disks.assertRoom('bob', signal);
+  await disks.assertWithinQuota('bob', signal);
   // A tenant without a measurement is measured on demand.
-  await expect(createTenantDisks(deps).assertRoom('alice', signal)).rejects.toThrow('use 3.0 of 2.0 GiB');
+  await expect(createTenantDisks(deps).assertWithinQuota('alice', signal)).rejects.toThrow(
+    'use 3.0 of 2.0 GiB',
+  );
   size = GIB;
-  await disks.assertRoom('alice', signal);
+  await disks.assertWithinQuota('alice', signal);
   expect((await check?.run(signal))?.state).toBe('ok');
   stopping.abort();
   await running;
@@ -110,12 +112,14 @@ it('the disk quota counts each writable volume of a tenant once, regardless of i
       logger,
     });
   const [signal, more] = [AbortSignal.timeout(10_000), randomBytes(50_000)];
-  await disks('shop').assertRoom('alice', signal);
+  await disks('shop').assertWithinQuota('alice', signal);
   // Data that containers write to Docker's own disk also counts toward the quota.
-  await expect(disks('shop', 20_000).assertRoom('alice', signal)).rejects.toMatchObject({ code: 'refused' });
+  await expect(disks('shop', 20_000).assertWithinQuota('alice', signal)).rejects.toMatchObject({
+    code: 'refused',
+  });
   await writeFile(join(directory, 'more'), more);
-  await expect(disks('shop').assertRoom('alice', signal)).rejects.toMatchObject({ code: 'refused' });
-  await disks('blog').assertRoom('alice', signal);
+  await expect(disks('shop').assertWithinQuota('alice', signal)).rejects.toMatchObject({ code: 'refused' });
+  await disks('blog').assertWithinQuota('alice', signal);
 });
 
 it("finds the aliases that conflict with another app's container name, and keeps the others", () => {

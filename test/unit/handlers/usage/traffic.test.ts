@@ -45,7 +45,7 @@ async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyErro
         return { since: 10 * TEN_MINUTES, ...none, ...reply };
       },
     }),
-    bounds: { observe: 1_000 },
+    timeouts: { observe: 1_000 },
   });
   return trafficHandler(deps)({ app }, context);
 }

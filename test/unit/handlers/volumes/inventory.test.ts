@@ -30,8 +30,8 @@ describe('the volume inventory', () => {
       snapshots?: VolumeSnapshot[];
       node?: string;
       common?: string[];
-      doubt?: string[];
-      troubles?: VolumeLeftover[];
+      checkClock?: string[];
+      blockingLeftovers?: VolumeLeftover[];
       origins?: string[];
     },
   ) =>
@@ -50,10 +50,11 @@ describe('the volume inventory', () => {
         }),
       },
       pins: { common: () => options.common ?? [] },
-      doubt: (volume) => (options.doubt?.includes(volume) ? 'its clock is 3 h ahead of node2' : null),
+      checkClock: (volume) =>
+        options.checkClock?.includes(volume) ? 'its clock is 3 h ahead of node2' : null,
       now: at(9) / 1000,
       subvolumes: new Map([['others', ['x']]]),
-      troubles: options.troubles ?? [],
+      blockingLeftovers: options.blockingLeftovers ?? [],
     });
   const base = {
     volume: 'db',
@@ -83,8 +84,8 @@ describe('the volume inventory', () => {
   });
 
   it('includes a leftover that blocks a volume, even if the node has nothing else of it', () => {
-    const troubles = [{ volume: 'db', path: '/s/.old@db', error: 'busy' }];
-    const [found] = inventoryOf({}, { troubles, node: 'node3' });
+    const blockingLeftovers = [{ volume: 'db', path: '/s/.old@db', error: 'busy' }];
+    const [found] = inventoryOf({}, { blockingLeftovers, node: 'node3' });
     expect(found).toEqual({
       ...base,
       trouble: '/s/.old@db is in the way of volume db: busy',
@@ -151,7 +152,7 @@ describe('the volume inventory', () => {
   });
 
   it('reports a suspect clock only on a node that purges the volume', () => {
-    const options = { doubt: ['db'], snapshots: [snapshot(formatSnapshotName('db', at(1)))] };
+    const options = { checkClock: ['db'], snapshots: [snapshot(formatSnapshotName('db', at(1)))] };
     const clockDoubt = 'its clock is 3 h ahead of node2';
     const common = options.snapshots.map(({ name }) => name);
     // With a suspect clock, the node also ignores the date of a snapshot from another node.

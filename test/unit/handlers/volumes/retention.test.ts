@@ -53,7 +53,7 @@ it('a node reports what a purge would remove from the volumes that the records a
 it('queries the master and the slave, and reports an unreachable node in its row', async () => {
   const calls: [string, string][] = [];
   const deps = {
-    bounds: { examine: 1_000 },
+    timeouts: { examine: 1_000 },
     peer: fakePeers({
       Retention: async (node, { app: name = '' }) => {
         calls.push([node, name]);
@@ -63,7 +63,7 @@ it('queries the master and the slave, and reports an unreachable node in its row
         };
       },
     }),
-  } as unknown as Pick<TestContext, 'peer' | 'bounds'>;
+  } as unknown as Pick<TestContext, 'peer' | 'timeouts'>;
   expect(await queryRetention(deps, [app('shop')], 'shop', signal)).toEqual([
     { app: 'shop', volume: 'db', node: 'node1', pattern, snapshots: 1, remove: [], held: '' },
     {
@@ -84,7 +84,7 @@ it('also queries every node that has a per-node volume', async () => {
   const peer = fakePeers({
     Retention: async (node) => ({ retention: [{ app: 'shop', volume: 'db', node }] }),
   });
-  const deps = { bounds: { examine: 1_000 }, peer } as unknown as Pick<TestContext, 'peer' | 'bounds'>;
+  const deps = { timeouts: { examine: 1_000 }, peer } as unknown as Pick<TestContext, 'peer' | 'timeouts'>;
   const balanced = { nodes: ['node1', 'node3'], services: ['db'], hosts: [], volumes: ['db'] };
   const shop = app('shop', { slave: null, volumes: [], balanced, schedules: [{ volume: 'db' }] });
   expect((await queryRetention(deps, [shop], '', signal)).map(({ node }) => node)).toEqual(balanced.nodes);

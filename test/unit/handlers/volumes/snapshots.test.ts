@@ -36,7 +36,7 @@ function cluster(replies: Record<string, NodeSnapshotsReply>, records: Record<st
         return reply;
       },
     }),
-    bounds: { observe: 1_000 },
+    timeouts: { observe: 1_000 },
   });
   return { queries, list: (app: string, node = '') => snapshotsHandler(deps)({ app, node }, call) };
 }

@@ -21,7 +21,7 @@ it('a node without changes sends no gossip until the next exchange', async () =>
     port: 1,
     round: 600_000,
     changed: createWatched<void>(undefined),
-    counter: { heard: () => undefined, conversations: () => void rounds++ },
+    counter: { countRequest: () => undefined, conversations: () => void rounds++ },
     logger: createLogger({ level: 'silent' }),
   });
   const stopping = new AbortController();

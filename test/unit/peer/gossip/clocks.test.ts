@@ -112,7 +112,7 @@ it('a purge removes nothing while the clock is a year ahead, and old snapshots o
     pins: { isPinned: () => false, common: () => [] },
     replicas: { snapshots: () => [] },
     guard: createVolumeGuard(),
-    doubt: (_, snapshots) =>
+    checkClock: (_, snapshots) =>
       findClockProblem({
         standing: { ...clocks.compare(), hasOthers: true },
         snapshots,

@@ -28,7 +28,7 @@ const backupState = () => parseBackupState([...cluster.kv.entries.values()]);
 
 function upkeep(task: UpkeepTask): Promise<boolean> {
   const { kv, restic, where, deps } = cluster;
-  const retention = createBackupRetention({ kv, restic, backupStore: where, doubt: () => null });
+  const retention = createBackupRetention({ kv, restic, backupStore: where, checkClock: () => null });
   return createUpkeep({ node: 'n1', kv, restic, backupStore: where, retention })(task, deps.acquire, signal);
 }
 

@@ -31,9 +31,9 @@ async function createReceiver(...args: Parameters<typeof startReceiver>) {
 /** Starts a node's webhook sender with these settings. */
 async function startSender(
   settings: readonly object[],
-  options: { patience?: Partial<WebhookDeliveryLimits>; name?: string } = {},
+  options: { limits?: Partial<WebhookDeliveryLimits>; name?: string } = {},
 ) {
-  const { name = 'node1', patience: limits } = options;
+  const { name = 'node1', limits } = options;
   const lines: Record<string, unknown>[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) });
   const memory = mutableMemory({ nodes });
@@ -186,7 +186,7 @@ describe('delivery to a failing receiver', () => {
     const unresponsive = await createReceiver(() => undefined);
     const quick = await createReceiver();
     const { operation, lines } = await startSender([{ url: unresponsive.url }, { url: quick.url }], {
-      patience: { timeout: 500, tries: 3 },
+      limits: { timeout: 500, tries: 3 },
     });
     for (const id of ['r1', 'r2']) operation(id);
     await eventually(() => expect(idsOf(quick.received)).toEqual(['r1', 'r2']));
@@ -199,7 +199,7 @@ describe('delivery to a failing receiver', () => {
   test('drops the oldest messages if the queue is full', async () => {
     const held: (() => void)[] = [];
     const { url, received } = await createReceiver((response) => held.push(() => response.end()));
-    const { operation } = await startSender([{ url }], { patience: { maxQueued: 10 } });
+    const { operation } = await startSender([{ url }], { limits: { maxQueued: 10 } });
     operation('first');
     await eventually(() => expect(held).toHaveLength(1));
     for (let number = 1; number <= 100; number++) operation(`r${number}`);

@@ -18,7 +18,7 @@ describe('purging snapshots on the master and the slave', () => {
     const removed: string[] = [];
     const order = { volume: 'db', ages: [1, 1], partner, releases: [] };
     const signal = AbortSignal.timeout(30_000);
-    const result = await createPurger({ store, pins, replicas, guard, doubt: () => null }).purge(order, {
+    const result = await createPurger({ store, pins, replicas, guard, checkClock: () => null }).purge(order, {
       signal,
       removed: (name) => removed.push(name),
     });

@@ -100,7 +100,7 @@ async function runDeploy(
       Observe: async () => ({ containers: [] }),
     }),
     faults: { reach: async () => undefined },
-    bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
+    timeouts: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   });
   const request = {
     repo: repoOf('bakery'),
