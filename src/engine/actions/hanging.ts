@@ -39,7 +39,6 @@ export function hangTimeoutOf(holdMs: number, waitedMs: number | undefined): num
  * Resolves when a release hangs: the timeout has passed, and it has used neither CPU nor disk for a
  * while, so it is not starting or migrating its data. Never resolves while a healthcheck is
  * starting or failing, or if Docker cannot measure the usage.
- * @param options.hangTimeoutMs how long the container may stay idle
  * @param options.isSilent returns whether a container fails to respond on the port of a site
  * @param idle like `poll`, a duration in milliseconds that tests shorten
  */
