@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { readJson } from '../lib/json.ts';
 import { HOLD_PREFIX } from './keys.ts';
 
 /**
@@ -41,9 +42,5 @@ export const formatHold = (hold: Hold): string => JSON.stringify(hold);
 
 /** Returns undefined for an unreadable value, which holds no requests. */
 export function parseHold(value: string): Hold | undefined {
-  try {
-    return holdSchema.parse(JSON.parse(value));
-  } catch {
-    return undefined; // an unreadable value is treated as no hold
-  }
+  return readJson(value, holdSchema);
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { readJson } from '../lib/json.ts';
 import { type AppRecord, parseDeployDate, parseRecord } from './record.ts';
 
 const knownAppStateSchema = z.union([
@@ -17,11 +18,7 @@ export type KnownAppState = z.output<typeof knownAppStateSchema>;
 
 /** Returns undefined for an unreadable value. The record then applies as if the key were absent. */
 export function parseLastKnown(value: string): KnownAppState | undefined {
-  try {
-    return knownAppStateSchema.parse(JSON.parse(value));
-  } catch {
-    return undefined; // edited manually, or written by a later version
-  }
+  return readJson(value, knownAppStateSchema);
 }
 
 export const formatLastKnown = (known: KnownAppState): string => JSON.stringify(known);

@@ -3,6 +3,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { isJsonObject, type JsonObject } from '../lib/json.ts';
 import { type Config, configSchema } from './schema.ts';
 
 const defaultPath = '/etc/covey/covey.yml';
@@ -121,8 +122,6 @@ function deepFreeze<T extends object>(value: T): T {
   return Object.freeze(value);
 }
 
-type Values = Record<string, unknown>;
-
 /**
  * Returns the values in the configuration file, or no values if an optional file is missing.
  * Errors: `invalid`.
@@ -131,7 +130,7 @@ function readConfigFile(
   file: string,
   readFile: (path: string) => string | undefined,
   required: boolean,
-): Values {
+): JsonObject {
   const content = readFile(file);
   if (content === undefined) {
     if (!required) return {};
@@ -150,7 +149,7 @@ function readConfigFile(
     );
   }
   if (parsed === null || parsed === undefined) return {};
-  if (isGroup(parsed)) return structuredClone(parsed);
+  if (isJsonObject(parsed)) return structuredClone(parsed);
   throw new CoveyError(
     'invalid',
     `The configuration file ${file} must contain a mapping of keys to values, but contains ${JSON.stringify(parsed)}.`,
@@ -171,22 +170,18 @@ function readIfExists(file: string): string | undefined {
   }
 }
 
-function isGroup(value: unknown): value is Values {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function assign(values: Values, key: string[], value: unknown): void {
+function assign(values: JsonObject, key: string[], value: unknown): void {
   const [first = '', ...rest] = key;
   if (rest.length === 0) {
     values[first] = value;
     return;
   }
   const existing = values[first];
-  const inner = isGroup(existing) ? existing : {};
+  const inner = isJsonObject(existing) ? existing : {};
   values[first] = inner;
   assign(inner, rest, value);
 }
 
 function valueAt(values: unknown, key: PropertyKey[]): unknown {
-  return key.reduce((value, part) => (isGroup(value) ? value[String(part)] : undefined), values);
+  return key.reduce((value, part) => (isJsonObject(value) ? value[String(part)] : undefined), values);
 }

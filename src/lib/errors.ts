@@ -50,3 +50,13 @@ export function asCoveyError(thrown: unknown): CoveyError {
   }
   return new CoveyError('internal', String(thrown));
 }
+
+/** Returns the result of `read`, or undefined if it throws `invalid`. Other errors propagate. */
+export function unlessInvalid<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (thrown) {
+    if (thrown instanceof CoveyError && thrown.code === 'invalid') return undefined;
+    throw thrown;
+  }
+}

@@ -1,5 +1,11 @@
 import type { z } from 'zod';
 
+export type JsonObject = Record<string, unknown>;
+
+/** Returns whether a parsed value is an object, and neither null nor an array. */
+export const isJsonObject = (value: unknown): value is JsonObject =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
 /**
  * Parses and validates JSON. Returns undefined if the text is not JSON or does not fit the schema.
  */

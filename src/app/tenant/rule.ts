@@ -1,5 +1,5 @@
 import type { TenantLimits } from '../../access/people.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { unlessInvalid } from '../../lib/errors.ts';
 
 /** The facts about the release and its tenant that rules can use. */
 export interface PolicyScope {
@@ -132,11 +132,4 @@ export const formatSettingValue = (value: unknown): string =>
   (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, 100);
 
 /** Ignores parse errors, because `tryDescribeRelease` reports those for every app. */
-export function ignoreInvalid<T>(read: () => T[]): T[] {
-  try {
-    return read();
-  } catch (thrown) {
-    if (thrown instanceof CoveyError && thrown.code === 'invalid') return [];
-    throw thrown;
-  }
-}
+export const ignoreInvalid = <T>(read: () => T[]): T[] => unlessInvalid(read) ?? [];

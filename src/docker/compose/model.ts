@@ -1,4 +1,5 @@
 import { CoveyError } from '../../lib/errors.ts';
+import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 
 /**
  * `docker compose config --format json` prints Go structs, and not all of that output is valid
@@ -7,24 +8,19 @@ import { CoveyError } from '../../lib/errors.ts';
  * compose file.
  */
 
-type Mapping = Record<string, unknown>;
-
-const isMapping = (value: unknown): value is Mapping =>
-  value !== null && typeof value === 'object' && !Array.isArray(value);
-
 const unescapeText = (text: string) => text.replaceAll('$$', () => '$');
 
-const mapKeys = (mapping: Mapping, rename: (key: string) => string): Mapping =>
+const mapKeys = (mapping: JsonObject, rename: (key: string) => string): JsonObject =>
   Object.fromEntries(Object.entries(mapping).map(([key, value]) => [rename(key), value]));
 
 /** A limit of 0 is omitted, but the schema requires both `soft` and `hard`. */
-const fillUlimit = (limit: Mapping) => ({ soft: 0, hard: 0, ...limit });
+const fillUlimit = (limit: JsonObject) => ({ soft: 0, hard: 0, ...limit });
 
 /** `count: 0` is omitted, and a request without a count means all devices. */
-const fillDeviceCount = (request: Mapping) => (request.device_ids ? request : { count: 0, ...request });
+const fillDeviceCount = (request: JsonObject) => (request.device_ids ? request : { count: 0, ...request });
 
 /** Corrections by the path of a mapping; `*` matches any key or list index. */
-const CORRECTIONS: [path: string, correct: (value: Mapping) => Mapping][] = [
+const CORRECTIONS: [path: string, correct: (value: JsonObject) => JsonObject][] = [
   ['services.*.ulimits.*', fillUlimit],
   ['services.*.build.ulimits.*', fillUlimit],
   ['services.*.gpus.*', fillDeviceCount],
@@ -53,7 +49,7 @@ const CORRECTIONS: [path: string, correct: (value: Mapping) => Mapping][] = [
 
 const SIZES = ['mem_limit', 'mem_reservation', 'mem_swappiness', 'memswap_limit', 'shm_size'];
 
-function negativeSizes(service: Mapping): Mapping {
+function negativeSizes(service: JsonObject): JsonObject {
   const negative = SIZES.filter((key) => /^-\d+$/.test(String(service[key])));
   return Object.fromEntries(negative.map((key) => [key, Number(service[key])]));
 }
@@ -65,13 +61,13 @@ function matches(pattern: string, path: readonly string[]): boolean {
 
 function corrected(value: unknown, path: readonly string[]): unknown {
   if (Array.isArray(value)) return value.map((item, index) => corrected(item, [...path, String(index)]));
-  if (!isMapping(value)) return value;
+  if (!isJsonObject(value)) return value;
   // Compose escapes `$` in keys too, but interpolates only values.
   const entries = Object.entries(value).map(([key, item]) => [
     unescapeText(key),
     corrected(item, [...path, key]),
   ]);
-  return CORRECTIONS.filter(([pattern]) => matches(pattern, path)).reduce<Mapping>(
+  return CORRECTIONS.filter(([pattern]) => matches(pattern, path)).reduce<JsonObject>(
     (mapping, [, correct]) => correct(mapping),
     Object.fromEntries(entries),
   );
@@ -109,6 +105,6 @@ export function serializeModel(model: unknown, indent?: number): string {
 export function unescapeDollars(value: unknown): unknown {
   if (typeof value === 'string') return unescapeText(value);
   if (Array.isArray(value)) return value.map(unescapeDollars);
-  if (!isMapping(value)) return value;
+  if (!isJsonObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, unescapeDollars(item)]));
 }

@@ -13,7 +13,7 @@ import { SWARM_PREFIX } from '../../app/keys.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
 import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/conflicts.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
@@ -124,14 +124,8 @@ export function proxyClaimsOf({ name, record }: App): ProxyClaimant {
  * Returns undefined for a broken record, which that app's status reports and which must not block
  * other apps.
  */
-export function tryProxyClaimsOf(app: App): ProxyClaimant | undefined {
-  try {
-    return proxyClaimsOf(app);
-  } catch (thrown) {
-    if (thrown instanceof CoveyError && thrown.code === 'invalid') return undefined;
-    throw thrown;
-  }
-}
+export const tryProxyClaimsOf = (app: App): ProxyClaimant | undefined =>
+  unlessInvalid(() => proxyClaimsOf(app));
 
 /** Returns the claims of the swarm keys. Skips unreadable keys, which `covey status` reports. */
 export async function loadSwarmClaims(kv: Kv, signal: AbortSignal): Promise<ProxyClaimant[]> {

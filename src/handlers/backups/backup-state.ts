@@ -8,7 +8,7 @@ import {
 } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { parseInterval } from '../../lib/durations.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { unlessInvalid } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { parseBackupStoreSettings } from './store/store.ts';
 import { parseUpkeepTask, UPKEEP_TASKS, type UpkeepState, upkeepKey } from './store/upkeep-state.ts';
@@ -116,7 +116,8 @@ export async function recordBackupOutcome(
     return;
   }
   const entry = await kv.get(key, { consistent: true });
-  const previous = entry && tryParseLast(key, entry.value);
+  // An unreadable value is overwritten.
+  const previous = entry && unlessInvalid(() => parseLast(key, entry.value));
   const failed = {
     tries: (previous?.failed?.tries ?? 0) + 1,
     at: Date.now(),
@@ -129,15 +130,7 @@ export async function recordBackupOutcome(
 export async function recordUploadStart(kv: Pick<Kv, 'get' | 'put'>, app: string): Promise<void> {
   const key = `${BACKUP_PREFIX}${app}`;
   const entry = await kv.get(key, { consistent: true });
-  const previous = entry && tryParseLast(key, entry.value);
+  // An unreadable value is overwritten.
+  const previous = entry && unlessInvalid(() => parseLast(key, entry.value));
   if (!previous?.uploadStarted) await kv.put(key, JSON.stringify({ ...previous, uploadStarted: Date.now() }));
-}
-
-function tryParseLast(key: string, value: string): LastBackups | undefined {
-  try {
-    return parseLast(key, value);
-  } catch (thrown) {
-    if (asCoveyError(thrown).code === 'invalid') return undefined; // the caller overwrites it
-    throw thrown;
-  }
 }

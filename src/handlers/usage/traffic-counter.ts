@@ -3,6 +3,7 @@ import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
 import type { SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
+import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -176,13 +177,8 @@ function parseAccessLine({
 }: LogLine): { app: string; host: string; ms: number | undefined; isError: boolean } | undefined {
   const text = line.toString('utf8');
   if (!text.includes('"http.log.access.')) return undefined;
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return undefined; // Docker has split the line, because it is longer than 16 KB.
-  }
-  const { data } = accessLogSchema.safeParse(parsed);
+  // Docker splits a line that is longer than 16 KB, and the parts are not valid JSON.
+  const data = readJson(text, accessLogSchema);
   if (data === undefined) return undefined;
   const { logger, request, duration, status, resp_headers: headers } = data;
   // An app's additional logs are named `APP/NAME`.

@@ -1,6 +1,7 @@
 import { request } from 'node:http';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
 /** A response of Caddy's admin API. */
@@ -81,7 +82,7 @@ function reason(body: string): string {
  */
 export function parseCaddyError(output: string): string {
   const lines = output.split('\n').filter((line) => line.trim() !== '');
-  const entries = lines.map((line) => ({ line, logged: logged(line) }));
+  const entries = lines.map((line) => ({ line, logged: readJson(line, logLine) }));
   const errors = entries.flatMap(({ line, logged }) => {
     if (line.startsWith('Error:')) return [line];
     if (logged?.level !== 'error') return [];
@@ -92,11 +93,3 @@ export function parseCaddyError(output: string): string {
 }
 
 const logLine = z.object({ level: z.string(), msg: z.string().default(''), error: z.string().default('') });
-
-function logged(line: string): z.output<typeof logLine> | undefined {
-  try {
-    return logLine.safeParse(JSON.parse(line)).data;
-  } catch {
-    return undefined; // not JSON, so not a log entry
-  }
-}

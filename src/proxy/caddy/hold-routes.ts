@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../lib/json.ts';
 import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
@@ -8,14 +9,6 @@ export interface HoldRoutePaths {
   run: string;
   /** The directory of the maintenance page. */
   pages: string;
-}
-
-/** An object in Caddy's JSON configuration. */
-interface Json {
-  readonly handler?: unknown;
-  readonly handle?: unknown;
-  readonly routes?: unknown;
-  readonly [key: string]: unknown;
 }
 
 /**
@@ -84,7 +77,7 @@ export const namedHoldRoutes = (
  * Moves the app's marker handler, which can be anywhere in the site, to the front, followed by the
  * diversion.
  */
-function withDiversionFirst(site: Json): Json {
+function withDiversionFirst(site: JsonObject): JsonObject {
   const inner = listOf(site.routes);
   const mark = inner.flatMap(({ handle }) => listOf(handle)).find(isAppMarkerHandler);
   if (mark === undefined) return site;
@@ -97,18 +90,18 @@ function withDiversionFirst(site: Json): Json {
 }
 
 /** Whether the handler sets the variable that identifies a site's app. */
-export const isAppMarkerHandler = (handler: Json): boolean =>
+export const isAppMarkerHandler = (handler: JsonObject): boolean =>
   handler.handler === 'vars' && HOLD_MARKER_VARIABLE in handler;
 
 /** Whether the handler invokes the diversion route. */
-export const isDivertHandler = ({ handler, name }: Json): boolean =>
+export const isDivertHandler = ({ handler, name }: JsonObject): boolean =>
   handler === DIVERT.handler && name === DIVERT.name;
 
 /**
  * Returns the route that runs before every site. It restores the headers of a forwarded request,
  * and holds the request if the marker file exists.
  */
-function divertRoute({ run }: HoldRoutePaths): Json {
+function divertRoute({ run }: HoldRoutePaths): JsonObject {
   const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
   const routes = [
     { match: [wasForwarded], handle: [{ handler: 'subroute', routes: stripForwardingHeaders }] },
@@ -128,7 +121,7 @@ const fileExists = (run: string, name: string) => ({ file: { root: run, try_file
  * request waits for the peer's response to a subrequest. It then continues to its site unmodified,
  * with its connection, client certificate and unread body.
  */
-function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): Json {
+function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): JsonObject {
   const { run } = paths;
   const hasReachedLimit = { vars: { [`{http.vars.${ATTEMPTS_VARIABLE}}`]: [MAX_ATTEMPTS] } };
   return {
@@ -165,7 +158,7 @@ function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): Json {
  * this must not remove an address that a load balancer added. It removes the last address of
  * X-Forwarded-For only if the request comes from that address.
  */
-const stripForwardingHeaders: Json[] = [
+const stripForwardingHeaders: JsonObject[] = [
   {
     handle: [
       {
@@ -188,7 +181,7 @@ const stripForwardingHeaders: Json[] = [
  * Returns the handler that forwards a request to the node that serves the app, or to the current
  * configuration of this node's Caddy.
  */
-function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): Json {
+function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObject {
   const proxy = {
     handler: 'reverse_proxy',
     upstreams: [{ dial: `unix/${forwardSocket(run, HOLD_ID, scheme)}` }],
@@ -252,7 +245,7 @@ const rejectClientCertificate = {
  * Returns the routes for a request that cannot be forwarded or was held too long. They serve the
  * maintenance page, or plain text if the page is missing.
  */
-function unavailableRoutes(pages: string): Json[] {
+function unavailableRoutes(pages: string): JsonObject[] {
   const retryHeaders = { set: { 'Retry-After': ['60'], 'Cache-Control': ['no-store'] } };
   // The file server would respond to these headers with 304, 412 or 206.
   const conditional = ['If-Modified-Since', 'If-None-Match', 'If-Match', 'If-Unmodified-Since', 'Range'];
@@ -272,6 +265,6 @@ function unavailableRoutes(pages: string): Json[] {
   ];
 }
 
-const isObject = (value: unknown): value is Json => typeof value === 'object' && value !== null;
+const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
 
-const listOf = (value: unknown): Json[] => (Array.isArray(value) ? value.filter(isObject) : []);
+const listOf = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isObject) : []);

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { isAppMarkerHandler, isDivertHandler } from './hold-routes.ts';
 
@@ -9,11 +10,6 @@ const UPSTREAM_VARIABLE = 'covey_upstream';
  * The address that a shared proxy dials. Caddy reports the requests of all shared proxies under it.
  */
 export const SHARED_DIAL = `{http.vars.${UPSTREAM_VARIABLE}}`;
-
-/** A Caddy handler or any other JSON object. */
-interface Json {
-  readonly [key: string]: unknown;
-}
 
 /**
  * The options that a shared proxy may have, because they keep no state between requests. Health
@@ -46,10 +42,10 @@ const ADDRESS = new RegExp(`^[\\w.-]+(\\{http\\.vars\\.${STREAM_DOT_VARIABLE}\\}
  */
 export function extractSharedRoutes(original: object): {
   route: object;
-  named: Readonly<Record<string, Json>>;
+  named: Readonly<Record<string, JsonObject>>;
 } {
-  const named: Record<string, Json> = {};
-  const toNamedRoute = (run: readonly Json[]): Json => {
+  const named: Record<string, JsonObject> = {};
+  const toNamedRoute = (run: readonly JsonObject[]): JsonObject => {
     const [only, ...more] = run;
     if (only !== undefined && isDivertHandler(only) && more.length === 0) return only;
     const text = JSON.stringify(run);
@@ -58,11 +54,11 @@ export function extractSharedRoutes(original: object): {
     return { handler: 'invoke', name };
   };
   const rewriteRoute = (route: object): object => {
-    if (!isObject(route) || !Array.isArray(route.handle)) return route;
+    if (!isJsonObject(route) || !Array.isArray(route.handle)) return route;
     const handle: unknown[] = [];
-    let run: Json[] = [];
+    let run: JsonObject[] = [];
     let upstream: string | undefined;
-    const upstreamSetters: Json[] = [];
+    const upstreamSetters: JsonObject[] = [];
     const flushRun = () => {
       if (upstream !== undefined) upstreamSetters.push({ handler: 'vars', [UPSTREAM_VARIABLE]: upstream });
       if (upstream !== undefined) handle.push(upstreamSetters.at(-1));
@@ -71,15 +67,15 @@ export function extractSharedRoutes(original: object): {
       upstream = undefined;
     };
     for (const handler of flatten(route.handle)) {
-      const dial = isObject(handler) ? shareableDial(handler) : undefined;
-      if (isObject(handler) && dial !== undefined && upstream === undefined) {
+      const dial = isJsonObject(handler) ? shareableDial(handler) : undefined;
+      if (isJsonObject(handler) && dial !== undefined && upstream === undefined) {
         run.push({ ...handler, upstreams: [{ dial: SHARED_DIAL }] });
         upstream = dial;
-      } else if (isObject(handler) && handler.handler === 'encode') run.push(unlessEventStream(handler));
-      else if (isObject(handler) && isDivertHandler(handler)) run.push(handler);
+      } else if (isJsonObject(handler) && handler.handler === 'encode') run.push(unlessEventStream(handler));
+      else if (isJsonObject(handler) && isDivertHandler(handler)) run.push(handler);
       else {
         flushRun();
-        const inner = isObject(handler) && handler.handler === 'subroute' ? handler.routes : undefined;
+        const inner = isJsonObject(handler) && handler.handler === 'subroute' ? handler.routes : undefined;
         handle.push(Array.isArray(inner) ? { ...Object(handler), routes: inner.map(rewriteRoute) } : handler);
       }
     }
@@ -94,7 +90,7 @@ export function extractSharedRoutes(original: object): {
  * response headers until the first byte of the body, whatever the content type is, so a quiet
  * stream would not open.
  */
-function unlessEventStream(encode: Json): Json {
+function unlessEventStream(encode: JsonObject): JsonObject {
   const match = [{ not: [{ header: { Accept: ['*text/event-stream*'] } }] }];
   return { handler: 'subroute', routes: [{ match, handle: [encode] }] };
 }
@@ -102,7 +98,11 @@ function unlessEventStream(encode: Json): Json {
 /** Inlines the subroutes that apply to all requests. Most sites consist of one such subroute. */
 function flatten(handlers: readonly unknown[]): unknown[] {
   return handlers.flatMap((handler) => {
-    if (!isObject(handler) || handler.handler !== 'subroute' || !hasOnlyKeys(handler, PLAIN_SUBROUTE_KEYS))
+    if (
+      !isJsonObject(handler) ||
+      handler.handler !== 'subroute' ||
+      !hasOnlyKeys(handler, PLAIN_SUBROUTE_KEYS)
+    )
       return [handler];
     const { routes } = handler;
     return Array.isArray(routes) && routes.every(isUnconditional)
@@ -114,7 +114,7 @@ function flatten(handlers: readonly unknown[]): unknown[] {
 const PLAIN_SUBROUTE_KEYS: ReadonlySet<string> = new Set(['handler', 'routes']);
 
 const isUnconditional = (route: unknown): route is { readonly handle: readonly unknown[] } =>
-  isObject(route) && Array.isArray(route.handle) && hasOnlyKeys(route, new Set(['handle']));
+  isJsonObject(route) && Array.isArray(route.handle) && hasOnlyKeys(route, new Set(['handle']));
 
 /**
  * Merges the handlers that set the app's marker and the site's first upstream, if no handler
@@ -123,12 +123,17 @@ const isUnconditional = (route: unknown): route is { readonly handle: readonly u
  */
 function withOneCall(
   handle: readonly unknown[],
-  firstSetter: Json | undefined,
-  toNamedRoute: (run: readonly Json[]) => Json,
+  firstSetter: JsonObject | undefined,
+  toNamedRoute: (run: readonly JsonObject[]) => JsonObject,
 ): readonly unknown[] {
   const [mark, ...others] = handle;
   const at = others.findIndex((each) => !setsNoVariables(each));
-  if (firstSetter === undefined || others[at] !== firstSetter || !isObject(mark) || !isAppMarkerHandler(mark))
+  if (
+    firstSetter === undefined ||
+    others[at] !== firstSetter ||
+    !isJsonObject(mark) ||
+    !isAppMarkerHandler(mark)
+  )
     return handle;
   const rest = others.toSpliced(at, 1);
   const set: Record<string, unknown> = { ...mark, ...firstSetter };
@@ -143,13 +148,13 @@ function withOneCall(
   return [set, toNamedRoute(run)];
 }
 
-const setsNoVariables = (handler: unknown): handler is Json =>
-  isObject(handler) && (handler.handler === 'headers' || handler.handler === 'invoke');
+const setsNoVariables = (handler: unknown): handler is JsonObject =>
+  isJsonObject(handler) && (handler.handler === 'headers' || handler.handler === 'invoke');
 
 /** Applies `change` to each response header value that the handler sets. */
-function withHeaders(handler: Json, change: (value: unknown) => unknown): Json {
+function withHeaders(handler: JsonObject, change: (value: unknown) => unknown): JsonObject {
   const { response } = handler;
-  if (!isObject(response) || !isObject(response.set)) return handler;
+  if (!isJsonObject(response) || !isJsonObject(response.set)) return handler;
   const set = Object.entries(response.set).map(([name, values]) => [
     name,
     Array.isArray(values) ? values.map(change) : values,
@@ -160,21 +165,18 @@ function withHeaders(handler: Json, change: (value: unknown) => unknown): Json {
 /**
  * Returns the upstream address of a proxy that can be shared, or undefined for any other handler.
  */
-function shareableDial(handler: Json): string | undefined {
+function shareableDial(handler: JsonObject): string | undefined {
   const { upstreams, transport } = handler;
   if (handler.handler !== 'reverse_proxy' || !hasOnlyKeys(handler, SHAREABLE_PROXY_KEYS)) return undefined;
   if (
-    isObject(transport) &&
+    isJsonObject(transport) &&
     !(transport.protocol === 'http' && hasOnlyKeys(transport, SHAREABLE_TRANSPORT_KEYS))
   )
     return undefined;
   const [only, ...more] = Array.isArray(upstreams) ? upstreams : [];
-  if (more.length > 0 || !isObject(only) || !hasOnlyKeys(only, new Set(['dial']))) return undefined;
+  if (more.length > 0 || !isJsonObject(only) || !hasOnlyKeys(only, new Set(['dial']))) return undefined;
   return typeof only.dial === 'string' && ADDRESS.test(only.dial) ? only.dial : undefined;
 }
 
-const hasOnlyKeys = (object: Json, allowed: ReadonlySet<string>): boolean =>
+const hasOnlyKeys = (object: JsonObject, allowed: ReadonlySet<string>): boolean =>
   Object.keys(object).every((key) => allowed.has(key));
-
-const isObject = (value: unknown): value is Json =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -1,12 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { memo } from '../memo.ts';
 import type { CaddyConfig } from './config.ts';
 
 type Http = NonNullable<NonNullable<CaddyConfig['apps']>['http']>;
 type Server = Http['servers'][string];
-
-/** An object in Caddy's JSON configuration. */
-type Json = Readonly<Record<string, unknown>>;
 
 /**
  * Everything that a configuration contains for some hosts. Each server is reduced to those hosts.
@@ -15,7 +13,7 @@ export interface CaddySites {
   readonly hosts: ReadonlySet<string>;
   readonly servers: readonly Server[];
   /** The hosts' TLS automation policies, if they differ from the default one. */
-  readonly policies: readonly Json[];
+  readonly policies: readonly JsonObject[];
 }
 
 /**
@@ -123,7 +121,7 @@ function mergeServers(server: Server, added: Server): Server {
  * Adds a policy, merging it with one that has the same issuers. Caddy searches all policies for
  * each host.
  */
-function withPolicy(policies: readonly Json[], { subjects, ...added }: Json): Json[] {
+function withPolicy(policies: readonly JsonObject[], { subjects, ...added }: JsonObject): JsonObject[] {
   const at = policies.findIndex(({ subjects: own, ...policy }) => own && isDeepStrictEqual(policy, added));
   const before = policies[at];
   if (before === undefined) return [{ subjects, ...added }, ...policies];
@@ -169,7 +167,7 @@ function split(
   const { automation, ...otherTls } = asObject(tls);
   const { policies, ...otherAutomation } = asObject(automation);
   const share = (selectOurs: boolean) =>
-    listOf(policies).flatMap((policy): Json[] => {
+    listOf(policies).flatMap((policy): JsonObject[] => {
       if (policy.subjects === undefined) return selectOurs ? [] : [policy];
       const subjects = stringsIn(policy.subjects).filter((host) => isOurs(host) === selectOurs);
       return subjects.length === 0 ? [] : [{ ...policy, subjects }];
@@ -236,11 +234,11 @@ const anyHosts = memo((route: object): readonly string[] =>
   listOf(asObject(route).match).flatMap(({ host }) => stringsIn(host).map((one) => one.toLowerCase())),
 );
 
-const unlessEmpty = (key: string, value: Json): Json =>
+const unlessEmpty = (key: string, value: JsonObject): JsonObject =>
   Object.keys(value).length > 0 ? { [key]: value } : {};
 
 /** Returns the members whose names match, or undefined if there are none. */
-function pickMembers(value: Json, isSelected: (name: string) => boolean): Json | undefined {
+function pickMembers(value: JsonObject, isSelected: (name: string) => boolean): JsonObject | undefined {
   const found: Record<string, unknown> = {};
   let isEmpty = true;
   // A server has one logger name per host. Building arrays of them would dominate the cost of a
@@ -253,14 +251,12 @@ function pickMembers(value: Json, isSelected: (name: string) => boolean): Json |
   return isEmpty ? undefined : found;
 }
 
-function filteredList(key: string, value: unknown, isSelected: (text: string) => boolean): Json {
+function filteredList(key: string, value: unknown, isSelected: (text: string) => boolean): JsonObject {
   const matching = stringsIn(value).filter(isSelected);
   return matching.length > 0 ? { [key]: matching } : {};
 }
 
-const isObject = (value: unknown): value is Json =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
-const asObject = (value: unknown): Json => (isObject(value) ? value : {});
-const listOf = (value: unknown): Json[] => (Array.isArray(value) ? value.filter(isObject) : []);
+const asObject = (value: unknown): JsonObject => (isJsonObject(value) ? value : {});
+const listOf = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isJsonObject) : []);
 const stringsIn = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];

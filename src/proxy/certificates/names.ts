@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
 
 /**
  * The files that Caddy stores for one certificate, as text: the chain, the key and the metadata.
@@ -39,11 +40,7 @@ const metadataSchema = z.object({ sans: z.tuple([z.string()]) });
  * such name.
  */
 export function managedNameOf({ metadata }: Pick<SiteCertificate, 'metadata'>): string | undefined {
-  try {
-    return metadataSchema.parse(JSON.parse(metadata)).sans[0];
-  } catch {
-    return undefined; // not Caddy's metadata, so Caddy does not manage the certificate
-  }
+  return readJson(metadata, metadataSchema)?.sans[0];
 }
 
 /**

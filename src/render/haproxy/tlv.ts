@@ -1,4 +1,4 @@
-import { CoveyError } from '../../lib/errors.ts';
+import { unlessInvalid } from '../../lib/errors.ts';
 import { joinHaproxyWords, splitHaproxyWords } from './words.ts';
 
 /** Lines that may contain the fetch: quotes and escapes can hide its name. */
@@ -28,7 +28,8 @@ export function withoutTlvConditions(isFrontend: boolean, lines: readonly string
     });
   const rewritten = lines.map((line) => {
     if (!CANDIDATE.test(line)) return line;
-    const words = wordsOf(line);
+    // A line of an old record is invalid if it uses HAProxy's environment variables.
+    const words = unlessInvalid(() => splitHaproxyWords(line));
     if (words === undefined) return line.replace(/(?<=\s)fc_pp_tlv\S*/g, rewrite);
     const safe = words.map((word, index) => (isCriterion(words, index) ? rewrite(word) : word));
     return safe.some((word, index) => word !== words[index]) ? joinHaproxyWords(safe) : line;
@@ -40,13 +41,3 @@ export function withoutTlvConditions(isFrontend: boolean, lines: readonly string
 
 const isCriterion = (words: readonly string[], index: number): boolean =>
   (words[0] === 'acl' && index === 2) || /^!*\{$/.test(words[index - 1] ?? '');
-
-/** Returns undefined for a line of an old record that uses HAProxy's environment variables. */
-function wordsOf(line: string): string[] | undefined {
-  try {
-    return splitHaproxyWords(line);
-  } catch (thrown) {
-    if (thrown instanceof CoveyError && thrown.code === 'invalid') return undefined;
-    throw thrown;
-  }
-}

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { BACKUP_VERIFICATION_PREFIX, parseKeyValue } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { unlessInvalid } from '../../../lib/errors.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
 
 /** The result of a successful verification, as reported by the node that ran the copy. */
@@ -101,16 +101,8 @@ export async function recordVerificationOutcome(
     return;
   }
   const entry = await kv.get(key, { consistent: true });
-  const previous = entry && tryParseState(app, entry.value);
+  // An unreadable value is overwritten.
+  const previous = entry && unlessInvalid(() => parseVerificationState(app, entry.value));
   const failed = { tries: (previous?.failed?.tries ?? 0) + 1, when, error: outcome.error };
   await kv.put(key, JSON.stringify({ ...previous, failed }));
-}
-
-function tryParseState(app: string, value: string): VerificationState | undefined {
-  try {
-    return parseVerificationState(app, value);
-  } catch (thrown) {
-    if (asCoveyError(thrown).code === 'invalid') return undefined; // the caller overwrites it
-    throw thrown;
-  }
 }
