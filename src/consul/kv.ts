@@ -196,7 +196,7 @@ type TransactionResult =
   | { ok: true; indexes: Map<string, number> }
   | { ok: false; failures: { op: number; key: string; why: string }[] };
 
-const MAX_TRANSACTION_OPS = 64; // Consul's limit.
+export const MAX_TRANSACTION_OPS = 64; // Consul's limit.
 
 const itemSchema = z.object({
   Key: z.string(),

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { hasCode, readIfExists } from '../lib/files.ts';
+import { hasCode, ignoreMissing, readIfExists } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { matchesLfsPointer } from './lfs.ts';
 import { runLocalGit } from './local.ts';
@@ -202,10 +202,6 @@ async function withCommit<T>(
 
 async function isDirectory(target: string): Promise<boolean> {
   return (await lstat(target).catch(ignoreMissing))?.isDirectory() ?? false;
-}
-
-function ignoreMissing(thrown: unknown): undefined {
-  if (!hasCode(thrown, 'ENOENT') && !hasCode(thrown, 'ENOTDIR')) throw thrown;
 }
 
 async function removeIfEmpty(dir: string): Promise<void> {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { access, link, mkdir, open, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises';
+import { access, link, mkdir, open, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { CoveyError } from './errors.ts';
 
@@ -13,6 +13,11 @@ export async function ifExists<T>(operation: Promise<T>): Promise<T | undefined>
   }
 }
 
+/** A `catch` handler that ignores only the error for a path that does not exist. */
+export function ignoreMissing(thrown: unknown): undefined {
+  if (!hasCode(thrown, 'ENOENT') && !hasCode(thrown, 'ENOTDIR')) throw thrown;
+}
+
 export async function pathExists(target: string): Promise<boolean> {
   try {
     await access(target);
@@ -22,6 +27,13 @@ export async function pathExists(target: string): Promise<boolean> {
     throw thrown;
   }
 }
+
+/** Returns false also for a path that is inaccessible for any reason. */
+export const isDirectory = (path: string): Promise<boolean> =>
+  stat(path).then(
+    (stats) => stats.isDirectory(),
+    () => false,
+  );
 
 /**
  * Returns the text of a file, or undefined if it does not exist. Errors: `failed`, with the path.

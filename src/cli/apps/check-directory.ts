@@ -1,4 +1,4 @@
-import { access, stat } from 'node:fs/promises';
+import { access } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { appChecksOf } from '../../app/definition/checks.ts';
 import { engineRequirements, isHonouredKey, NODE_COMPOSE } from '../../app/definition/compose-keys.ts';
@@ -22,6 +22,7 @@ import { createCompose } from '../../docker/compose/compose.ts';
 import { findFilePaths, readServiceJson } from '../../docker/compose/release-files.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { isDirectory } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, type WarningFields, warningFields } from '../../lib/warnings.ts';
@@ -250,13 +251,6 @@ async function collectProblem<T>(problems: string[], work: () => Promise<T>): Pr
     problems.push(error.hint === undefined ? error.message : joinSentences([error.message, error.hint]));
     return undefined;
   }
-}
-
-function isDirectory(dir: string): Promise<boolean> {
-  return stat(dir).then(
-    (stats) => stats.isDirectory(),
-    () => false,
-  );
 }
 
 /**

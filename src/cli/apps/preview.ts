@@ -3,7 +3,7 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { deployPreview, type PreviewSpec } from '../../workflows/preview.ts';
-import { findDeployedApp } from '../names/resolve.ts';
+import { findDeployedApp, listApps } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
 import { APP_HELP } from '../options.ts';
 import { formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
@@ -88,9 +88,6 @@ async function warnAboutSharedNode({ name, master }: App, { json, shorten }: Cli
   if (json) printJson({ warning });
   else print(sanitizeLine(`warning: ${await shorten(warning)}`));
 }
-
-const listApps = async ({ connection, signal }: CliSession): Promise<App[]> =>
-  (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
 
 /** Prints the preview's URLs and its expiry. */
 async function printPreview(name: string, session: CliSession): Promise<void> {

@@ -86,7 +86,7 @@ export async function findDeployedApp(
   throw new CoveyError('invalid', match.error, { hint: `Correct the key \`app/${match.name}\` in Consul.` });
 }
 
-async function listApps({ connection, signal }: CliSession): Promise<App[]> {
+export async function listApps({ connection, signal }: CliSession): Promise<App[]> {
   return (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
 }
 

@@ -1,6 +1,6 @@
 import { readlink, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { hasCode } from '../../lib/files.ts';
+import { hasCode, ignoreMissing } from '../../lib/files.ts';
 import { DEFAULT_COMPOSE_FILES, readReleaseFile } from './release-files.ts';
 
 /** The size limit of a compose file, a Dockerfile or `.env`. Handwritten files are smaller. */
@@ -28,10 +28,6 @@ export function openCheckout(dir: string, config: () => Promise<unknown>) {
     config,
     starts: DEFAULT_COMPOSE_FILES,
   };
-}
-
-function ignoreMissing(thrown: unknown): undefined {
-  if (!hasCode(thrown, 'ENOENT') && !hasCode(thrown, 'ENOTDIR')) throw thrown;
 }
 
 /** Returns the absolute paths inside `dir` that lead out of it through a symbolic link. */

@@ -3,7 +3,7 @@ import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import { sumResourceTotals } from '../../app/tenant/resources.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { type ExistingRecord, recordsOf } from '../../cluster/records.ts';
-import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
+import { type Kv, type KvEntry, type KvOp, MAX_TRANSACTION_OPS } from '../../consul/kv.ts';
 import type { TenantUse } from '../../generated/covey/v1/TenantUse.ts';
 import type { Token } from '../../generated/covey/v1/Token.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -53,9 +53,6 @@ export async function loadToken(kv: Kv, id: string, signal: AbortSignal): Promis
 /** Returns false for a token whose record cannot be parsed, because its user is unknown. */
 export const isTokenOf = (token: TokenEntry, user: string): boolean =>
   'value' in token && token.value.user === user;
-
-/** Consul's limit for one transaction. */
-const MAX_TRANSACTION_OPS = 64;
 
 /** Deletes the tokens that match, and returns their ids. */
 export async function revokeTokens(

@@ -6,6 +6,7 @@ import { asCoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { DISRUPTIVE_STEP_ID } from '../follow/branch-poll-jobs.ts';
 
 export interface EventBridgeDeps {
   node: string;
@@ -134,7 +135,9 @@ async function processEvent(
     let hasStopped = false;
     try {
       for await (const progress of startOperation(cluster, request, record.id, call)) {
-        hasStopped ||= DISRUPTIVE_STEP.test(progress.step?.id ?? '');
+        // A timeout after such a step is not retried: it would happen again, and the app would be
+        // stopped a second time.
+        hasStopped ||= DISRUPTIVE_STEP_ID.test(progress.step?.id ?? '');
         if (progress.warning) logger.warn({ event: record.id }, progress.warning);
       }
       return await claims.finish(record.id, 'done', signal);
@@ -152,11 +155,6 @@ async function processEvent(
 
 /** Transient errors. They are retried, because no user is waiting to fire the event again. */
 const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set(['unavailable', 'timeout']);
-/**
- * Matches the IDs of the steps that stop an app or wait for it. A timeout after one of them is not
- * retried: it would happen again, and the app would be stopped a second time.
- */
-const DISRUPTIVE_STEP = /^(stop|script|start|beside)[@-]/;
 /** Together, the attempts last longer than a machine needs to boot. */
 const MAX_ATTEMPTS = 15;
 

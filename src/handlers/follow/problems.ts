@@ -2,6 +2,7 @@ import type { Follow } from '../../app/follow.ts';
 import { formatHours } from '../../app/hours.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
+import { abbreviateCommit } from '../../engine/planner/release-steps.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
@@ -36,7 +37,7 @@ export function followProblems(apps: readonly ExistingRecord[], follows: Follows
       return statusProblem('commit-not-deployed', {
         app,
         subject: commit,
-        message: `Commit ${shortCommit(commit)} of branch ${branch} was not deployed to ${app}: ${why}`,
+        message: `Commit ${abbreviateCommit(commit)} of branch ${branch} was not deployed to ${app}: ${why}`,
         fix: 'Correct the cause, then push a new commit or deploy the app manually.',
       });
     },
@@ -64,12 +65,10 @@ function followNotices(apps: readonly ExistingRecord[], follows: Follows): Probl
       statusProblem('commit-waiting', {
         app,
         subject: commit,
-        message: `Commit ${shortCommit(commit)} of branch ${branch} is not deployed to ${app} yet: ${why}`,
+        message: `Commit ${abbreviateCommit(commit)} of branch ${branch} is not deployed to ${app} yet: ${why}`,
       }),
     );
 }
-
-const shortCommit = (commit: string): string => commit.slice(0, 10);
 
 function waitingCommits(apps: readonly ExistingRecord[], follows: Follows) {
   return apps.flatMap(({ name: app, record: { branch } }) => {

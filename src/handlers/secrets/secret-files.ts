@@ -18,7 +18,7 @@ import type { StoredSecret } from './vault/stored-secret.ts';
 import type { Vault } from './vault/vault.ts';
 
 /** The kernel's magic numbers of `tmpfs` and `ramfs`. */
-const MEMORY_FILESYSTEM_TYPES = [0x01021994, 0x858458f6];
+export const MEMORY_FILESYSTEM_TYPES = [0x01021994, 0x858458f6];
 
 /** How long to wait for Consul before falling back to the cached secrets. */
 const CONSUL_TIMEOUT_MS = 5_000;

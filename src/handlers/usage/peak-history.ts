@@ -1,7 +1,7 @@
 /** The period that one value covers. */
-const BUCKET_MS = 10 * 60_000;
+export const BUCKET_MS = 10 * 60_000;
 /** The buckets cover one day. */
-const BUCKET_COUNT = 144;
+export const BUCKET_COUNT = 144;
 
 /**
  * The peak values of some metrics in each ten minutes of the last day, stored by name. Each metric

@@ -7,11 +7,10 @@ import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
+import { BUCKET_COUNT, BUCKET_MS } from './peak-history.ts';
 
-/** The period that one value covers, and the time between two reads of the log. */
-const [BUCKET_MS, POLL_INTERVAL_MS] = [10 * 60_000, 20_000];
-/** The buckets cover one day. */
-const BUCKET_COUNT = 144;
+/** The time between two reads of the log. */
+const POLL_INTERVAL_MS = 20_000;
 
 /**
  * Limits the cost of a poll, whatever the traffic. If the log has more new lines than this, the

@@ -1,7 +1,7 @@
 import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRules } from './balance.ts';
 import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
-import { HOLD_RETRY_INTERVAL_MS, holdRetryCount } from './hold.ts';
+import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, UNLIMITED_MAXCONN } from './hold.ts';
 import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
@@ -116,9 +116,6 @@ const sendAway = (action: string, node: string): string[] => [
  */
 const clientBinds = (port: number, ipv6: boolean): string[] =>
   [`*:${port}`, ...(ipv6 ? bindsForIPv6([`*:${port}`]) : [])].map((address) => `bind ${address}`);
-
-/** No limit in practice: HAProxy's global connection limit is lower. */
-const UNLIMITED_MAXCONN = 'maxconn 1000000';
 
 /**
  * Matches the complete Host header. A suffix match would accept `shop.example:.check.covey`, which

@@ -63,7 +63,7 @@ export interface HaproxyHold {
 export const HOLD_RELEASED_STATUS = 204;
 
 /** No limit in practice: HAProxy's global connection limit is lower. */
-const UNLIMITED_MAXCONN = 'maxconn 1000000';
+export const UNLIMITED_MAXCONN = 'maxconn 1000000';
 
 /**
  * Renders the sections that hold and forward an app's requests.

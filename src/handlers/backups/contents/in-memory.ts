@@ -1,9 +1,7 @@
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CoveyError } from '../../../lib/errors.ts';
-
-/** The `statfs` types of the in-memory file systems `tmpfs` and `ramfs`. */
-const IN_MEMORY_FS_TYPES = [0x01021994, 0x858458f6];
+import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/secret-files.ts';
 
 /**
  * Runs `work` with an in-memory directory for secret data, and deletes the directory afterwards.
@@ -17,7 +15,7 @@ export async function withMemoryDirectory<T>(
   await rm(directory, { recursive: true, force: true });
   await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
-    if (IN_MEMORY_FS_TYPES.includes((await statfs(directory)).type)) return await work(directory);
+    if (MEMORY_FILESYSTEM_TYPES.includes((await statfs(directory)).type)) return await work(directory);
     throw new CoveyError(
       'refused',
       `${memory} on ${node} is not an in-memory file system, so secrets would be written to disk.`,

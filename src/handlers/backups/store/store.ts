@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type Hours, hoursSchema } from '../../../app/hours.ts';
@@ -7,6 +7,7 @@ import { BACKUP_STORE_KEY, parseKeyValue } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { parseInterval, parseRetention } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { isDirectory } from '../../../lib/files.ts';
 import type { Vault } from '../../secrets/vault/vault.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
 import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
@@ -258,12 +259,6 @@ export function createBackupStore(deps: {
     },
   };
 }
-
-const isDirectory = (path: string): Promise<boolean> =>
-  stat(path).then(
-    (stats) => stats.isDirectory(),
-    () => false, // a path that is inaccessible for any reason cannot store backups
-  );
 
 /** @throws CoveyError `invalid` */
 function assertCredentials(password: string, credentials: Readonly<Record<string, string>>): void {
