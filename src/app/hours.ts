@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { DAY_MS } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { nextRun } from './definition/cron.ts';
 
@@ -60,6 +61,5 @@ export function nextTimeWithinHours(hours: Hours, at: number): number {
 /** Returns how many milliseconds of a day are outside the hours. */
 export function msOutsideHours({ from, to }: Hours): number {
   const [start = 0, end = 0] = [from, to].map((time) => Date.parse(`1970-01-01T${time}Z`));
-  const DAY_MS = 86_400_000;
   return (start - end + DAY_MS) % DAY_MS;
 }

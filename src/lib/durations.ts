@@ -1,6 +1,10 @@
 import { CoveyError } from './errors.ts';
 
-const INTERVAL_UNITS_MS: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+
+const INTERVAL_UNITS_MS: Record<string, number> = { s: 1_000, m: MINUTE_MS, h: HOUR_MS, d: DAY_MS };
 
 /** Appended to the error for an invalid interval. */
 const INTERVAL_FORMAT =
@@ -19,11 +23,11 @@ export function parseInterval(text: string): number {
 }
 
 const AGE_UNITS_MS: Record<string, number> = {
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 7 * 86_400_000,
-  y: 365 * 86_400_000,
+  m: MINUTE_MS,
+  h: HOUR_MS,
+  d: DAY_MS,
+  w: 7 * DAY_MS,
+  y: 365 * DAY_MS,
 };
 
 /** Appended to the error for an invalid retention pattern. */

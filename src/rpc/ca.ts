@@ -1,3 +1,4 @@
+import { DAY_MS } from '../lib/durations.ts';
 import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -10,7 +11,6 @@ import type { CertificateRole } from './handler.ts';
 import { certificateIdentity } from './tls.ts';
 
 export const CERTIFICATE_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_LIFETIME_MS = 10 * 365 * DAY_MS;
 export const LEAF_LIFETIME_MS = 2 * 365 * DAY_MS;
 // Certificates are backdated, so that a machine whose clock is slightly behind accepts them.

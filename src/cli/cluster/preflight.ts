@@ -1,3 +1,4 @@
+import { GIB } from '../../lib/bytes.ts';
 import { nodePorts } from '../../lib/node-ports.ts';
 import type { MachineFacts } from './facts.ts';
 
@@ -30,7 +31,6 @@ export interface PreflightResult {
   problems: string[];
 }
 
-const GIB = 1024 ** 3;
 /** The space for images and Docker's own data, in addition to the volume store. */
 const DOCKER_SPACE_BYTES = 4 * GIB;
 /** With this much free space, the volume store gets 7 GiB. */

@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { openDrillLanes } from '../../drill/lanes.ts';
 import { MAX_DRILL_RATE } from '../../drill/load.ts';
 import { drillSiteUrl } from '../../drill/sites.ts';
-import { parseInterval } from '../../lib/durations.ts';
+import { HOUR_MS, parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import {
@@ -147,8 +147,6 @@ async function withTimeout(
     clearTimeout(timer);
   }
 }
-
-const HOUR_MS = 3_600_000;
 
 function parseTimeout(text: string): Timeout {
   const ms = parseInterval(text);

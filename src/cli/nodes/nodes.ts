@@ -2,12 +2,12 @@ import { Command } from 'commander';
 import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeLoad__Output as NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
+import { GIB } from '../../lib/bytes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { formatTable } from '../output.ts';
 
 const TITLES = ['NODE', 'ADDRESS', 'STATE', 'VERSION', 'MASTER OF', 'SLAVE OF', 'SERVICES OF'];
-const GIB = 1024 ** 3;
 
 export function nodesCommand(): Command {
   return new Command('nodes')

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { z } from 'zod';
 import { type CommandOptions, type CommandResult, runCommand } from '../../lib/command.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
@@ -165,8 +166,6 @@ type ComposeCommand<O = object> = (
   project: string,
   options?: ComposeOptions & O,
 ) => Promise<void>;
-
-const MINUTE_MS = 60_000;
 
 const services = z.looseObject({
   services: z

@@ -1,10 +1,9 @@
 import path from 'node:path';
 import { runCommand } from '../../lib/command.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { gitConfigEnv, TRUST_ANY_OWNER } from '../../lib/git-config.ts';
 import { dockerEnvironment } from './compose.ts';
-
-const MINUTE_MS = 60_000;
 
 /** The timeout is long because an update script may dump and load a database. */
 export const SCRIPT_TIMEOUT_MS = 6 * 60 * MINUTE_MS;

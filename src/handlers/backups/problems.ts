@@ -3,7 +3,7 @@ import { msOutsideHours } from '../../app/hours.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
-import { formatDuration } from '../../lib/durations.ts';
+import { DAY_MS, formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
 import type { BackupState, LastBackups } from './backup-state.ts';
@@ -12,8 +12,6 @@ import type { UpkeepState } from './store/upkeep-state.ts';
 
 /** A single failure may be transient, so a backup is reported as failing only after this many. */
 const FAILURE_THRESHOLD = 2;
-
-const DAY_MS = 24 * 60 * 60_000;
 
 const PRUNE_GRACE_MS = 3 * DAY_MS;
 

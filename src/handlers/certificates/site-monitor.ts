@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { parseDeployDate } from '../../app/record.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
+import { DAY_MS, MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { servedAddresses } from '../../render/caddyfile/address.ts';
@@ -8,9 +9,6 @@ import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { argTexts, type CaddySite } from '../../render/caddyfile/ast.ts';
 import { withoutSnippets } from '../../render/caddyfile/snippets.ts';
 import type { ServedCertificateValidity } from './served.ts';
-
-const MINUTE_MS = 60_000;
-const DAY_MS = 24 * 60 * MINUTE_MS;
 
 /** Time for a CA to issue the first certificate of a site. */
 const MISSING_GRACE_MS = 5 * MINUTE_MS;

@@ -9,6 +9,7 @@ import {
   readStoredImage,
   type StoredLayer,
 } from '../../docker/images/stored-images.ts';
+import { DAY_MS } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 export interface OfferedImage {
@@ -147,7 +148,6 @@ export async function completeImages(
  */
 const PARTIAL_IMAGE_REPOSITORY = 'covey-incoming/layers';
 
-const DAY_MS = 24 * 60 * 60_000;
 const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10);
 
 /** Returns a partial image with the layers up to `top`. Its tag contains the current date. */

@@ -5,6 +5,7 @@ import { extractTarStream } from '../../docker/archive.ts';
 import type { ReportStepProgress } from '../../engine/actions/action.ts';
 import type { CopyReleaseFromNode } from '../../engine/actions/fetch.ts';
 import type { ReleaseChunk__Output } from '../../generated/covey/v1/ReleaseChunk.ts';
+import { MEGABYTE } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
@@ -44,8 +45,6 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
 
 /** The idle timeout of a transfer over gRPC. The sender only reads its own disk. */
 const IDLE_TIMEOUT_MS = 60_000;
-
-const MEGABYTE = 1_000_000;
 
 const REPORT_INTERVAL_BYTES = 10 * MEGABYTE;
 

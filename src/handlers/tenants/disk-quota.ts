@@ -1,6 +1,7 @@
 import type { TenantLimits } from '../../access/people.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageRepository } from '../../docker/images/image-name.ts';
+import { formatGib } from '../../lib/bytes.ts';
 import {
   type Check,
   combineFindings,
@@ -24,8 +25,6 @@ const MEASURE_TIMEOUT_MS = 30 * 60_000;
 
 /** The fraction of a quota at which the check reports a warning. */
 const WARNING_FRACTION = 0.9;
-
-const GIB = 1024 ** 3;
 
 /** A tenant's disk usage on this node, in bytes. */
 interface Usage {
@@ -144,8 +143,6 @@ export function checkDiskQuota(tenant: string, { use, limits }: Measurement): Fi
   });
   return combineFindings(findings);
 }
-
-const formatGib = (bytes: number): string => (bytes / GIB).toFixed(1);
 
 /**
  * Returns the total disk usage of the directories. `du` exits with 1 if files disappear while it

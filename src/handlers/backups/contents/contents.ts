@@ -9,6 +9,7 @@ import { parseReleases } from '../../../app/releases.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { ImageRegistry } from '../../../docker/images/registry.ts';
 import { archiveGitDir } from '../../../docker/release-cleanup.ts';
+import { MEGABYTE } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
@@ -25,8 +26,6 @@ import { createBackupRetention } from '../store/retention.ts';
 import { type BackupStore, type BackupStoreSettings, clusterTag } from '../store/store.ts';
 import { createBackupImages, releaseImagesSchema } from './images.ts';
 import { withMemoryDirectory } from './in-memory.ts';
-
-const MEGABYTE = 1_000_000;
 
 /**
  * Names of working directories in the volume store. An upload uses the prefix and the app's name.

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { BACKUP_UPKEEP_LOCK } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { AcquireLock } from '../../../consul/lock.ts';
+import { DAY_MS, HOUR_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { backoffDelay } from '../../../lib/retry.ts';
@@ -10,9 +11,6 @@ import type { Restic } from '../restic/restic.ts';
 import type { BackupRetention } from './retention.ts';
 import type { BackupStore } from './store.ts';
 import { recordUpkeep, type UpkeepTask, type UpkeepTaskState } from './upkeep-state.ts';
-
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 
 const INTERVAL_MS: Readonly<Record<UpkeepTask, number>> = { check: 7 * DAY_MS, prune: DAY_MS };
 

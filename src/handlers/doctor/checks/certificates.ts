@@ -7,6 +7,7 @@ import {
   okFinding,
   warningFinding,
 } from '../../../lib/check.ts';
+import { DAY_MS } from '../../../lib/durations.ts';
 import type { RootFingerprints } from '../../certificates/root.ts';
 
 export interface CertificateValidity {
@@ -34,7 +35,6 @@ export interface CertificateSource {
   running(): string;
 }
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 /** Renewal was due two months before this point, and an admin still has time to fix it. */
 const EXPIRY_WARNING_MS = 60 * DAY_MS;
 const EXPIRY_ERROR_MS = 14 * DAY_MS;

@@ -1,3 +1,4 @@
+import { formatGib, GIB } from '../../../lib/bytes.ts';
 import {
   type Check,
   combineFindings,
@@ -35,7 +36,6 @@ interface BlockingLeftover {
   error: string;
 }
 
-const GIB = 1024 ** 3;
 const MOUNT_HINT =
   "In covey's directory, run `node/install.sh --storage-only && docker restart covey-peer` to mount the volume store.";
 
@@ -85,7 +85,7 @@ export function checkFreeSpace(
   hint: string,
 ) {
   const share = size === 0 ? 0 : free / size;
-  const found = `${gib(free)} of ${gib(size)} GiB are free${location} (${(share * 100).toFixed(0)} %)`;
+  const found = `${formatGib(free)} of ${formatGib(size)} GiB are free${location} (${(share * 100).toFixed(0)} %)`;
   if (share < 0.02 || free < GIB) return errorFinding(found, hint);
   return share < 0.1 ? warningFinding(found, hint) : okFinding(found);
 }
@@ -95,8 +95,8 @@ export function checkBackingFile(file: BackingFile | undefined): Finding {
   const { path, size, allocated } = file;
   if (allocated >= size) return okFinding(`${path} is fully allocated`);
   return warningFinding(
-    `${path} is sparse (${gib(allocated)} of ${gib(size)} GiB allocated): all volumes turn read-only if the host's disk fills up`,
-    `Make sure that the host's disk has ${gib(size - allocated)} GiB free, ` +
+    `${path} is sparse (${formatGib(allocated)} of ${formatGib(size)} GiB allocated): all volumes turn read-only if the host's disk fills up`,
+    `Make sure that the host's disk has ${formatGib(size - allocated)} GiB free, ` +
       "then run `node/install.sh --storage-only` in covey's directory. See docs/guides/disk-space.md.",
   );
 }
@@ -140,10 +140,6 @@ export function checkBlockedVolumes(leftovers: readonly BlockingLeftover[]): Fin
   );
 }
 
-function gib(bytes: number): string {
-  return (bytes / GIB).toFixed(1);
-}
-
 /**
  * A disk of the host, identified by a directory on it. Sizes are in bytes. `files` is the number of
  * inodes, or 0 if there is no limit.
@@ -178,7 +174,7 @@ export function checkHostDisk({ folder: directory, size, free, files, freeFiles 
   const found =
     filesShare < share
       ? `the disk of ${directory} has ${freeFiles} free inodes (${percent(filesShare)})`
-      : `${gib(free)} of ${gib(size)} GiB are free on the disk of ${directory} (${percent(share)})`;
+      : `${formatGib(free)} of ${formatGib(size)} GiB are free on the disk of ${directory} (${percent(share)})`;
   const least = Math.min(share, filesShare);
   if (least < 0.05 || free < GIB / 2) return errorFinding(found, HOST_DISK_HINT);
   return least < 0.15 ? warningFinding(found, HOST_DISK_HINT) : okFinding(found);

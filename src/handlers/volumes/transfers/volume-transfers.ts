@@ -2,6 +2,7 @@ import type { Config } from '../../../config/schema.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
 import type { Fences } from '../../../engine/guards/fences.ts';
+import { MEGABYTE } from '../../../lib/bytes.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { RawProtocol } from '../../../rpc/listener.ts';
 import { addressOf } from '../../../rpc/peer-client.ts';
@@ -107,8 +108,6 @@ export async function startVolumeTransfers(deps: {
     close: acceptor.close,
   };
 }
-
-const MEGABYTE = 1_000_000;
 
 /**
  * Returns the progress of the current transfer as an integer of at most 99, or -1 if the total is
