@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
+import type { TerminalMessage } from '../src/ui/terminals.ts';
 import { ApiError, callApi, decodeBase64, streamApi } from './api.ts';
 import { ErrorAlert } from './error-alert.tsx';
 import { t } from './i18n.ts';
@@ -9,8 +10,6 @@ export interface TerminalTarget {
   container: string;
   node: string;
 }
-
-type TerminalEvent = { id: string } | { bytes: string } | { exitCode: number };
 
 /**
  * Matches the input for one request: up to 100,000 characters, without splitting a surrogate pair.
@@ -93,7 +92,7 @@ async function runShell(target: TerminalTarget, box: HTMLElement, signal: AbortS
   box.scrollIntoView({ block: 'nearest' });
   screen.focus();
   const listen = async () => {
-    for await (const event of streamApi<TerminalEvent>(
+    for await (const event of streamApi<TerminalMessage>(
       'terminal',
       { ...target, size: screen.size() },
       signal,

@@ -5,6 +5,7 @@ import { CoveyError } from '../lib/errors.ts';
  * port and `.git`. `git@host:path` is the same as `ssh://git@host/path`.
  */
 interface RepositoryLocation {
+  /** Empty in a pattern that matches any scheme. */
   scheme: string;
   /** The host in lower case, with the port unless it is the scheme's default. */
   host: string;
@@ -67,12 +68,7 @@ function unescaped(segment: string): string {
 
 const isPlain = (segment: string): boolean => SEGMENT.test(segment) && segment !== '.' && segment !== '..';
 
-interface Pattern extends RepositoryLocation {
-  /** Empty if any scheme matches. */
-  scheme: string;
-}
-
-function patternOf(text: string): Pattern | undefined {
+function patternOf(text: string): RepositoryLocation | undefined {
   if (text === '**') return { scheme: '', host: '**', path: '**' };
   const hasScheme = /^[a-z]+:\/\//i.test(text) || /^(?:[^/:]*@[^/:]*|covey):/.test(text);
   const location = parseLocation(hasScheme ? text : `https://${text}`, HOST_PATTERN);

@@ -2,17 +2,12 @@ import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
 import { additionalNodes } from './definition/balanced.ts';
 import { projectOf } from './identity.ts';
-import type { AppRecord } from './record.ts';
-
-interface App {
-  name: string;
-  record: AppRecord;
-}
+import type { AppRecord, NamedRecord } from './record.ts';
 
 export interface NameConflict {
   kind: 'volume' | 'container' | 'network';
   value: string;
-  other: App;
+  other: NamedRecord;
 }
 
 /**
@@ -22,7 +17,11 @@ export interface NameConflict {
  * compose generates starts with the project.
  * @param before the app's current record
  */
-export function findNameConflicts(app: App, others: readonly App[], before?: AppRecord): NameConflict[] {
+export function findNameConflicts(
+  app: NamedRecord,
+  others: readonly NamedRecord[],
+  before?: AppRecord,
+): NameConflict[] {
   return others.flatMap((other) => [
     ...volumeConflicts(app, other, before),
     ...(shareNode(app, other) ? containerAndNetworkConflicts(app, other, before) : []),
@@ -56,7 +55,7 @@ export function referencedVolumes(record: AppRecord): string[] {
  * Returns the app without the volumes that another app owns or writes to. Removing the app must not
  * delete those.
  */
-export function withoutOthersVolumes<T extends App>(app: T, others: readonly App[]): T {
+export function withoutOthersVolumes<T extends NamedRecord>(app: T, others: readonly NamedRecord[]): T {
   // An app that only reads a volume does not prevent it from moving with its owner.
   const theirs = others.flatMap(({ record }) => writtenVolumes(record));
   const volumes = app.record.volumes.filter((volume) => !theirs.includes(volume));
@@ -67,7 +66,7 @@ export function withoutOthersVolumes<T extends App>(app: T, others: readonly App
  * Returns the other apps as seen from a node that an app leaves. An app with a different master
  * writes to its external volumes elsewhere, so those volumes are omitted.
  */
-export function otherAppsOn<T extends App>(node: string, others: readonly T[]): T[] {
+export function otherAppsOn<T extends NamedRecord>(node: string, others: readonly T[]): T[] {
   return others.map((other) => {
     const { master, outside } = other.record;
     if (master === node || !outside) return other;
@@ -76,7 +75,10 @@ export function otherAppsOn<T extends App>(node: string, others: readonly T[]): 
 }
 
 /** Maps each volume to the apps that own it, or that write to it on this node. */
-export function volumeWritersOn(node: string, apps: readonly App[]): ReadonlyMap<string, readonly string[]> {
+export function volumeWritersOn(
+  node: string,
+  apps: readonly NamedRecord[],
+): ReadonlyMap<string, readonly string[]> {
   const writers = new Map<string, string[]>();
   for (const { name, record } of otherAppsOn(node, apps))
     for (const volume of writtenVolumes(record)) writers.set(volume, [...(writers.get(volume) ?? []), name]);
@@ -89,7 +91,7 @@ export function volumeWritersOn(node: string, apps: readonly App[]): ReadonlyMap
  */
 export function protectedVolumes(
   records: readonly (AppRecord | undefined)[],
-  others: readonly App[],
+  others: readonly NamedRecord[],
 ): string[] {
   const named = records.flatMap((record) => (record ? referencedVolumes(record) : []));
   const theirs = others.flatMap((other) =>
@@ -122,7 +124,7 @@ export function externalVolumes(...records: (AppRecord | undefined)[]): string[]
  * Warns about host directories that another app also writes to. This may be intended, and covey
  * does not manage those directories.
  */
-export function sharedDirectoryWarnings(app: App, others: readonly App[]): Problem[] {
+export function sharedDirectoryWarnings(app: NamedRecord, others: readonly NamedRecord[]): Problem[] {
   const directories = app.record.outside?.folders ?? [];
   return others
     .filter((other) => shareNode(app, other))
@@ -139,7 +141,11 @@ export function sharedDirectoryWarnings(app: App, others: readonly App[]): Probl
     );
 }
 
-function volumeConflicts(app: App, other: App, before: AppRecord | undefined): NameConflict[] {
+function volumeConflicts(
+  app: NamedRecord,
+  other: NamedRecord,
+  before: AppRecord | undefined,
+): NameConflict[] {
   const [mine, theirs] = [ownedVolumes(app), ownedVolumes(other)];
   const isTheirs = (name: string) => theirs.includes(name) || isGeneratedFor(other, name);
   const written = externalOf(other.record, 'alone', 'shared');
@@ -155,7 +161,11 @@ function volumeConflicts(app: App, other: App, before: AppRecord | undefined): N
   return clashing.map((value) => ({ kind: 'volume', value, other }));
 }
 
-function containerAndNetworkConflicts(app: App, other: App, before: AppRecord | undefined): NameConflict[] {
+function containerAndNetworkConflicts(
+  app: NamedRecord,
+  other: NamedRecord,
+  before: AppRecord | undefined,
+): NameConflict[] {
   const theirs = new Set(Object.values(other.record.ct));
   const networks = other.record.outside?.networks ?? [];
   const requested = (app.record.outside?.networks ?? []).filter((name) => !sharesAlready(before, name));
@@ -176,7 +186,7 @@ export function ownedVolumes({ record }: { record: Pick<AppRecord, 'volumes' | '
   return [...record.volumes, ...(record.outside?.volumes ?? [])];
 }
 
-function isGeneratedFor({ name }: App, value: string): boolean {
+function isGeneratedFor({ name }: NamedRecord, value: string): boolean {
   return hasProjectPrefix(projectOf(name), value);
 }
 
@@ -185,11 +195,11 @@ function hasProjectPrefix(project: string, value: string): boolean {
   return project !== '' && (value.startsWith(`${project}_`) || value.startsWith(`${project}-`));
 }
 
-function nodesOf({ record }: App): string[] {
+function nodesOf({ record }: NamedRecord): string[] {
   return [record.master, ...additionalNodes(record)];
 }
 
-function shareNode(app: App, other: App): boolean {
+function shareNode(app: NamedRecord, other: NamedRecord): boolean {
   return nodesOf(app).some((node) => nodesOf(other).includes(node));
 }
 
@@ -212,7 +222,7 @@ export interface MoveObstacle {
  * rollback may turn it back. Old records list only replicated volumes.
  */
 export function isExistingClaim(
-  { record }: App,
+  { record }: NamedRecord,
   { before, isRollback }: OperationCourse,
   volume: string,
 ): boolean {
@@ -230,7 +240,7 @@ export function isExistingClaim(
  */
 export function jointlyWrittenVolumes(
   { old, record }: { old: AppRecord | undefined; record: AppRecord },
-  others: readonly App[],
+  others: readonly NamedRecord[],
   observed: readonly { kind: string; value: string; project: string }[] = [],
 ): string[] {
   const here = others.filter((other) => other.record.master === record.master);
@@ -243,7 +253,7 @@ export function jointlyWrittenVolumes(
  * Returns the other apps that replicate a volume of this app. A failover of each would replace that
  * volume.
  */
-export function volumeCoOwners(app: string, all: readonly App[]): string[] {
+export function volumeCoOwners(app: string, all: readonly NamedRecord[]): string[] {
   const volumes = all.find(({ name }) => name === app)?.record.volumes ?? [];
   return all
     .filter(({ name, record }) => name !== app && record.volumes.some((volume) => volumes.includes(volume)))
@@ -255,8 +265,8 @@ export function volumeCoOwners(app: string, all: readonly App[]): string[] {
  * the move is safe.
  */
 export function findMoveObstacle(
-  app: App,
-  other: App,
+  app: NamedRecord,
+  other: NamedRecord,
   volume: string,
   { before, isTakeover }: OperationCourse,
 ): MoveObstacle | undefined {
@@ -292,7 +302,7 @@ export function findMoveObstacle(
 }
 
 export function sharedVolumeWarning(
-  app: App,
+  app: NamedRecord,
   { value, other }: NameConflict,
   { before }: OperationCourse,
 ): Problem[] {
@@ -325,6 +335,6 @@ function sharingAdvice(appToChange: string): string {
   return `declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\` in the compose file of ${appToChange}`;
 }
 
-function ownerOf(app: App, other: App, volume: string): string {
+function ownerOf(app: NamedRecord, other: NamedRecord, volume: string): string {
   return app.record.volumes.includes(volume) ? app.name : other.name;
 }

@@ -98,6 +98,12 @@ export const recordSchema = z.looseObject({
 
 export type AppRecord = z.output<typeof recordSchema>;
 
+/** An app's name and record. */
+export interface NamedRecord {
+  name: string;
+  record: AppRecord;
+}
+
 export function siteUrls({ urls }: Pick<AppRecord, 'urls'>): string[] {
   return urls
     .split(',')

@@ -1,14 +1,12 @@
 import { type ExistingApp, identify, normaliseRepo } from '../app/identity.ts';
 import { APP_PREFIX } from '../app/keys.ts';
-import type { AppRecord } from '../app/record.ts';
+import type { NamedRecord } from '../app/record.ts';
 import type { Kv } from '../consul/kv.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readApp, readApps, type ViewedApp } from './view.ts';
 
 /** An app's name and record, with the record's version in Consul. */
-export interface ExistingRecord {
-  name: string;
-  record: AppRecord;
+export interface ExistingRecord extends NamedRecord {
   /** Consul's ModifyIndex. */
   index: number;
 }

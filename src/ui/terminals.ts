@@ -14,7 +14,7 @@ const startSchema = z.object({ app: z.string(), container: z.string(), node: z.s
 const inputSchema = z.object({ id: z.string(), typed: z.string().optional(), size: size.optional() });
 
 /** The messages to the browser: first the terminal's ID, then its output, then the exit code. */
-type TerminalMessage = { id: string } | { bytes: string } | { exitCode: number };
+export type TerminalMessage = { id: string } | { bytes: string } | { exitCode: number };
 
 /** Interactive shells in containers. Each runs for as long as its browser stays connected. */
 export interface Terminals {

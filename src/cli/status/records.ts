@@ -4,17 +4,12 @@ import type { RecordSummary__Output as RecordSummary } from '../../generated/cov
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { type AppLookup, resolveAppName } from '../names/resolve.ts';
-import { askForConfirmation, assertCanConfirm } from '../operate.ts';
+import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
 import { PLAN_HELP, YES_HELP } from '../options.ts';
 import { formatDeployTime, formatTable, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
 
 type Resolution = 'restore' | 'accept';
-
-interface Options {
-  plan?: boolean;
-  yes?: boolean;
-}
 
 const help = `
 A conflict occurs if Consul loses records or is restored from an older backup.
@@ -42,7 +37,12 @@ export function recordsCommand(): Command {
     .option('--yes', YES_HELP)
     .addHelpText('after', help)
     .action(
-      async (resolution: Resolution | undefined, typed: string[], options: Options, command: Command) => {
+      async (
+        resolution: Resolution | undefined,
+        typed: string[],
+        options: ConfirmationOptions,
+        command: Command,
+      ) => {
         const { plan = false, yes = false } = options;
         if (resolution !== undefined) assertCanConfirm({ plan, yes });
         await withPeer(command, async (session) => {

@@ -47,7 +47,7 @@ const schema = z.object({
   hosts: z.record(z.string(), z.string()).optional(),
 });
 
-type FetchAction = z.output<typeof schema>;
+export type FetchAction = z.output<typeof schema>;
 
 export const fetchResult = z.object({
   commit: z.string(),

@@ -10,7 +10,7 @@ import {
 } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
-import { type AppRecord, siteUrls } from '../../app/record.ts';
+import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
@@ -19,11 +19,6 @@ import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/con
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
-
-interface App {
-  name: string;
-  record: AppRecord;
-}
 
 /**
  * Checks that no other app has any of this app's exclusive claims: site addresses, frontends,
@@ -34,8 +29,8 @@ interface App {
  * a volume would be separated
  */
 export function checkClaimConflicts(
-  app: App,
-  others: readonly App[],
+  app: NamedRecord,
+  others: readonly NamedRecord[],
   seen: NodeSurvey['others'] = [],
   course: OperationCourse = { before: undefined, isTakeover: false },
 ): Problem[] {
@@ -69,7 +64,11 @@ export function mayHaveNewClaims(record: AppRecord, old: AppRecord | undefined):
  * Returns warnings about volumes that the app already shares with other apps.
  * @throws CoveyError `refused` if the apps cannot keep sharing them
  */
-function checkSharedVolumes(app: App, shared: readonly NameConflict[], course: OperationCourse): Problem[] {
+function checkSharedVolumes(
+  app: NamedRecord,
+  shared: readonly NameConflict[],
+  course: OperationCourse,
+): Problem[] {
   const obstacles = shared.flatMap(({ value, other }) => findMoveObstacle(app, other, value, course) ?? []);
   if (obstacles.length === 0) return shared.flatMap((conflict) => sharedVolumeWarning(app, conflict, course));
   const message = `${app.name} cannot run on ${app.record.master}: ${obstacles.map(({ what }) => what).join('; ')}.`;
@@ -83,8 +82,8 @@ function checkSharedVolumes(app: App, shared: readonly NameConflict[], course: O
  * of version 0.1.0 does not list all names.
  */
 function describeNameConflicts(
-  app: App,
-  others: readonly App[],
+  app: NamedRecord,
+  others: readonly NamedRecord[],
   options: {
     fresh: readonly NameConflict[];
     seen: NonNullable<NodeSurvey['others']>;
@@ -111,7 +110,7 @@ function describeNameConflicts(
  * Returns the proxy claims of a record.
  * @throws CoveyError `invalid` if its HAPROXY or domains are unreadable
  */
-export function proxyClaimsOf({ name, record }: App): ProxyClaimant {
+export function proxyClaimsOf({ name, record }: NamedRecord): ProxyClaimant {
   return {
     name,
     hosts: hostsOfDomains(name, record.domains),
@@ -124,7 +123,7 @@ export function proxyClaimsOf({ name, record }: App): ProxyClaimant {
  * Returns undefined for a broken record, which that app's status reports and which must not block
  * other apps.
  */
-export const tryProxyClaimsOf = (app: App): ProxyClaimant | undefined =>
+export const tryProxyClaimsOf = (app: NamedRecord): ProxyClaimant | undefined =>
   unlessInvalid(() => proxyClaimsOf(app));
 
 /** Returns the claims of the swarm keys. Skips unreadable keys, which `covey status` reports. */

@@ -1,5 +1,5 @@
 import type { OperationCourse } from '../../app/claims.ts';
-import { type AppRecord, parseRecord } from '../../app/record.ts';
+import { type NamedRecord, parseRecord } from '../../app/record.ts';
 import { type AppRecords, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { redactError, type TenantViewer, tenantViewOf } from '../../cluster/tenant-view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -12,7 +12,7 @@ import { checkSplitHosts } from './split-hosts.ts';
 export interface ClaimsRecheck {
   /** The step that announces the record to other operations once it is in the journal. */
   stepId: string;
-  app: { name: string; record: AppRecord };
+  app: NamedRecord;
   course: OperationCourse;
   /** The records at the time of the first check. */
   records: AppRecords;

@@ -1,16 +1,11 @@
 import type { OperationCourse } from '../../app/claims.ts';
-import type { AppRecord } from '../../app/record.ts';
+import type { NamedRecord } from '../../app/record.ts';
 import { isSplit, siteHosts } from '../../app/shared-hosts.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { isInMaintenance } from '../operations/maintenance.ts';
-
-interface App {
-  name: string;
-  record: AppRecord;
-}
 
 interface SplitHostContext {
   kv: Pick<Kv, 'get'>;
@@ -27,8 +22,8 @@ interface SplitHostContext {
  * @throws CoveyError `refused`
  */
 export async function checkSplitHosts(
-  app: App,
-  others: readonly App[],
+  app: NamedRecord,
+  others: readonly NamedRecord[],
   { kv, course, live, signal }: SplitHostContext,
 ): Promise<Problem[]> {
   const { name, record } = app;
@@ -63,7 +58,11 @@ export async function checkSplitHosts(
   );
 }
 
-function hintFor({ name, record: { master } }: App, others: readonly App[], oldMaster?: string): string {
+function hintFor(
+  { name, record: { master } }: NamedRecord,
+  others: readonly NamedRecord[],
+  oldMaster?: string,
+): string {
   const forEach = (command: (other: string) => string) => others.map((other) => command(other.name));
   const theirs = others[0]?.record.master;
   if (oldMaster === undefined)

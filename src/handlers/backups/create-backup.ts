@@ -23,7 +23,7 @@ import type { BackupContents, SavedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
 import { noBackupStore } from './store/store.ts';
 
-type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
+export type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
 /** Handles `Backup`, which uploads a backup of an app now. */
 export function backupHandler(deps: BackupDeps): RpcHandlers['Cluster']['Backup'] {

@@ -1,3 +1,4 @@
+import type { ReportStepProgress } from '../../engine/actions/action.ts';
 import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -5,7 +6,6 @@ import type { BackupContents } from './contents/contents.ts';
 import type { VerifyBackupCopy } from './verification/verification-state.ts';
 
 type Peer = RpcHandlers['Peer'];
-type Report = (percent: number, detail: string) => void;
 
 /** Handles the Peer call `SaveBackup`, which uploads a backup from this node. */
 export function saveBackupHandler(contents: BackupContents): Peer['SaveBackup'] {
@@ -28,7 +28,7 @@ export function tryBackupHandler(verify: VerifyBackupCopy): Peer['TryBackup'] {
 }
 
 /** Like `streamEvents`, for work that has a single phase. */
-const streamProgress = (work: (report: Report) => Promise<unknown>): AsyncGenerator<StepEvent> =>
+const streamProgress = (work: (report: ReportStepProgress) => Promise<unknown>): AsyncGenerator<StepEvent> =>
   streamEvents((send) => work((percent, detail) => send({ percent, detail })));
 
 /** Streams the progress events of `work`, and then its result. */

@@ -4,17 +4,14 @@ import { additionalNodes } from '../../../app/definition/balanced.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
-import { fetchResult } from '../../../engine/actions/fetch.ts';
+import { type FetchAction, fetchResult } from '../../../engine/actions/fetch.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
-import type { Action } from '../../../engine/plan.ts';
 import { abbreviateCommit } from '../../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
 import { tenantPolicyUnsupportedError } from '../../tenants/ownership.ts';
-
-type Fetch = Extract<Action, { kind: 'fetch' }>;
 
 export interface ObtainReleaseInput {
   operation: Pick<AppOperation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;
@@ -26,7 +23,7 @@ export interface ObtainReleaseInput {
   /**
    * The fetch action. It copies the release in `ran` if that has the same commit, else uses git.
    */
-  fetch: Fetch;
+  fetch: FetchAction;
   /** Use the release in `fetch.ran` if no node can reach git. A failover must not depend on git. */
   allowLocalCopy: boolean;
 }
@@ -114,7 +111,7 @@ export function findReleaseOfCommit(
     master: string;
     live: readonly string[];
   },
-): Fetch['ran'] {
+): FetchAction['ran'] {
   const { existing, releases, commit, master, live } = options;
   if (!existing || !commit) return undefined;
   const { name, record } = existing;

@@ -3,13 +3,14 @@ import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/reco
 import { liveMemberNames } from '../../../cluster/view.ts';
 import { describeLockHolder } from '../../../consul/lock-holder.ts';
 import { streamMessages, withHeartbeat } from '../../../engine/operations/progress.ts';
-import { commonRequestFields, type OperationRequest } from '../../../engine/operations/request.ts';
+import { commonRequestFields } from '../../../engine/operations/request.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../../lib/warnings.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import type { BackupDeps } from '../catalog.ts';
+import type { BackupOptions } from '../create-backup.ts';
 import { remoteTestRestore } from '../remote.ts';
 import { noBackupStore } from '../store/store.ts';
 import {
@@ -18,8 +19,6 @@ import {
   type VerificationPhase,
   type VerificationResult,
 } from './verification-state.ts';
-
-type VerifyOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
 /**
  * Handles `ProveBackup`, which restores an app's newest backup into a copy and checks that the copy
@@ -41,7 +40,7 @@ export function proveBackupHandler(deps: BackupDeps): RpcHandlers['Cluster']['Pr
 export async function verifyNewestBackup(
   deps: BackupDeps,
   app: string,
-  options: VerifyOptions,
+  options: BackupOptions,
 ): Promise<VerificationResult> {
   const { signal, emit, by } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
@@ -76,7 +75,7 @@ export async function verifyNewestBackup(
 function acquireVerificationLock(
   deps: BackupDeps,
   app: string,
-  { requestId, by, wait = false, signal, emit }: VerifyOptions,
+  { requestId, by, wait = false, signal, emit }: BackupOptions,
 ) {
   const holder = { node: deps.node, operation: 'prove', requestId, since: new Date().toISOString(), by };
   let waiting: Problem | undefined;
@@ -101,7 +100,7 @@ async function verifyOnAnyNode(
   deps: BackupDeps,
   existing: ExistingRecord,
   id: string,
-  options: VerifyOptions,
+  options: BackupOptions,
 ): Promise<VerificationResult> {
   const nodes = await candidateNodes(deps, existing);
   for (const [index, node] of nodes.entries()) {
@@ -147,7 +146,7 @@ async function candidateNodes(deps: BackupDeps, { record }: ExistingRecord): Pro
 async function verifyOnNode(
   deps: BackupDeps,
   { node, ...backup }: { node: string; app: string; id: string },
-  { signal, emit }: VerifyOptions,
+  { signal, emit }: BackupOptions,
 ): Promise<VerificationResult> {
   const steps = Object.entries(VERIFICATION_PHASES).map(([part, title]) => ({
     id: `${part}@${node}`,

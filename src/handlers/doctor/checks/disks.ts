@@ -8,6 +8,7 @@ import {
   okFinding,
   warningFinding,
 } from '../../../lib/check.ts';
+import type { VolumeLeftover } from '../../../volumes/leftover.ts';
 
 export interface StoreSource {
   root: string;
@@ -20,7 +21,7 @@ export interface StoreSource {
   supportsIncremental(): Promise<boolean>;
   leftovers(signal: AbortSignal): Promise<readonly string[]>;
   /** Returns the leftovers that block a volume until they are removed manually. */
-  blockingLeftovers(): Promise<readonly BlockingLeftover[]>;
+  blockingLeftovers(): Promise<readonly VolumeLeftover[]>;
 }
 
 /** The host's file that contains the store. Sizes are in bytes. */
@@ -28,12 +29,6 @@ export interface BackingFile {
   path: string;
   size: number;
   allocated: number;
-}
-
-interface BlockingLeftover {
-  volume: string;
-  path: string;
-  error: string;
 }
 
 const MOUNT_HINT =
@@ -127,7 +122,7 @@ export function checkStoreLeftovers(root: string, paths: readonly string[]): Fin
   return warningFinding(`leftovers from interrupted transfers: ${names.join(', ')}`, fixes.join(' '));
 }
 
-export function checkBlockedVolumes(leftovers: readonly BlockingLeftover[]): Finding {
+export function checkBlockedVolumes(leftovers: readonly VolumeLeftover[]): Finding {
   if (leftovers.length === 0) return okFinding('no volume is blocked by leftovers');
   const found = leftovers.map(
     ({ volume, path, error }) => `${path} blocks volume ${volume}: ${error.replace(/\.$/, '')}`,

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Config } from '../../../config/schema.ts';
+import type { OperationEvent } from '../../../engine/operations/log.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { type ClusterEventDeps, watchClusterEvents } from '../cluster-events.ts';
@@ -20,20 +21,10 @@ import {
   type WebhookReceiver,
 } from './queue.ts';
 
-interface OperationPhase {
-  app: string;
-  kind: string;
-  requestId: string;
-  by: string;
-  phase: 'started' | 'done' | 'failed' | 'cancelled';
-  durationMs?: number;
-  error?: Pick<Error, 'message'>;
-}
-
 /** Sends cluster events to the configured webhooks. */
 export interface Webhooks {
   /** Reports a phase of an operation that this node coordinates. Never blocks and never throws. */
-  operation(phase: OperationPhase): void;
+  operation(phase: OperationEvent): void;
   /** Sends the events that this node is responsible for, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
