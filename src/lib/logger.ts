@@ -9,7 +9,6 @@ import { REDACTED, redactText } from './redact.ts';
 
 /** The log levels, from least to most verbose. */
 export const logLevels = ['silent', 'fatal', 'error', 'warn', 'info', 'debug', 'trace'] as const;
-export type LogLevel = (typeof logLevels)[number];
 export type Logger = PinoLogger;
 
 const secretKeys = ['token', 'password', 'secret', 'authorization', 'X-Consul-Token'];
@@ -20,7 +19,7 @@ const secretPaths = ['', '*.', '*.*.', '*.*.*.'].flatMap((prefix) =>
 
 /** Returns a logger that writes one JSON object per line, with secrets redacted. */
 export function createLogger(
-  options: { level: LogLevel; name?: string },
+  options: { level: (typeof logLevels)[number]; name?: string },
   destination: DestinationStream = pino.destination(1),
 ): Logger {
   return pino(

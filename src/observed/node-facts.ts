@@ -33,15 +33,13 @@ export function publishedFactsOf(state: NodeState): PublishedFacts {
   return facts;
 }
 
-/** Sets one of this node's gossip entries, or deletes it for undefined. */
-export type WriteGossipEntry = (key: string, value: string | undefined) => void;
-
 /** Publishes all facts of one kind, by name, and deletes those that are no longer present. */
 export interface FactPublisher {
   publish<K extends FactKind>(kind: K, facts: ReadonlyMap<string | undefined, Fact<K>>): void;
 }
 
-export function createFactPublisher(write: WriteGossipEntry): FactPublisher {
+/** @param write sets one of this node's gossip entries, or deletes it for undefined */
+export function createFactPublisher(write: (key: string, value: string | undefined) => void): FactPublisher {
   const publishedKeys = new Map<FactKind, Set<string>>();
   return {
     publish: (kind, facts) => {

@@ -8,12 +8,10 @@ import { planDrillOperation, runDrillOperation } from '../workflows/drill.ts';
 import { createUiOperations, type UiOperations } from './operations.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
 
-/** Calls an RPC by name for the web UI. Yields its one response, or all messages of its stream. */
-type CallByName = (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
-
 /** The server-side state of one user's web UI. */
 export interface UiSession {
-  call: CallByName;
+  /** Calls an RPC by name for the web UI. Yields its one response, or all messages of its stream. */
+  call: (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
   operations: UiOperations;
   terminals: Terminals;
 }

@@ -5,18 +5,13 @@ import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Pr
 import type { UiAction } from '../actions.ts';
 import { isMasterLost } from '../facts.ts';
 
-interface Cluster {
-  apps: readonly App[];
-  nodes: readonly Node[];
-}
-
 /** The checks of `covey doctor` that fail if a node's disk is full. */
 const DISK_CHECKS = ['store space', 'host disk'];
 
 /** Returns the action that can fix a problem, or undefined if the web UI has none. */
 export function remedyOf(
   problem: Pick<Problem, 'reason' | 'app' | 'node' | 'subject'>,
-  { apps, nodes }: Cluster,
+  { apps, nodes }: { apps: readonly App[]; nodes: readonly Node[] },
 ): UiAction | undefined {
   // A newer peer may send other reasons. They get no action.
   const reason = problem.reason as StatusReason;

@@ -3,15 +3,10 @@ import type { Release, ReleaseVolume } from '../release.ts';
 /** The label that protects a volume from being overwritten by a migration. */
 const NONMIGRABLE_LABEL = 'com.github.mlfmonde.cluster.nonmigrable';
 
-/** The full names of a source volume and of the target volume with the same short name. */
-interface Pair {
-  source: string;
-  target: string;
-}
-
 /** The source's data that a migration copies to the target, and the volumes that it skips. */
 export interface CommonVolumes {
-  pairs: Pair[];
+  /** The full names of each source volume and of the target volume with the same short name. */
+  pairs: { source: string; target: string }[];
   /** Target volumes whose label forbids overwriting them. */
   nonmigrable: string[];
   /** Target volumes for which the source has no replicated volume of the same name. */

@@ -127,8 +127,6 @@ const referencesSchema = z.looseObject({
   configs: byName,
 });
 
-type References = z.output<typeof referencesSchema>;
-
 /** Compose recreates a network whose definition has changed, and stops its containers to do so. */
 function hasChangedNetwork(service: string, context: SwapContext): boolean {
   const [now, before] = [
@@ -168,7 +166,7 @@ export function unchangedServices({ services }: ComposeConfig, now: unknown, bef
 }
 
 function partsOf(
-  { services, networks, volumes, secrets, configs }: References,
+  { services, networks, volumes, secrets, configs }: z.output<typeof referencesSchema>,
   name: string,
   ignoredKeys: readonly string[],
 ): unknown {

@@ -9,10 +9,6 @@ import { interruptible } from '../session.ts';
 import { addCheckAsOptions, findLimitWithoutRole } from './check-as-options.ts';
 import type { CheckOptions } from './check-directory.ts';
 
-interface Options extends CheckOptions {
-  showCaddyfile?: boolean;
-}
-
 const help = `
 Validates the compose file, CADDYFILE, HAPROXY and the health checks. The
 command requires \`docker compose\` 2.20 or later, but no Docker Engine.
@@ -34,7 +30,7 @@ export function checkCommand(): Command {
     .option('--show-caddyfile', 'print each CADDYFILE in Caddy 2 syntax');
   return addCheckAsOptions(command)
     .addHelpText('after', help)
-    .action(async (dir: string, options: Options, command: Command) => {
+    .action(async (dir: string, options: CheckOptions & { showCaddyfile?: boolean }, command: Command) => {
       if ((options.repo === undefined) !== (options.branch === undefined)) {
         command.error('error: `--repo` and `--branch` must be used together');
       }

@@ -55,7 +55,6 @@ const texts = z.array(z.string()).nullish();
 const serviceNetwork = z.looseObject({ aliases: texts }).nullable();
 
 const mount = z.looseObject({ type: z.string(), source: text, target: text });
-type Mount = z.output<typeof mount>;
 
 const service = z.looseObject({
   container_name: text,
@@ -78,7 +77,6 @@ const service = z.looseObject({
     })
     .nullish(),
 });
-type Service = z.output<typeof service>;
 
 const file = z.looseObject({ file: text });
 
@@ -192,7 +190,12 @@ function createPathMapper({ project, release, secrets, leaving: escaping }: Copy
   };
 }
 
-function isolateService(name: string, declared: Service, { project }: CopyPaths, mapPath: MapPath): object {
+function isolateService(
+  name: string,
+  declared: z.output<typeof service>,
+  { project }: CopyPaths,
+  mapPath: MapPath,
+): object {
   const { deploy, networks, network_mode: mode, labels, image, container_name: containerName } = declared;
   const inherited = Object.entries(declared).filter(([key]) => INHERITED_KEYS.includes(key));
   // The app may connect to these container names. They become aliases, because the live app's
@@ -234,7 +237,7 @@ function isolateService(name: string, declared: Service, { project }: CopyPaths,
 }
 
 /** Returns the copy's mount. An empty volume replaces a host path, so the node's files are safe. */
-function isolateMount(declared: Mount, mapPath: MapPath, missing: Set<string>): object {
+function isolateMount(declared: z.output<typeof mount>, mapPath: MapPath, missing: Set<string>): object {
   const { type, source, target } = declared;
   if (type === 'volume' || type === 'tmpfs') return declared;
   const to = type === 'bind' && source ? mapPath(source) : undefined;

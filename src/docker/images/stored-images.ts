@@ -83,7 +83,6 @@ export async function listLocalLayers(
 
 const digest = z.string().regex(/^sha256:[0-9a-f]{64}$/);
 const descriptor = z.object({ mediaType: z.string(), digest, size: z.int().positive() });
-type Descriptor = z.infer<typeof descriptor>;
 /** Either the manifest of one platform, or an index of manifests and related artifacts. */
 const manifest = z.union([
   z.object({ config: descriptor, layers: z.array(descriptor) }),
@@ -120,7 +119,7 @@ interface PlatformImage {
 /** Yields the platform variants of an image that are completely stored. */
 async function* platformImagesOf(blobs: string, id: string): AsyncGenerator<PlatformImage> {
   const fileOf = (blobDigest: string) => join(blobs, blobDigest.replace(':', '/'));
-  const isStored = async ({ digest: blobDigest, size }: Descriptor) =>
+  const isStored = async ({ digest: blobDigest, size }: z.infer<typeof descriptor>) =>
     (await stat(fileOf(blobDigest)).catch(() => undefined))?.size === size; // A missing file has no size.
   const { data } = manifest.safeParse(JSON.parse(await readFile(fileOf(id), 'utf8')));
   if (data === undefined) return;

@@ -1,13 +1,11 @@
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
-/** The changes made to isolate a preview, and the reasons to reject it. One sentence each. */
-interface IsolationReport {
+interface RuleContext {
+  /** The changes made to isolate a preview. One sentence each. */
   warnings: Problem[];
+  /** The reasons to reject the preview. One sentence each. */
   refusals: string[];
-}
-
-interface RuleContext extends IsolationReport {
   /** Location in the compose model, such as `services.web.cap_add`. */
   path: string;
 }

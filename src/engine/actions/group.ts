@@ -6,12 +6,6 @@ export interface BoundSteps {
   deps: unknown;
 }
 
-/** Step kinds that are bound to the same dependencies. */
-interface StepGroup<Kinds extends readonly AnyNodeKind[]> {
-  kinds: Kinds;
-  bind: (deps: DepsOf<Kinds>) => BoundSteps;
-}
-
 type AnyNodeKind = { schema: ActionSchema; run: NodeStepKind<never, never>['run'] };
 
 /** The intersection of the dependencies that the kinds declare. */
@@ -23,6 +17,9 @@ type DepsOf<Kinds extends readonly AnyNodeKind[]> = Kinds[number]['run'] extends
   ? Deps
   : never;
 
-export function stepGroup<Kinds extends readonly AnyNodeKind[]>(...kinds: Kinds): StepGroup<Kinds> {
+/** Groups step kinds that are bound to the same dependencies. */
+export function stepGroup<Kinds extends readonly AnyNodeKind[]>(
+  ...kinds: Kinds
+): { kinds: Kinds; bind: (deps: DepsOf<Kinds>) => BoundSteps } {
   return { kinds, bind: (deps) => ({ kinds, deps }) };
 }

@@ -32,7 +32,6 @@ const replacementFields = {
   ct: z.record(z.string(), z.string()),
   index: z.int(),
 };
-type Replacement = z.output<z.ZodObject<typeof replacementFields>>;
 
 /**
  * Starts a release next to the `old` containers. `scale` is the number of containers for each
@@ -103,7 +102,7 @@ export const retireStep = defineNodeStep({
 
 async function routeToReplacements(
   deps: StandInDeps,
-  action: Replacement,
+  action: z.output<z.ZodObject<typeof replacementFields>>,
   signal: AbortSignal,
 ): Promise<void> {
   const { name, project, old, ct, index } = action;

@@ -5,8 +5,7 @@ import { type Container, writableAnonymousVolumes } from '../../docker/container
 import { scopedName } from '../../docker/scoped-names.ts';
 import { extraStopSeconds } from '../../docker/stop-order.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import type { Problem } from '../../lib/problem.ts';
-import { problemText } from '../../lib/problem.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';

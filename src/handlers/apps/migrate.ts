@@ -26,11 +26,6 @@ import { assertMasterAlive } from '../operations/placement.ts';
 import { surveyNode } from '../operations/survey.ts';
 import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
 
-interface MigrationApps {
-  source: ExistingRecord;
-  target: ExistingRecord;
-}
-
 /** Handles `Migrate`, which copies the data of one app to another. */
 export function migrateHandler(deps: EngineContext): StreamHandler<MigrateRequest__Output, Progress> {
   return (request, call) =>
@@ -53,7 +48,7 @@ export function migrateHandler(deps: EngineContext): StreamHandler<MigrateReques
 function resolveApps(
   records: AppRecords,
   { source: from, target: to }: MigrateRequest__Output,
-): MigrationApps {
+): { source: ExistingRecord; target: ExistingRecord } {
   if (!from?.name && !from?.repo && !from?.branch)
     throw new CoveyError('invalid', 'No source app was specified.', {
       hint: 'Specify the app to copy the data from.',

@@ -5,22 +5,20 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { BackupContents } from './contents/contents.ts';
 import type { VerifyBackupCopy } from './verification/verification-state.ts';
 
-type Peer = RpcHandlers['Peer'];
-
 /** Handles the Peer call `SaveBackup`, which uploads a backup from this node. */
-export function saveBackupHandler(contents: BackupContents): Peer['SaveBackup'] {
+export function saveBackupHandler(contents: BackupContents): RpcHandlers['Peer']['SaveBackup'] {
   return ({ app, snapshots, at, pulled }, { signal }) =>
     streamProgress((report) => contents.save({ app, snapshots, at, pulled }, { signal, report }));
 }
 
 /** Handles the Peer call `LoadBackup`, which downloads a backup to this node. */
-export function loadBackupHandler(contents: BackupContents): Peer['LoadBackup'] {
+export function loadBackupHandler(contents: BackupContents): RpcHandlers['Peer']['LoadBackup'] {
   return ({ app, id, volumes, whole, images }, { signal }) =>
     streamProgress((report) => contents.load({ app, id, volumes, whole, images }, { signal, report }));
 }
 
-/** Handles the Peer call `VerifyBackupCopy`, which verifies a backup with a test restore on this node. */
-export function tryBackupHandler(verify: VerifyBackupCopy): Peer['TryBackup'] {
+/** Handles the Peer call `TryBackup`, which verifies a backup with a test restore on this node. */
+export function tryBackupHandler(verify: VerifyBackupCopy): RpcHandlers['Peer']['TryBackup'] {
   return ({ app, id }, { signal }) =>
     streamEvents((send) =>
       verify({ app, id }, { signal, report: (part, detail) => send({ percent: -1, part, detail }) }),

@@ -1,8 +1,6 @@
 import { type AppRecord, siteUrls } from '../../app/record.ts';
 import type { Container } from '../../docker/engine.ts';
 
-type ContainerExit = Pick<Container, 'state' | 'exitCode' | 'oneOff' | 'restartable' | 'alwaysRestarted'>;
-
 /** The exit codes of a container that `docker stop` has stopped: success, SIGKILL and SIGTERM. */
 const STOP_EXIT_CODES = [0, 137, 143];
 
@@ -13,7 +11,7 @@ const STOP_EXIT_CODES = [0, 137, 143];
  */
 export function isStoppedByUser(
   record: Pick<AppRecord, 'urls' | 'haproxy'>,
-  containers: readonly ContainerExit[],
+  containers: readonly Pick<Container, 'state' | 'exitCode' | 'oneOff' | 'restartable' | 'alwaysRestarted'>[],
 ): boolean {
   const serviceContainers = containers.filter(({ oneOff }) => !oneOff);
   if (serviceContainers.some(({ state }) => ['running', 'restarting', 'removing'].includes(state)))

@@ -20,12 +20,10 @@ export interface SecretHandlerDeps extends Pick<ClusterContext, 'kv' | 'logger'>
   openPlace(name: string, signal: AbortSignal): Promise<string | undefined>;
 }
 
-type Cluster = RpcHandlers['Cluster'];
-
 /**
  * Lists an app's stored secrets, and those that it needs but does not have. Never returns a value.
  */
-export function secretsHandler(deps: SecretHandlerDeps): Cluster['Secrets'] {
+export function secretsHandler(deps: SecretHandlerDeps): RpcHandlers['Cluster']['Secrets'] {
   return async (request, call) => {
     const { app, owner, record } = await resolveApp(deps, request, call);
     const stored = await deps.vault.list({ app, owner }, call.signal);
@@ -40,7 +38,7 @@ export function secretsHandler(deps: SecretHandlerDeps): Cluster['Secrets'] {
   };
 }
 
-export function setSecretHandler(deps: SecretHandlerDeps): Cluster['SetSecret'] {
+export function setSecretHandler(deps: SecretHandlerDeps): RpcHandlers['Cluster']['SetSecret'] {
   return async (request, call) => {
     const { signal, caller } = call;
     const { name } = request;
@@ -93,7 +91,7 @@ async function createConsulToken(
   return Buffer.from((await openPlace(place, signal)) ?? NO_TOKEN);
 }
 
-export function removeSecretHandler(deps: SecretHandlerDeps): Cluster['RemoveSecret'] {
+export function removeSecretHandler(deps: SecretHandlerDeps): RpcHandlers['Cluster']['RemoveSecret'] {
   return async (request, call) => {
     const { signal, caller } = call;
     const { name, force } = request;
@@ -118,7 +116,10 @@ export function removeSecretHandler(deps: SecretHandlerDeps): Cluster['RemoveSec
 }
 
 /** Re-encrypts all secrets with a new key. */
-export function rotateSecretsHandler({ vault, logger }: SecretHandlerDeps): Cluster['RotateSecrets'] {
+export function rotateSecretsHandler({
+  vault,
+  logger,
+}: SecretHandlerDeps): RpcHandlers['Cluster']['RotateSecrets'] {
   return async (_, { signal, caller }) => {
     const result = await vault.rotate(signal);
     logger.info({ by: caller.name, ...result }, 'Re-encrypted all secrets with a new key');

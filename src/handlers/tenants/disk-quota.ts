@@ -26,14 +26,9 @@ const MEASURE_TIMEOUT_MS = 30 * 60_000;
 /** The fraction of a quota at which the check reports a warning. */
 const WARNING_FRACTION = 0.9;
 
-/** A tenant's disk usage on this node, in bytes. */
-interface Usage {
-  disk: number;
-  images: number;
-}
-
 interface Measurement {
-  use: Usage;
+  /** The tenant's disk usage on this node, in bytes. */
+  use: { disk: number; images: number };
   limits: TenantLimits;
 }
 

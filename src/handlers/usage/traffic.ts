@@ -9,12 +9,6 @@ import type { SiteTraffic__Output as SiteSeries, SiteTraffic } from '../../gener
 import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 
-/**
- * Returns an app's request counts and past resource usage on this node, as series with one value
- * per interval. `since` is the start of the last interval.
- */
-export type LocalSiteTraffic = (app: string) => { since: number; sites: SiteTraffic[]; past: PastUse[] };
-
 type SiteCertificate = Required<HeldCertificate>;
 
 /**
@@ -23,7 +17,11 @@ type SiteCertificate = Required<HeldCertificate>;
 export function nodeTrafficHandler(deps: {
   node: string;
   engine: Pick<Engine, 'containers' | 'usage'>;
-  sites: LocalSiteTraffic;
+  /**
+   * Returns an app's request counts and past resource usage on this node, as series with one value
+   * per interval. `since` is the start of the last interval.
+   */
+  sites: (app: string) => { since: number; sites: SiteTraffic[]; past: PastUse[] };
   /** Returns the certificates that this node's Caddy has for an app's sites. */
   held: (app: string) => Promise<SiteCertificate[]>;
 }): RpcHandlers['Peer']['Traffic'] {

@@ -3,8 +3,7 @@ import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { memo } from '../memo.ts';
 import type { CaddyConfig } from './config.ts';
 
-type Http = NonNullable<NonNullable<CaddyConfig['apps']>['http']>;
-type Server = Http['servers'][string];
+type Server = NonNullable<NonNullable<CaddyConfig['apps']>['http']>['servers'][string];
 
 /**
  * Everything that a configuration contains for some hosts. Each server is reduced to those hosts.

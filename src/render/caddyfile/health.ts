@@ -1,5 +1,4 @@
-import type { Caddyfile, Directive } from './ast.ts';
-import { NESTING_DIRECTIVES } from './ast.ts';
+import { type Caddyfile, type Directive, NESTING_DIRECTIVES } from './ast.ts';
 
 /**
  * Removes the active health checks from all proxies, for use while the app's requests are held. No

@@ -1,7 +1,5 @@
 import type { HaproxySettings } from './settings.ts';
 
-type Settings = Pick<HaproxySettings, 'proof'>;
-
 /**
  * The type of the PROXY protocol field that carries the secret. It is in the range for custom use.
  */
@@ -11,7 +9,7 @@ const TLV_TYPE = 0xe5;
  * Returns the options of a server that is another node. They send the client's address, and the
  * secret that makes the other node trust it.
  */
-export const nodeServerOptions = ({ proof }: Settings): string =>
+export const nodeServerOptions = ({ proof }: Pick<HaproxySettings, 'proof'>): string =>
   `send-proxy-v2${proof ? ` set-proxy-v2-tlv-fmt(${TLV_TYPE}) ${proof.secret}` : ''}`;
 
 /**
@@ -22,7 +20,7 @@ export const nodeServerOptions = ({ proof }: Settings): string =>
  * @param extraCondition a further condition for rejection, which exempts some traffic
  */
 export const requireNodeSecret = (
-  { proof }: Settings,
+  { proof }: Pick<HaproxySettings, 'proof'>,
   action: string,
   isFromNode: string,
   extraCondition = '',
