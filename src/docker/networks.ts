@@ -1,4 +1,5 @@
 import type Docker from 'dockerode';
+import { CLUSTER_NETWORK } from '../access/people.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import {
   type DockerCallOptions,
@@ -65,8 +66,6 @@ export interface NetworkApi {
 /** The label of probe networks. The next probe removes those that a crashed peer left behind. */
 const PROBE_LABEL = 'covey.try';
 
-/** install.sh gives this network the MTU of the host's default route. */
-const SHARED_NETWORK = 'cluster_default';
 const MTU_OPTION = 'com.docker.network.driver.mtu';
 
 /** Docker's status for removing a network with containers, or attaching a container twice. */
@@ -135,8 +134,9 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       }),
 
     async createNetwork(name, { bridge, ...options }) {
-      const found = await list({ name: [SHARED_NETWORK] }, options);
-      const mtu = found.find(({ Name }) => Name === SHARED_NETWORK)?.Options?.[MTU_OPTION];
+      // install.sh gives this network the MTU of the host's default route.
+      const found = await list({ name: [CLUSTER_NETWORK] }, options);
+      const mtu = found.find(({ Name }) => Name === CLUSTER_NETWORK)?.Options?.[MTU_OPTION];
       const network = {
         Name: name,
         Driver: 'bridge',
