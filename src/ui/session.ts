@@ -10,7 +10,7 @@ import { createTerminals, type Terminals } from './terminals.ts';
 
 /** The server-side state of one user's web UI. */
 export interface UiSession {
-  /** Calls an RPC by name for the web UI. Yields its one response, or all messages of its stream. */
+  /** Calls an RPC by name. Yields its one response, or all messages of its stream. */
   call: (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
   operations: UiOperations;
   terminals: Terminals;
