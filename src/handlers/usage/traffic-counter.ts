@@ -3,14 +3,14 @@ import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
 import type { SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
+import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
+import { BUCKET_COUNT, BUCKET_MS } from './peak-history.ts';
 
-/** The period that one value covers, and the time between two reads of the log. */
-const [BUCKET_MS, POLL_INTERVAL_MS] = [10 * 60_000, 20_000];
-/** The buckets cover one day. */
-const BUCKET_COUNT = 144;
+/** The time between two reads of the log. */
+const POLL_INTERVAL_MS = 20_000;
 
 /**
  * Limits the cost of a poll, whatever the traffic. If the log has more new lines than this, the
@@ -176,13 +176,8 @@ function parseAccessLine({
 }: LogLine): { app: string; host: string; ms: number | undefined; isError: boolean } | undefined {
   const text = line.toString('utf8');
   if (!text.includes('"http.log.access.')) return undefined;
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return undefined; // Docker has split the line, because it is longer than 16 KB.
-  }
-  const { data } = accessLogSchema.safeParse(parsed);
+  // Docker splits a line that is longer than 16 KB, and the parts are not valid JSON.
+  const data = readJson(text, accessLogSchema);
   if (data === undefined) return undefined;
   const { logger, request, duration, status, resp_headers: headers } = data;
   // An app's additional logs are named `APP/NAME`.
