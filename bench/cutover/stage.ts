@@ -42,7 +42,7 @@ export interface Stage {
   backup: Scenario;
 }
 
-/** The result of one run. `sentBytesOf` is the volume data sent between nodes. */
+/** The result of one run. `sentBytes` is the volume data sent between nodes. */
 interface RunResult {
   sentBytes: number;
 }
