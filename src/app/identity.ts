@@ -12,6 +12,22 @@ export interface Identity {
   project: string;
 }
 
+/**
+ * An app that `covey up` creates is identified by its name. Its record has this address and branch
+ * in place of a repository, so every call that takes a repository and a branch also works for it.
+ */
+const NAMED_APP_ADDRESS = /^covey:\/\/apps\/([A-Za-z0-9][\w.+-]{0,199})$/;
+const NAMED_APP_BRANCH = 'covey-up';
+
+/** Returns the repository and the branch that identify the app of this name. */
+export const namedAppSource = (name: string): { repo: string; branch: string } => ({
+  repo: `covey://apps/${name}`,
+  branch: NAMED_APP_BRANCH,
+});
+
+/** Returns the name in an address of `namedAppSource`, or undefined for any other repository. */
+export const nameInAddress = (repo: string): string | undefined => NAMED_APP_ADDRESS.exec(repo.trim())?.[1];
+
 /** Derives an identity by the current naming rule. For existing apps, use `findIdentity`. */
 export function identify(repo: string, branch: string): Identity {
   const repoUrl = normaliseRepo(repo);
@@ -22,6 +38,8 @@ export function identify(repo: string, branch: string): Identity {
       hint: 'Specify a branch or a tag.',
     });
   }
+  const name = nameInAddress(repoUrl);
+  if (name !== undefined && trimmed === NAMED_APP_BRANCH) return createIdentity(repoUrl, trimmed, name);
   const path = urlPath(repoUrl.toLowerCase());
   const last =
     path

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { normaliseRepo } from './identity.ts';
+import { nameInAddress, normaliseRepo } from './identity.ts';
 import { PUSHED_PREFIX, parseKeyValue } from './keys.ts';
 import type { AppRecord } from './record.ts';
 
@@ -9,7 +9,9 @@ import type { AppRecord } from './record.ts';
  */
 const ADDRESS = /^covey:[a-z0-9][a-z0-9._-]{0,99}$/;
 
-export const isPushedRepo = (repo: string): boolean => ADDRESS.test(normaliseRepo(repo));
+/** Whether the cluster stores the repository: a pushed branch, or the uploads of `covey up`. */
+export const isPushedRepo = (repo: string): boolean =>
+  ADDRESS.test(normaliseRepo(repo)) || nameInAddress(repo) !== undefined;
 
 /** The value of `covey/pushed/APP`: a branch that was pushed to the cluster. */
 const schema = z.object({

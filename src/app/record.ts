@@ -8,6 +8,7 @@ import { scheduleSchema } from './definition/schedules.ts';
 import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside-resources.ts';
 import { previewSchema } from './preview.ts';
+import { appSettingsSchema } from './settings/settings.ts';
 
 /** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
 const text = z.string();
@@ -92,6 +93,8 @@ export const recordSchema = z.looseObject({
   takes: z.looseObject({ cpus: z.number(), memory: z.number() }).nullish(),
   /** Set if the app is a preview of another app. */
   trial: previewSchema.nullish(),
+  /** Set if `covey up` created the app or `covey adopt` converted it. */
+  settings: appSettingsSchema.nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

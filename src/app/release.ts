@@ -7,6 +7,7 @@ import { followingSchema } from './definition/following.ts';
 import { hostNeedsSchema } from './definition/host-needs.ts';
 import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside-resources.ts';
+import { appSummarySchema } from './settings/summary.ts';
 
 const volume = z.object({
   /** The name in the compose file. */
@@ -96,6 +97,8 @@ export const releaseSchema = z.object({
   takes: resourceLimits.optional(),
   /** The part of `takes` that belongs to services that also run on additional nodes. */
   takesBeside: resourceLimits.optional(),
+  /** Set if the app has settings. */
+  summary: appSummarySchema.optional(),
 });
 
 export type Release = z.output<typeof releaseSchema>;

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { type ImageOrigins, originsSchema } from './origins.ts';
 import { type AppRecord, deployDirectory, recordSchema } from './record.ts';
+import { isSameSettings } from './settings/settings.ts';
 
 const pastRelease = z.object({
   /** The record as it was committed. */
@@ -110,13 +111,14 @@ function withoutLeastUseful(all: readonly PastRelease[]): PastRelease[] {
 
 /**
  * Returns the node that the release at index `at` moved to, if the next release has the same commit
- * and another master.
+ * and settings, and another master.
  */
 export function releaseMovedTo(all: readonly PastRelease[], at: number): string | undefined {
   const [release, next] = [all[at], all[at + 1]];
   if (release === undefined || next === undefined || release.replaced) return undefined;
-  const { commit, master } = next.record;
-  return release.record.commit === commit && release.record.master !== master ? master : undefined;
+  const { commit, master, settings } = next.record;
+  const isSame = release.record.commit === commit && isSameSettings(release.record.settings, settings);
+  return isSame && release.record.master !== master ? master : undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { appChecksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
+import type { AppSummary } from '../app/settings/summary.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { actionSchema } from './actions/table.ts';
 
@@ -48,6 +49,8 @@ export interface Plan {
   /** For a rollback: the deploy ID of the current release. */
   readonly current?: string;
   readonly expected?: MoveEstimate;
+  /** For a release of an app with settings. */
+  readonly summary?: AppSummary;
   /**
    * For a plan that commits a release: the sources of the images and snapshots in the release list.
    */

@@ -1,3 +1,4 @@
+import { nameInAddress } from '../app/identity.ts';
 import { CoveyError } from '../lib/errors.ts';
 
 const SCHEMES = new Set(['https:', 'http:', 'ssh:', 'git:', 'git+ssh:', 'ssh+git:']);
@@ -32,6 +33,8 @@ function repoProblem(repo: string, allowFile: boolean): string | null {
   const url = URL.parse(repo);
   if (!url) return 'it is not a valid URL';
   if (url.protocol === 'file:' && allowFile) return null;
+  // The cluster itself stores these repositories, so the URL never reaches git.
+  if (nameInAddress(repo) !== undefined) return null;
   if (!SCHEMES.has(url.protocol)) return `the scheme ${url.protocol} is not allowed`;
   if (url.hostname === '') return 'it has no host';
   if ([url.hostname, decoded(url.username)].some((part) => part.startsWith('-')))

@@ -12,6 +12,12 @@ export const WARNING_REASONS = {
     'env-file-empty',
     'file-not-deployed',
     'service-json-rejected',
+    'path-missing',
+    'docker-socket',
+    'host-network',
+    'service-unreachable',
+    'port-on-master',
+    'setting-unused',
   ],
   secret: [
     'secret-unset',
@@ -19,6 +25,7 @@ export const WARNING_REASONS = {
     'secret-unused',
     'secret-not-received',
     'secrets-unreadable',
+    'variable-visible',
   ],
   volume: [
     'data-not-replicated',
@@ -38,6 +45,9 @@ export const WARNING_REASONS = {
     'volume-in-use',
     'volume-shared',
     'directory-shared',
+    'volume-driver-unknown',
+    'volume-label-ignored',
+    'volume-seeded',
   ],
   restore: [
     'release-rolled-back',
@@ -47,7 +57,7 @@ export const WARNING_REASONS = {
     'volume-starts-empty',
     'safety-snapshot',
   ],
-  replica: ['slave-down', 'slave-removed', 'replica-outdated'],
+  replica: ['slave-down', 'slave-removed', 'replica-outdated', 'no-replica-node'],
   failover: [
     'failover-data-loss',
     'failover-other-replica',
@@ -77,6 +87,7 @@ export const WARNING_REASONS = {
     'requests-not-held',
     'requests-forwarded',
     'host-split',
+    'domain-not-pointed',
     'maintenance-stays-on',
     'drill-load',
     'drill-request-failed',

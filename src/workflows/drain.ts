@@ -110,6 +110,7 @@ export async function planDrainOperation(
       target: '',
       from: '',
       expected: null,
+      summary: null,
       steps,
       ...planWarningFields(warnings),
     },

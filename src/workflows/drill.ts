@@ -100,6 +100,7 @@ export async function planDrillOperation(
     target: '',
     from: '',
     expected: null,
+    summary: null,
     ...planWarningFields([createWarning('drill-load', { app: name, message })]),
   };
   return { plan, drill, app, targets: drillTargetsOf(drill, sites, nodes) };

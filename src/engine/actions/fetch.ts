@@ -2,8 +2,10 @@ import { chmod, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
+import { releaseSettingsSchema } from '../../app/settings/settings.ts';
 import { markAsPreview } from '../../docker/compose/preview.ts';
 import { isPinnedRelease, unpinRelease } from '../../docker/compose/release-files.ts';
+import { writeReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { removeAbandonedRelease } from '../../docker/release-cleanup.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -45,6 +47,8 @@ const schema = z.object({
   bounds: z.object({ repositories: z.array(z.string()), ran: z.array(z.string()) }).optional(),
   /** For a preview: each host of the original app -> the preview's host. */
   hosts: z.record(z.string(), z.string()).optional(),
+  /** For an app with settings: the settings of this release. */
+  settings: releaseSettingsSchema.optional(),
 });
 
 export type FetchAction = z.output<typeof schema>;
@@ -55,6 +59,8 @@ export const fetchResult = z.object({
   takenFrom: z.string().optional(),
   /** The node has enforced `bounds`. Older peers ignore that field. */
   isBounded: z.boolean().optional(),
+  /** The node has stored `settings`. Older peers ignore that field. */
+  hasSettings: z.boolean().optional(),
 });
 
 type FetchResult = z.output<typeof fetchResult>;
@@ -69,7 +75,12 @@ export const fetchStep = defineNodeStep({
   run: async (deps: FetchDeps, action, options): Promise<FetchResult> => {
     const fetched = await fetchRelease(deps, action, options);
     if (action.hosts) await markAsPreview(action.folder, action.hosts);
-    return { ...fetched, ...(action.bounds && { isBounded: true }) };
+    if (action.settings) await writeReleaseSettings(action.folder, action.settings);
+    return {
+      ...fetched,
+      ...(action.bounds && { isBounded: true }),
+      ...(action.settings && { hasSettings: true }),
+    };
   },
 
   undo: async ({ deployRoot }, { folder }, _result, { signal }) => {

@@ -19,6 +19,16 @@ export const emitPlan = (emit: EmitProgress, plan: Plan): void =>
       ...(plan.expected && {
         expected: { bytes: plan.expected.bytes ?? -1, holdMs: plan.expected.hold ?? -1 },
       }),
+      ...(plan.summary && {
+        summary: {
+          services: plan.summary.services,
+          sites: plan.summary.sites,
+          ports: plan.summary.ports,
+          paths: plan.summary.paths,
+          needs: plan.summary.needs,
+          suggestedDomains: plan.summary.suggestedDomains,
+        },
+      }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),
     },
   });

@@ -3,6 +3,7 @@ import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced
 import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
+import { isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
@@ -23,8 +24,12 @@ export function addFetch(
   const { master: from, trial } = record;
   const { commit } = release;
   const hosts = trial?.hosts;
+  const settings = releaseSettingsOf(identity.name, record);
   const fetch = { kind: 'fetch', folder, project, repo, branch, commit, from, hosts } as const;
-  steps.add(node, `fetch commit ${abbreviateCommit(commit)} from ${from}`, fetch);
+  steps.add(node, `fetch commit ${abbreviateCommit(commit)} from ${from}`, {
+    ...fetch,
+    ...(settings && { settings }),
+  });
 }
 
 /**
@@ -241,8 +246,9 @@ export function runningImagesOf(
 export function knownGoodServices(input: DeployInput, newVolumes: readonly string[]): KnownServiceImages {
   const { existing, record, release, survey, oldSurvey = survey, data, target } = input;
   if (!existing || target || data.from !== 'volumes') return {};
-  const { commit, master } = existing.record;
-  const isSame = commit === release.commit && newVolumes.length === 0;
+  const { commit, master, settings } = existing.record;
+  const isSame =
+    commit === release.commit && isSameSettings(settings, record.settings) && newVolumes.length === 0;
   // After an update, the base image of a build may have changed.
   const isRebuilt = isSame && !input.newest;
   const unchanged = master === record.master ? release.unchanged : [];

@@ -2,6 +2,7 @@ import { releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
+import { releaseSettingsOf } from '../../app/settings/settings.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
@@ -187,7 +188,8 @@ async function fetchFromMaster(
   const { repo_url: repo, branch, commit = '', master, trial } = record;
   const hosts = trial?.hosts;
   const fetch = { kind: 'fetch', ...here, repo, branch, commit, from: master, hosts } as const;
-  await step(`fetch the release from ${master}`, fetch);
+  const settings = releaseSettingsOf(assignment.app, record);
+  await step(`fetch the release from ${master}`, { ...fetch, ...(settings && { settings }) });
   const sourceArchitecture = await masterArchitecture(deps, assignment, signal);
   const result = await step(imageTransferTitle({ record, insecure: deps.insecure }), {
     kind: 'build',

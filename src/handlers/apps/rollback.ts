@@ -75,6 +75,7 @@ async function resolveRollbackSpec(
     master,
     slave: slave ?? '',
     target,
+    settings: target.record.settings ?? null,
     images: releaseImageIds(target.images).length === 0 ? null : target.images,
     data: request.codeOnly ? { from: 'volumes' } : { from: 'snapshots', choices },
     update: false,

@@ -248,6 +248,7 @@ function specFromRecord(
   return {
     identity: { name: app, project: projectOf(app), repoUrl, branch },
     commit,
+    settings: record.settings ?? null,
     master: node,
     slave: (record.slave && slave) || '',
     update: false,

@@ -27,6 +27,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     slave: spec.slave,
     declinesSlave: spec.declinesSlave,
     trial: spec.trial,
+    settings: deploy.settings,
     isTakeover: course.isTakeover,
     members,
     release,
@@ -36,7 +37,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
-  if (release.follow?.report) parseGitApiUrl(release.follow.report, spec.identity.repoUrl);
+  if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
   // A failover waits for no other node, and builds the images that its node cannot run.
   const architectureWarnings = course.isTakeover
     ? []

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { deployDirectory } from '../../../app/record.ts';
+import { gitSourceOf, releaseSettingsOf } from '../../../app/settings/settings.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
 import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
@@ -74,6 +75,12 @@ async function resolveRequest(
   const state = { records, existing, live: liveMemberNames(members) };
   const spec = await resolveSpec(state);
   const { project, repoUrl, branch } = spec.identity;
+  const settings = (spec.settings === undefined ? existing?.record.settings : spec.settings) ?? undefined;
+  const owner = existing ? existing.record.owner : tenant?.name;
+  const releaseSettings = releaseSettingsOf(app, { settings, owner });
+  const source = gitSourceOf({ repo_url: repoUrl, branch, settings });
+  // A later upload may have failed to deploy, so an uploaded app has no "newest" commit.
+  const uploaded = settings?.source?.kind === 'upload' ? settings.source.commit : '';
   // A dry run gets its own directory, because the running release may have the same request ID.
   const deployId = dryRun ? randomUUID() : requestId;
   return {
@@ -81,6 +88,7 @@ async function resolveRequest(
     operation,
     spec,
     members,
+    settings,
     old: existing?.record,
     others: records.readable.filter(({ name }) => name !== spec.identity.name),
     course: {
@@ -92,12 +100,14 @@ async function resolveRequest(
       kind: 'fetch',
       folder: deployDirectory(deps.deployRoot, app, { deploy_id: deployId, deploy_date: '' }),
       project,
-      repo: repoUrl,
-      branch,
-      commit: spec.commit,
+      ...source,
+      commit: spec.commit || uploaded,
       from: '',
       hosts: (spec.trial ?? existing?.record.trial)?.hosts,
+      ...(releaseSettings && {
+        settings: { ...releaseSettings, ...(spec.acceptDefaults && { acceptDefaults: true }) },
+      }),
     },
-    viewer: tenant && { tenant: tenant.name, members, requested: `${app} ${repoUrl}` },
+    viewer: tenant && { tenant: tenant.name, members, requested: `${app} ${source.repo}` },
   };
 }

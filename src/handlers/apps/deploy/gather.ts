@@ -2,6 +2,7 @@ import { customNames, ownedVolumes, protectedVolumes } from '../../../app/claims
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
+import { isSameSettings } from '../../../app/settings/settings.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { liveMember } from '../../operations/placement.ts';
@@ -60,7 +61,13 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
     },
     allowLocalCopy: course.isTakeover,
   });
-  return { ...deploy, masterMember, releases, owner, commit, hasRun: admittedCommits.includes(commit) };
+  // Variables can change what a compose file requests, so a commit is only admitted with its settings.
+  const hasRun =
+    admittedCommits.includes(commit) &&
+    [old, ...releases.map(({ record }) => record)].some(
+      (record) => record?.commit === commit && isSameSettings(record.settings, deploy.settings),
+    );
+  return { ...deploy, masterMember, releases, owner, commit, hasRun };
 }
 
 /** Reads and validates the fetched release on the master, including a tenant's policy. */
@@ -77,7 +84,11 @@ export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): P
     commit,
     // A commit that has already run is validated by the rules of its time. Legacy records name no
     // commit.
-    isOld: spec.target !== undefined || (old !== undefined && (old.commit ?? commit) === commit),
+    isOld:
+      spec.target !== undefined ||
+      (old !== undefined &&
+        (old.commit ?? commit) === commit &&
+        isSameSettings(old.settings, deploy.settings)),
     nodes: members.map(({ address }) => address),
     ...(old?.master === spec.master && { before: deployDirectory(deps.deployRoot, app, old) }),
     ...(checksPolicy && {

@@ -3,6 +3,7 @@ import { schedulesOf } from '../../../app/definition/schedules.ts';
 import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
+import type { AppSettings } from '../../../app/settings/settings.ts';
 import { resourceTotalsAcrossNodes } from '../../../app/tenant/resources.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
@@ -21,6 +22,7 @@ export function nextRecord(input: {
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
   trial?: AppRecord['trial'];
+  settings?: AppSettings | undefined;
   isTakeover?: boolean;
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean | undefined;
@@ -51,6 +53,7 @@ export function nextRecord(input: {
     ...automationFields(release, existing?.record),
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(trial && { trial }),
+    ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),
     balanced: resolveBalancedNodes(release.balanced, master.name, members),
     check_urls: release.checkUrls,
@@ -61,6 +64,12 @@ export function nextRecord(input: {
     commit: release.commit,
     ...(owner !== undefined && { owner, takes: release.takes ?? existing?.record.takes ?? null }),
   };
+}
+
+/** Adds the release's data paths to the settings, so that no later release treats them as code. */
+function resolvedSettings(settings: AppSettings | undefined, { summary }: Release): AppSettings | null {
+  if (settings === undefined) return null;
+  return { ...settings, paths: summary?.resolvedPaths ?? settings.paths };
 }
 
 /**

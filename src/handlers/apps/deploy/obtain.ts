@@ -52,6 +52,7 @@ export async function obtainRelease(input: ObtainReleaseInput): Promise<Obtained
       const result = fetchResult.parse(await operation.prepare(node, title, fetch));
       if (fetch.bounds && !result.isBounded && !fetch.bounds.ran.includes(result.commit))
         throw tenantPolicyUnsupportedError(node);
+      if (fetch.settings && !result.hasSettings) throw settingsUnsupportedError(node);
       return result;
     } catch (thrown) {
       const error = asCoveyError(thrown);
@@ -131,6 +132,16 @@ export function nodesInFetchOrder(
 ): string[] {
   const first = [coordinator, existing?.record.master ?? '', slave].filter((node) => live.includes(node));
   return [...new Set([...first, ...live])];
+}
+
+function settingsUnsupportedError(node: string): CoveyError {
+  return new CoveyError(
+    'refused',
+    `${node} runs an older version of covey, which cannot apply an app's settings.`,
+    {
+      hint: `Upgrade ${node}, or deploy to another node.`,
+    },
+  );
 }
 
 /** Combines the failures into one error. Nodes with the same message are listed together. */

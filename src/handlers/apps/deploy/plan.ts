@@ -2,6 +2,7 @@ import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
 import type { PastRelease } from '../../../app/releases.ts';
+import { hasSameImageInputs } from '../../../app/settings/settings.ts';
 import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import { type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
@@ -104,7 +105,9 @@ async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<De
 }
 
 /** Returns the running release's images if its commit moves or was requested explicitly. */
-function runningImages({ spec, old, live, releases, commit }: PlacedDeploy): PastRelease['images'] | null {
+function runningImages(deploy: PlacedDeploy): PastRelease['images'] | null {
+  const { spec, old, live, releases, commit, settings } = deploy;
+  if (!hasSameImageInputs(old?.settings, settings)) return null;
   if (spec.newest || commit !== old?.commit || (old.master === spec.master && spec.commit === ''))
     return null;
   const images = releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;

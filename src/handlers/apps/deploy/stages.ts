@@ -4,6 +4,7 @@ import type { PreviewSettings } from '../../../app/preview.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import type { PastRelease } from '../../../app/releases.ts';
+import type { AppSettings } from '../../../app/settings/settings.ts';
 import type { AppRecords, ExistingRecord } from '../../../cluster/records.ts';
 import type { TenantViewer } from '../../../cluster/tenant-view.ts';
 import type { Member } from '../../../consul/members.ts';
@@ -45,6 +46,10 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   newest?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
   trial?: PreviewSettings | undefined;
+  /** The release's settings, or null for none. If absent, the app keeps its current settings. */
+  settings?: AppSettings | null | undefined;
+  /** Open questions about the settings get their default answers. */
+  acceptDefaults?: boolean | undefined;
   /** The nodes that have the release's files, if no record names them. */
   ran?: ObtainReleaseInput['fetch']['ran'];
 }
@@ -54,6 +59,8 @@ export interface RequestedDeploy extends LockedAppState {
   operation: AppOperation;
   spec: ReleaseSpec;
   members: readonly Member[];
+  /** The release's settings. Undefined if the app has none. */
+  settings: AppSettings | undefined;
   /** The app's current record. Undefined for a new app. */
   old: AppRecord | undefined;
   /** The readable records of all other apps. */
@@ -72,7 +79,10 @@ export interface FetchedDeploy extends RequestedDeploy {
   /** Undefined if the app belongs to no tenant. */
   owner: AppOwner | undefined;
   commit: string;
-  /** The commit has already run for this tenant, so a policy violation is only a warning. */
+  /**
+   * The commit has already run for this tenant with the same settings, so a policy violation is
+   * only a warning.
+   */
   hasRun: boolean;
 }
 

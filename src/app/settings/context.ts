@@ -1,0 +1,25 @@
+import type { ReleaseSettings } from './settings.ts';
+
+/** What the source contains at a path that a service mounts. */
+export interface MountFacts {
+  /**
+   * The path relative to the project's directory (`./data`, `../files`), or as the compose file
+   * spells it if it is absolute or starts with `~`. It is the same on every machine.
+   */
+  path: string;
+  /** `unknown` for a path outside the source, which a node never inspects. */
+  kind: 'file' | 'directory' | 'missing' | 'unknown';
+  /** The names in a directory, sorted, and at most 200 of them. */
+  entries: readonly string[];
+}
+
+/** The input of `applySettings`, besides the model. It is the same for the CLI and for a node. */
+export interface SettingsContext extends ReleaseSettings {
+  project: string;
+  /** The absolute path of the root of the source. */
+  root: string;
+  /** The name of covey's volume driver. */
+  driver: string;
+  /** By the absolute path that the model has for the mount. */
+  mounts: ReadonlyMap<string, MountFacts>;
+}

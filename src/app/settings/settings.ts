@@ -1,0 +1,131 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+
+/** A directory that `covey up` uploaded, or a branch on a git server. */
+const sourceSchema = z.discriminatedUnion('kind', [
+  z.looseObject({ kind: z.literal('upload'), commit: z.string() }),
+  z.looseObject({ kind: z.literal('git'), repo: z.string(), branch: z.string() }),
+]);
+export type AppSource = z.output<typeof sourceSchema>;
+
+const domainSchema = z.looseObject({
+  /** In lower case. It may start with `*.`. */
+  host: z.string(),
+  /** A prefix such as `/api`, without a trailing slash. Empty for the whole host. */
+  path: z.string().default(''),
+  /** If absent, the service is inferred for each release. */
+  service: z.string().optional(),
+  /** The container's port. If absent, it is inferred for each release. */
+  port: z.int().optional(),
+});
+export type DomainSetting = z.output<typeof domainSchema>;
+
+/**
+ * - `data`: stored in a replicated volume.
+ * - `cache`: stored in a volume that is not replicated, moved or backed up.
+ * - `host`: stays a path on the node.
+ * - `release`: code or configuration, which each release replaces.
+ */
+const pathUseSchema = z.enum(['data', 'cache', 'host', 'release']);
+export type PathUse = z.output<typeof pathUseSchema>;
+
+export const pathSettingSchema = z.looseObject({
+  /**
+   * A mount's source as the compose file spells it (`./data`, `../files`, `/srv/media`, or the key
+   * of a named volume), or `SERVICE:/PATH` for an anonymous volume or an image's `VOLUME`.
+   */
+  path: z.string(),
+  use: pathUseSchema,
+});
+export type PathSetting = z.output<typeof pathSettingSchema>;
+
+/** Refers to one immutable, encrypted set of variables. It contains none of the values. */
+const variablesSchema = z.looseObject({
+  version: z.string(),
+  /**
+   * `file` is the env file that a variable came from, relative to the root of the source. It is
+   * empty for a variable that was set by name.
+   */
+  names: z.array(z.looseObject({ name: z.string(), file: z.string() })),
+});
+export type VariablesReference = z.output<typeof variablesSchema>;
+
+/**
+ * The settings of an app that `covey up` created or `covey adopt` converted. They are a field of
+ * the record, so each release and each backup has its own copy.
+ */
+export const appSettingsSchema = z.looseObject({
+  /** If absent, the source is the repository and the branch of the record. */
+  source: sourceSchema.optional(),
+  /** The project's directory, relative to the root of the source. Empty for the root. */
+  path: z.string().default(''),
+  /** The compose files, relative to the project's directory. If empty, compose finds them. */
+  files: z.array(z.string()).default([]),
+  profiles: z.array(z.string()).default([]),
+  domains: z.array(domainSchema).default([]),
+  /** Ports that the compose file publishes and that the app does not open on any node. */
+  unpublished: z.array(z.int()).default([]),
+  /** The user's choices, and every path that an earlier release stored as data. */
+  paths: z.array(pathSettingSchema).default([]),
+  /** The paths that the release's images declare with `VOLUME`. */
+  image_volumes: z.array(z.looseObject({ service: z.string(), target: z.string() })).default([]),
+  variables: variablesSchema.optional(),
+  /** True if `covey adopt` converted the app. Its volumes then keep the names that they had. */
+  adopted: z.boolean().optional(),
+});
+export type AppSettings = z.output<typeof appSettingsSchema>;
+
+/** An app's settings and what else a node needs to apply them to a release. */
+export const releaseSettingsSchema = z.object({
+  app: z.string(),
+  settings: appSettingsSchema,
+  /** The tenant who owns the app. */
+  owner: z.string().optional(),
+  /** Open questions get their default answers. The answers become part of the settings. */
+  acceptDefaults: z.boolean().optional(),
+});
+export type ReleaseSettings = z.output<typeof releaseSettingsSchema>;
+
+interface RecordFields {
+  repo_url: string;
+  branch: string;
+  owner?: string | null | undefined;
+  settings?: AppSettings | null | undefined;
+}
+
+/** Returns the settings with which a record's release is fetched, or undefined if it has none. */
+export function releaseSettingsOf(
+  app: string,
+  { settings, owner }: Pick<RecordFields, 'settings' | 'owner'>,
+): ReleaseSettings | undefined {
+  return settings ? { app, settings, ...(owner && { owner }) } : undefined;
+}
+
+/** Returns the repository and the branch that an app's code comes from. */
+export function gitSourceOf({ repo_url: repo, branch, settings }: Omit<RecordFields, 'owner'>): {
+  repo: string;
+  branch: string;
+} {
+  const source = settings?.source;
+  return source?.kind === 'git' ? { repo: source.repo, branch: source.branch } : { repo, branch };
+}
+
+type OptionalSettings = AppSettings | null | undefined;
+
+/** Whether one commit results in the same compose model with both settings. */
+export const isSameSettings = (one: OptionalSettings, other: OptionalSettings): boolean =>
+  isDeepStrictEqual(asJson(one), asJson(other));
+
+/** Whether one commit names the same images and builds with both settings. */
+export function hasSameImageInputs(one: OptionalSettings, other: OptionalSettings): boolean {
+  const inputsOf = (settings: OptionalSettings) => [
+    settings?.path ?? '',
+    settings?.files ?? [],
+    settings?.profiles ?? [],
+    settings?.variables?.version ?? '',
+  ];
+  return isDeepStrictEqual(inputsOf(one), inputsOf(other));
+}
+
+/** Removes undefined fields, which stored settings never have. */
+const asJson = (settings: OptionalSettings): unknown => JSON.parse(JSON.stringify(settings ?? null));

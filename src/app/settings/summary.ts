@@ -1,0 +1,79 @@
+import { z } from 'zod';
+import { warningDetailsSchema } from '../../lib/warning-schema.ts';
+import { pathSettingSchema } from './settings.ts';
+
+/** The key under which `applySettings` stores its summary in the model that it returns. */
+export const SUMMARY_KEY = 'x-covey-summary';
+
+/** Compose prints null for an empty list in a pinned file. */
+const listOf = <T extends z.ZodType>(item: T) =>
+  z
+    .array(item)
+    .nullish()
+    .transform((items) => items ?? []);
+
+const siteSchema = z.object({ url: z.string(), service: z.string(), port: z.int() });
+export type SummarySite = z.output<typeof siteSchema>;
+
+const portSchema = z.object({
+  service: z.string(),
+  /** The port or range on the nodes, and in the container. */
+  published: z.string(),
+  target: z.string(),
+  protocol: z.string(),
+  /** `site`: the port is not opened, because a domain leads to it. `closed`: it is not opened. */
+  reach: z.enum(['every-node', 'master', 'loopback', 'site', 'closed']),
+});
+export type SummaryPort = z.output<typeof portSchema>;
+
+const pathSchema = z.object({
+  /** The path as `PathSetting` spells it. */
+  path: z.string(),
+  /** Each mount of it, as `SERVICE:/PATH`. */
+  mounts: listOf(z.string()),
+  protection: z.enum(['replicated', 'per-node', 'cache', 'release', 'host', 'external', 'undecided']),
+  /** True if the path holds data that a deploy, a move or a failover would leave behind. */
+  unprotected: z.boolean(),
+  /** The full name of the volume that stores it. */
+  volume: z.string().optional(),
+  /** The directory that fills the volume when it is created, relative to the root of the source. */
+  seed: z.string().optional(),
+});
+export type SummaryPath = z.output<typeof pathSchema>;
+
+/** A decision that the user has to make before the app can be deployed. */
+const questionSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('upstream'),
+    /** `HOST[/PATH]`. */
+    domain: z.string(),
+    /** The most likely one comes first. */
+    candidates: listOf(z.object({ service: z.string(), port: z.int() })),
+  }),
+  z.object({ kind: z.literal('host-path'), path: z.string(), mounts: listOf(z.string()) }),
+]);
+export type SettingsQuestion = z.output<typeof questionSchema>;
+
+/** The effects of an app's settings on its compose project. */
+export const appSummarySchema = z.object({
+  services: listOf(z.object({ name: z.string(), image: z.string(), built: z.boolean() })),
+  sites: listOf(siteSchema),
+  ports: listOf(portSchema),
+  paths: listOf(pathSchema),
+  /** Values for `--domain` that the labels or variables of another proxy suggest. */
+  suggestedDomains: listOf(z.string()),
+  /** Everything that a node must provide, such as `the network front`. */
+  needs: listOf(z.string()),
+  questions: listOf(questionSchema),
+  /** Complete sentences about faults that prevent a deploy, including one for each question. */
+  problems: listOf(z.string()),
+  warnings: warningDetailsSchema,
+  /** The value of `paths` in the settings from this release on. */
+  resolvedPaths: listOf(pathSettingSchema),
+});
+export type AppSummary = z.output<typeof appSummarySchema>;
+
+/** Returns the summary in a model, or undefined if no settings were applied to it. */
+export function summaryOf(model: unknown): AppSummary | undefined {
+  return appSummarySchema.safeParse(Object(model)[SUMMARY_KEY]).data;
+}
