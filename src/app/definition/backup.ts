@@ -29,11 +29,19 @@ const command = z.strictObject({ service: z.string().optional(), command: comman
 
 /** The schema of `x-covey.backup` in the compose file. */
 export const backupExtension = z.strictObject({
-  every: z.string().superRefine(refineWith(parseBackupInterval)).nullish(),
-  keep: z.string().superRefine(refineWith(parseRetention)).nullish(),
-  exclude: z.array(z.string()).nullish(),
-  before: command.nullish(),
-  after: command.nullish(),
+  every: z
+    .string()
+    .superRefine(refineWith(parseBackupInterval))
+    .nullish()
+    .describe('The interval between backups, or "off".'),
+  keep: z
+    .string()
+    .superRefine(refineWith(parseRetention))
+    .nullish()
+    .describe('The retention pattern, such as "1d:1w:4w".'),
+  exclude: z.array(z.string()).nullish().describe('Volumes, or paths in them, to omit from backups.'),
+  before: command.nullish().describe('A command that runs before the snapshots are taken.'),
+  after: command.nullish().describe('A command that cleans up after `before`.'),
 });
 
 /** A relative path. restic treats `*`, `?` and `**` in it as wildcards. */

@@ -23,8 +23,13 @@ const COMMAND_ERROR = 'must be a shell command or a list of arguments';
 const scheduleFields = {
   schedule: z
     .string({ error: 'must be a cron expression, such as "*/15 * * * *"' })
-    .superRefine(refineWith(assertSchedule)),
-  timezone: z.string().superRefine(refineWith(assertTimezone)).default('UTC'),
+    .superRefine(refineWith(assertSchedule))
+    .describe('A cron expression with five fields, such as "*/15 * * * *".'),
+  timezone: z
+    .string()
+    .superRefine(refineWith(assertTimezone))
+    .default('UTC')
+    .describe('The IANA time zone of the schedule.'),
 };
 
 /** The schedule for image updates: `x-covey.update` in the compose file, and its stored form. */
@@ -45,8 +50,8 @@ export const cronExtension = z.record(
   z.string(),
   z.strictObject({
     ...scheduleFields,
-    service: z.string().optional(),
-    command: commandExtension,
+    service: z.string().optional().describe('The service whose container runs the command.'),
+    command: commandExtension.describe('A shell command, or a list of arguments.'),
   }),
 );
 

@@ -27,6 +27,7 @@ import {
 } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { withOwnContainers } from '../replace-upstreams.ts';
+import { parseCoveyExtension } from '../settings/extension.ts';
 import { parseBackupSettings } from './backup.ts';
 import { isPerNodeVolume, isReachedByPort, parseBalanceSpec } from './balanced.ts';
 import { parseCheckUrls } from './checks.ts';
@@ -42,11 +43,12 @@ import {
 } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
 import { parseCronJobs } from './cron.ts';
+import { parseFollowOptions } from './following.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
 import { failoverWarnings, scheduleProblems } from './schedules.ts';
 import { upstreamsOf } from './sites.ts';
 import { findStartFirstSwap, unchangedServices } from './start-first.ts';
-import { declaredAutomation, declaredBackup, declaredSharedVolumes, parseTakeover } from './takeover.ts';
+import { takeoverOf } from './takeover.ts';
 import { describeVolumeOptions } from './volume-options.ts';
 
 const CONTAINER = '$CONTAINER';
@@ -170,22 +172,23 @@ export function tryDescribeRelease(source: ReleaseSource): { release?: Release; 
   if (isOld) tolerated.push(...haproxyViolations(haproxy));
   const volumes = volumesOf(config, source);
   problems.push(...volumes.flatMap(scheduleProblems));
-  const failover = parseTakeover(config['x-covey']);
+  const { extension, problems: extensionProblems } = parseCoveyExtension(config['x-covey']);
   const host = hostNeedsOf(config, source.project, CLUSTER_NETWORK);
   const services = Object.keys(config.services);
-  const { cron, update, follow } = declaredAutomation(config['x-covey']);
-  const commands = parseCronJobs(cron, services);
+  const { takeover, update } = extension;
+  const follow = parseFollowOptions(extension.follow);
+  const commands = parseCronJobs(extension.cron ?? {}, services);
   const { backup, problems: backupProblems } = parseBackupSettings(
-    declaredBackup(config['x-covey']),
+    extension.backup ?? undefined,
     services,
     volumes,
   );
-  problems.push(...failover.problems, ...commands.problems, ...backupProblems, ...portProblems(host.ports));
+  problems.push(...extensionProblems, ...commands.problems, ...backupProblems, ...portProblems(host.ports));
   if (problems.length > 0) return { problems };
   const ports = new Map([...haproxies].map(([name, { part }]) => [name, part]));
   const balancing = parseBalanceSpec(config, { project: source.project, sites, ports, volumes });
   const { folder, before, files = new Set() } = source;
-  const shared = declaredSharedVolumes(config['x-covey']);
+  const shared = extension.shared ?? [];
   const outsideOptions = { volumes, shared, folder, files, common: CLUSTER_NETWORK };
   const { outside, problems: sharingProblems } = findOutsideResources(config, outsideOptions);
   const startFirst = findStartFirstSwap(config, { folder, now: source.config, before });
@@ -208,7 +211,7 @@ export function tryDescribeRelease(source: ReleaseSource): { release?: Release; 
     hasPostMigrateScript: source.hasPostMigrateScript ?? false,
     checkUrls: [...new Set(checkUrls)],
     serviceJson: source.serviceJson ?? '',
-    ...(failover.takeover && { takeover: failover.takeover }),
+    ...(takeover && { takeover: takeoverOf(takeover) }),
     ...(commands.cron.length > 0 && { cron: commands.cron }),
     ...(update && { update }),
     ...(follow && { follow }),

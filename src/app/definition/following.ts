@@ -10,10 +10,14 @@ export const followExtension = z.preprocess(
   z
     .strictObject(
       {
-        'not-between': z.string().optional(),
-        zone: z.string().optional(),
+        'not-between': z.string().optional().describe('Hours without deploys, such as "08:00-18:00".'),
+        zone: z.string().optional().describe('The IANA time zone of `not-between`.'),
         report: z.string().optional(),
-        try: z.string().superRefine(refineWith(parsePreviewLifetimeChange)).optional(),
+        try: z
+          .string()
+          .superRefine(refineWith(parsePreviewLifetimeChange))
+          .optional()
+          .describe('The lifetime of the previews of merge requests.'),
       },
       {
         error:
