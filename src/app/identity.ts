@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { CoveyError } from '../lib/errors.ts';
+import { assertNewAppName } from './settings/name.ts';
 
 /** The identity of an app: its repository URL and branch, and the names derived from them. */
 export interface Identity {
@@ -64,15 +65,24 @@ export interface ExistingApp {
 
 /**
  * Returns the identity for a repository and branch. An app that has a record retains its name, even
- * if the current naming rule would give it another.
- * @throws CoveyError `conflict` if another app has the same name or compose project
+ * if the current naming rule would give it another. The address of `namedAppSource` resolves to the
+ * app of that name, with the app's own repository and branch.
+ * @throws CoveyError `conflict` if another app has the same name or compose project, `invalid` if
+ * a new app cannot have the name in such an address
  */
 export function findIdentity(repo: string, branch: string, existing: readonly ExistingApp[]): Identity {
   const derived = identify(repo, branch);
+  const isNamed = nameInAddress(derived.repoUrl) !== undefined;
+  if (isNamed && derived.branch === NAMED_APP_BRANCH) return findNamedIdentity(derived, existing);
   const same = existing.find(
     (app) => normaliseRepo(app.repoUrl) === derived.repoUrl && app.branch === derived.branch,
   );
   if (same) return createIdentity(derived.repoUrl, derived.branch, same.name);
+  // Another branch of a named app is a preview of it.
+  if (isNamed && !existing.some((app) => app.repoUrl === derived.repoUrl))
+    throw new CoveyError('not-found', `There is no app with the address ${derived.repoUrl}.`, {
+      hint: 'Run `covey apps` to list the apps, or create one with `covey up`.',
+    });
   for (const app of existing) {
     if (app.name === derived.name) {
       if (sameApp(app, derived)) continue;
@@ -93,6 +103,20 @@ export function findIdentity(repo: string, branch: string, existing: readonly Ex
     }
   }
   return derived;
+}
+
+function findNamedIdentity(derived: Identity, existing: readonly ExistingApp[]): Identity {
+  const { name, project } = derived;
+  const same = existing.find((app) => app.name === name);
+  if (same) return createIdentity(normaliseRepo(same.repoUrl), same.branch, name);
+  assertNewAppName(name);
+  const rival = existing.find((app) => projectOf(app.name) === project);
+  if (rival === undefined) return derived;
+  throw new CoveyError(
+    'conflict',
+    `The app name ${name} is too similar to ${rival.name}: both would use the compose project ${project}.`,
+    { hint: 'With `--name`, choose a name that differs in its letters or digits, not only in hyphens.' },
+  );
 }
 
 export function projectOf(name: string): string {

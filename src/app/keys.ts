@@ -19,6 +19,9 @@ export const JOURNAL_PREFIX = 'covey/journal/';
 /** The cluster's root CA for internal certificates. Its private key is not in Consul. */
 export const INTERNAL_ROOT_KEY = 'covey/internal-root';
 
+/** The base domain, as plain text. A new app without a domain gets `NAME.BASE`. */
+export const BASE_DOMAIN_KEY = 'covey/base-domain';
+
 /** The peers' current and renewed certificates. A peer validates a renewed one before using it. */
 export const CERTIFICATE_PREFIX = 'covey/certificates/';
 
