@@ -36,6 +36,8 @@ export const pathSettingSchema = z.looseObject({
    */
   path: z.string(),
   use: pathUseSchema,
+  /** True if the user has not chosen the use, but an earlier release stored the path as data. */
+  inferred: z.boolean().optional(),
 });
 export type PathSetting = z.output<typeof pathSettingSchema>;
 
@@ -67,11 +69,19 @@ export const appSettingsSchema = z.looseObject({
   unpublished: z.array(z.int()).default([]),
   /** The user's choices, and every path that an earlier release stored as data. */
   paths: z.array(pathSettingSchema).default([]),
-  /** The paths that the release's images declare with `VOLUME`. */
+  /**
+   * The paths that an image declares with `VOLUME`, and that the compose file does not mount. A path
+   * stays listed if a later image no longer declares it, because its volume still has the data.
+   */
   image_volumes: z.array(z.looseObject({ service: z.string(), target: z.string() })).default([]),
   variables: variablesSchema.optional(),
   /** True if `covey adopt` converted the app. Its volumes then keep the names that they had. */
   adopted: z.boolean().optional(),
+  /**
+   * True after a rollback to a release from before `covey adopt`. The data stays in its volumes, and
+   * everything else is as in an app without settings.
+   */
+  data_only: z.boolean().optional(),
 });
 export type AppSettings = z.output<typeof appSettingsSchema>;
 

@@ -1,0 +1,129 @@
+import { posix } from 'node:path';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectService } from '../model.ts';
+import type { SummaryPath } from '../summary.ts';
+import { type BindUse, decideBindUse } from './bind-use.ts';
+import { type BoundPath, findBoundPaths, isActiveService } from './bound-paths.ts';
+import { isSingleFile, isSystemPath, isTimeZoneFile } from './classify.ts';
+import {
+  addGeneratedVolume,
+  type DataDraft,
+  isWrittenBy,
+  mountNamesOf,
+  mountTargetOf,
+  mountVolume,
+  protectionOfUse,
+  type ServiceMount,
+} from './draft.ts';
+import { isHostPath, subpathOf, toModelText } from './mount-paths.ts';
+
+type DecidedPath = BoundPath & BindUse;
+
+const volumeUseOf = ({ use }: BindUse) => (use === 'data' || use === 'cache' ? use : undefined);
+
+/** Replaces the bind mounts that have data by volumes, and reports on the others. */
+export function protectBindMounts(draft: DataDraft): void {
+  const decided: DecidedPath[] = [];
+  for (const bound of findBoundPaths(draft)) {
+    if (draft.context.owner && isTimeZoneFile(bound.path)) {
+      // A tenant may mount nothing of the node, and the app works without the node's time zone.
+      for (const { service, mount } of bound.mounts)
+        service.volumes = service.volumes?.filter((each) => each !== mount);
+      continue;
+    }
+    const parent = parentsOf(bound, decided).findLast(({ isActive }) => isActive || !bound.isActive);
+    decided.push({ ...bound, ...decideBindUse(draft, bound, parent && volumeUseOf(parent)) });
+  }
+  for (const each of decided) {
+    const use = volumeUseOf(each);
+    const parents = parentsOf(each, decided);
+    draft.paths.push(use ? storeInVolume(draft, each, use, parents) : keepBindMount(draft, each, parents));
+  }
+}
+
+/** Returns the mounted directories that contain a path, the outermost first. */
+const parentsOf = ({ path }: BoundPath, all: readonly DecidedPath[]) =>
+  all.filter((each) => subpathOf(each.path, path) !== undefined && !isSystemPath(each.path));
+
+function storeInVolume(
+  draft: DataDraft,
+  bound: DecidedPath,
+  use: 'data' | 'cache',
+  parents: readonly DecidedPath[],
+): SummaryPath {
+  const { path, inSource } = bound;
+  const { key, full } = addGeneratedVolume(draft, path, use);
+  const seed = use === 'data' ? inSource : undefined;
+  const mounts = [...bound.mounts, ...parents.flatMap((parent) => addNestedMounts(draft, bound, parent))];
+  for (const { service, mount } of mounts) {
+    mountVolume(mount, key);
+    // Docker would give an empty volume the owner that the directory has in the image.
+    if (seed !== undefined && numericUserOf(service)) mount.volume = { nocopy: true };
+  }
+  if (use === 'data') draft.choices.remember(path);
+  return {
+    path,
+    mounts: mountNamesOf(mounts),
+    protection: protectionOfUse(use),
+    unprotected: false,
+    volume: full,
+    ...(seed !== undefined && { seed }),
+  };
+}
+
+/** Returns the IDs in a service's `user`, or undefined if it has none or is a name. */
+export function numericUserOf({ user }: ProjectService): { uid: number; gid: number } | undefined {
+  const [, uid, gid = '0'] = /^(\d{1,9})(?::(\d{1,9}))?(?::|$)/.exec(`${user}`) ?? [];
+  return uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) };
+}
+
+/**
+ * Mounts a directory wherever its parent is mounted, so that all services see the same files. Docker
+ * 20.10 cannot mount a part of a volume, so the inner directory needs a volume of its own.
+ */
+function addNestedMounts(draft: DataDraft, child: BoundPath, parent: BoundPath): ServiceMount[] {
+  return parent.mounts.flatMap(({ name, service, mount: outer, target: outerTarget }) => {
+    if (!child.isActive && isActiveService(draft, service)) return [];
+    const target = posix.join(outerTarget, subpathOf(parent.path, child.path) ?? '');
+    const isHidden = (service.volumes ?? [])
+      .map(mountTargetOf)
+      .some((other) => other === target || (subpathOf(outerTarget, other) && subpathOf(other, target)));
+    // The mount in between is either a closer parent, which gets its own nested mount, or hides it.
+    if (isHidden) return [];
+    const mount = { target: toModelText(target), ...(outer.read_only && { read_only: true }) };
+    service.volumes = [...(service.volumes ?? []), mount];
+    return [{ name, service, mount, target }];
+  });
+}
+
+function keepBindMount(draft: DataDraft, bound: DecidedPath, parents: readonly DecidedPath[]): SummaryPath {
+  const { path, mounts, use, unprotected, inSource } = bound;
+  if (inSource === undefined && use !== 'undecided') draft.needs.add(`the path ${path}`);
+  if (inSource !== undefined && bound.kind === 'missing')
+    draft.warnings.push(
+      createWarning('path-missing', {
+        subject: path,
+        message: `${path} is mounted at ${mountNamesOf(mounts).join(', ')}, but the source does not contain it. Docker mounts an empty directory instead.`,
+        fix: 'Add the file to the source, or remove the mount.',
+      }),
+    );
+  if (inSource === undefined && !isHostPath(path) && (isSingleFile(bound) || !isWrittenBy(mounts)))
+    draft.warnings.push(
+      createWarning('path-missing', {
+        subject: path,
+        message: `${path} is outside the source, so it is not sent to the node.`,
+        fix: "Move it into the project's directory, or deploy a directory that contains both and select the project with `--path`.",
+      }),
+    );
+  const parent = parents.findLast(({ use: parentUse }) => parentUse === 'data');
+  if (parent)
+    draft.warnings.push(
+      createWarning('release-directory-writable', {
+        subject: path,
+        message: `${path} is mounted on its own, so it is not the copy in the volume of ${parent.path}. Changes to one do not appear in the other.`,
+        fix: `If the app changes it, mount only ${parent.path}.`,
+      }),
+    );
+  const protection = use === 'data' || use === 'cache' ? protectionOfUse(use) : use;
+  return { path, mounts: mountNamesOf(mounts), protection, unprotected };
+}

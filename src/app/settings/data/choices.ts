@@ -1,0 +1,69 @@
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { PathSetting, PathUse } from '../settings.ts';
+import { normalizeMountPath, parseServiceMount, serviceMountName } from './mount-paths.ts';
+
+/** The uses that the settings and `x-covey` give to paths. It records which of them are applied. */
+export interface PathChoices {
+  /** Returns the setting for a path in its canonical spelling, and marks it as applied. */
+  take(path: string): PathSetting | undefined;
+  /** Returns the paths that are set to be data, without marking them. */
+  dataPaths(): string[];
+  /** Keeps a path as data in later releases. `use` is an answer that is stored as the user's. */
+  remember(path: string, use?: PathUse): void;
+  /** Returns the value of `paths` for the settings of this release. */
+  resolved(): PathSetting[];
+  unusedWarnings(): Problem[];
+}
+
+/**
+ * A stored choice takes precedence over `x-covey`, and that over a use that was only inferred.
+ * @param volumeKeys the named volumes. `data` refers to `./data` unless it is one of them.
+ */
+export function createPathChoices(
+  settings: readonly PathSetting[],
+  declared: readonly PathSetting[],
+  volumeKeys: readonly string[],
+): PathChoices {
+  const canonical = ({ path, ...rest }: PathSetting): PathSetting => {
+    const mount = parseServiceMount(path);
+    if (mount) return { path: serviceMountName(mount.service, mount.target), ...rest };
+    return { path: volumeKeys.includes(path) ? path : normalizeMountPath(path), ...rest };
+  };
+  // A copy of a declared setting is not stored, or it would override a later edit of `x-covey`.
+  const isDeclared = ({ path, use }: PathSetting) =>
+    declared.some((each) => each.path === path && each.use === use);
+  const inferred = settings.filter((each) => each.inferred);
+  const chosen = settings.filter((each) => !each.inferred && !isDeclared(each));
+  const byPath = (all: readonly PathSetting[]) => new Map(all.map((each) => [canonical(each).path, each]));
+  const effective = byPath([...inferred, ...declared, ...chosen]);
+  const stored = byPath([...inferred, ...chosen]);
+  const applied = new Set<string>();
+
+  return {
+    take(path) {
+      applied.add(path);
+      return effective.get(path);
+    },
+    dataPaths: () => [...effective].flatMap(([path, { use }]) => (use === 'data' ? [path] : [])),
+    remember(path, use) {
+      if (!stored.has(path)) stored.set(path, use ? { path, use } : { path, use: 'data', inferred: true });
+    },
+    resolved: () =>
+      [...stored]
+        .filter(([path, { use }]) => (effective.get(path)?.use ?? use) === use)
+        // An unused choice keeps its spelling, because it may be meant for a volume that is added later.
+        .map(([path, setting]) => (applied.has(path) ? { ...setting, path } : setting))
+        .sort((one, other) => (one.path < other.path ? -1 : 1)),
+    unusedWarnings: () =>
+      [...effective]
+        .filter(([path, setting]) => !applied.has(path) && !setting.inferred)
+        .map(([, { path, use }]) =>
+          createWarning('setting-unused', {
+            subject: path,
+            message: `${path} is set to \`${use}\`, but no service mounts it, so the setting has no effect.`,
+            fix: 'Name a path as the compose file spells it, a named volume, or SERVICE:/PATH for an anonymous volume.',
+          }),
+        ),
+  };
+}
