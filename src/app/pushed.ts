@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { nameInAddress, normaliseRepo } from './identity.ts';
+import { identify, nameInAddress, normaliseRepo } from './identity.ts';
 import { PUSHED_PREFIX, parseKeyValue } from './keys.ts';
 import type { AppRecord } from './record.ts';
 
@@ -13,6 +13,20 @@ const ADDRESS = /^covey:[a-z0-9][a-z0-9._-]{0,99}$/;
 export const isPushedRepo = (repo: string): boolean =>
   ADDRESS.test(normaliseRepo(repo)) || nameInAddress(repo) !== undefined;
 
+/** An app that `covey push` created may be adopted. Its uploads must not replace its branch. */
+const UPLOAD_SUFFIX = '+upload';
+
+/** Returns the name under which the commits of an app are stored, in Consul and on the nodes. */
+export const pushedNameOf = (app: string, repo: string): string =>
+  nameInAddress(repo) !== undefined && app.includes('.') ? `${app}${UPLOAD_SUFFIX}` : app;
+
+/** As `pushedNameOf`, for a repository and a branch. */
+export const pushedNameOfSource = (repo: string, branch: string): string =>
+  pushedNameOf(identify(repo, branch).name, repo);
+
+export const appOfPushedName = (name: string): string =>
+  name.endsWith(UPLOAD_SUFFIX) ? name.slice(0, -UPLOAD_SUFFIX.length) : name;
+
 /** The value of `covey/pushed/APP`: a branch that was pushed to the cluster. */
 const schema = z.object({
   /** The head of the branch. This value is authoritative, regardless of a node's copy. */
@@ -24,6 +38,8 @@ const schema = z.object({
   nodes: z.array(z.string()),
   /** The nodes that should have the commit until the app exists. */
   wanted: z.array(z.string()),
+  /** Set for an upload. `running` is the upload that the app ran when this one arrived. */
+  upload: z.object({ running: z.string().optional() }).optional(),
 });
 
 export type PushedBranch = z.output<typeof schema>;

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import { releasePrefixOf } from '../lib/release-names.ts';
 import { backupSchema } from './definition/backup.ts';
 import { balancedSchema } from './definition/balanced.ts';
 import { cronSchema, updateSchema } from './definition/cron.ts';
@@ -151,7 +152,8 @@ export function deployDirectory(
   name: string,
   record: Pick<AppRecord, 'deploy_id' | 'deploy_date'>,
 ): string {
-  return record.deploy_id ? `${root}/${name}-${record.deploy_id}` : `${root}/${name}@${record.deploy_date}`;
+  const prefix = `${root}/${releasePrefixOf(name)}`;
+  return record.deploy_id ? `${prefix}-${record.deploy_id}` : `${prefix}@${record.deploy_date}`;
 }
 
 /**

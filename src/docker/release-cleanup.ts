@@ -80,7 +80,7 @@ async function cleanUpRelease(
     const git = path.join(dir, '.git');
     await (isPast ? archiveGitDir(root, git) : removeDirAtomically(root, git));
   }
-  if (await containsFiles(dir)) return { place: await moveToWritten(root, dir) };
+  if (await containsFiles(Buffer.from(dir))) return { place: await moveToWritten(root, dir) };
   await removeReleaseDir(root, dir);
   return undefined;
 }
@@ -125,10 +125,12 @@ async function moveToWritten(root: string, dir: string): Promise<string> {
 }
 
 /** Whether the tree contains anything other than directories, sockets and FIFOs. */
-async function containsFiles(dir: string): Promise<boolean> {
-  for (const entry of await readdir(dir, { withFileTypes: true })) {
+async function containsFiles(dir: Buffer): Promise<boolean> {
+  // Names are read as bytes, because they need not be UTF-8.
+  for (const entry of await readdir(dir, { withFileTypes: true, encoding: 'buffer' })) {
     if (entry.isSocket() || entry.isFIFO()) continue;
-    if (!entry.isDirectory() || (await containsFiles(path.join(dir, entry.name)))) return true;
+    const below = Buffer.concat([dir, Buffer.from('/'), entry.name]);
+    if (!entry.isDirectory() || (await containsFiles(below))) return true;
   }
   return false;
 }

@@ -8,8 +8,8 @@ import { gitConfigEnv } from '../lib/git-config.ts';
 import { matchesLfsPointer } from './lfs.ts';
 import { runLocalGit } from './local.ts';
 
-/** Compares raw bytes: a commit may contain files that its own attributes would convert. */
-const RAW_ATTRIBUTES = '* -text -ident -filter -working-tree-encoding\n';
+/** Disables all conversions: a commit may contain files that its own attributes would convert. */
+export const RAW_ATTRIBUTES = '* -text -ident -filter -working-tree-encoding\n';
 
 /** Removing files one at a time takes several times as long. */
 const REMOVE_BATCH_SIZE = 500;
@@ -17,7 +17,14 @@ const REMOVE_BATCH_SIZE = 500;
 /** The comparison reads all files, which may be many gigabytes. */
 const COMPARE_TIMEOUT_MS = 30 * 60_000;
 
-type CallGit = (args: readonly string[], options?: Pick<CommandOptions, 'input'>) => Promise<CommandResult>;
+type CallGit = (
+  args: readonly string[],
+  options?: Pick<CommandOptions, 'input' | 'encoding'>,
+) => Promise<CommandResult>;
+
+/** A file's name need not be UTF-8, so listed paths have one character for each byte. */
+const asBytes = (file: string): string => Buffer.from(file).toString('latin1');
+const onDisk = (listed: string): Buffer => Buffer.from(listed, 'latin1');
 
 interface Checkout {
   files: string;
@@ -53,16 +60,17 @@ export async function removeCommittedFiles(
     await Promise.all(found.slice(from, from + REMOVE_BATCH_SIZE).map(remove));
   const dirs = new Set<string>();
   for (const file of found) {
-    for (let at = path.dirname(file); at !== dir; at = path.dirname(at)) dirs.add(at);
+    for (let at = path.dirname(file); at !== asBytes(dir); at = path.dirname(at)) dirs.add(at);
   }
-  for (const each of [...dirs].sort().reverse()) await removeIfEmpty(each);
+  for (const each of [...dirs].sort().reverse()) await removeIfEmpty(onDisk(each));
   return true;
 }
 
 /** A trailing slash marks a directory that is removed with its contents. */
-const remove = (file: string) => (file.endsWith('/') ? rm(file, { recursive: true }) : unlink(file));
+const remove = (file: string) =>
+  file.endsWith('/') ? rm(onDisk(file), { recursive: true }) : unlink(onDisk(file));
 
-/** Returns the full paths that can be recreated, or undefined if there are local commits. */
+/** Returns the full paths that can be recreated, as bytes. Undefined if there are local commits. */
 async function findRecreatable(
   checkout: Checkout,
   { writable, rewritten }: Writers,
@@ -72,7 +80,7 @@ async function findRecreatable(
   if (!(await isDirectory(gitDir)) || (await hasLocalCommits(checkout, signal))) return undefined;
   const { same, ignored, submodules } = await withCommit(checkout, signal, async (git, commit) => {
     const listed = async (...args: string[]) =>
-      (await git(args)).stdout.split('\0').filter((each) => each !== '');
+      (await git(args, { encoding: 'latin1' })).stdout.split('\0').filter((each) => each !== '');
     const entries = (await listed('ls-files', '--stage', '-z')).flatMap((entry) => {
       const [, mode, name] = /^(\d+) \S+ \d\t(.+)$/s.exec(entry) ?? [];
       return name === undefined ? [] : [{ name, isModule: mode === '160000' }];
@@ -87,10 +95,10 @@ async function findRecreatable(
     );
     const inLfs = new Set(await listed('ls-files', '-z', '--', ':(attr:filter=lfs)'));
     for (const name of modified) {
-      const file = path.join(files, name);
+      const file = path.join(files, onDisk(name).toString());
       const committed = async () => {
         const args = ['cat-file', '--batch', '--follow-symlinks'];
-        const { stdout } = await git(args, { input: `${commit}:${name}\n` });
+        const { stdout } = await git(args, { input: onDisk(`${commit}:${name}\n`) });
         return stdout.slice(stdout.indexOf('\n') + 1);
       };
       if (inLfs.has(name) && (await matchesLfsPointer(file, await committed()))) changed.delete(name);
@@ -105,17 +113,19 @@ async function findRecreatable(
     };
   });
   const overlapsWritable = (file: string) =>
-    writable?.some((each) => `${each}/`.startsWith(file) || file.startsWith(`${each}/`) || file === each);
+    writable
+      ?.map(asBytes)
+      .some((each) => `${each}/`.startsWith(file) || file.startsWith(`${each}/`) || file === each);
   const found = [
-    ...same.map(({ name }) => path.join(files, name)),
-    ...ignored.map((name) => path.join(files, name)).filter((file) => !overlapsWritable(file)),
+    ...same.map(({ name }) => path.join(asBytes(files), name)),
+    ...ignored.map((name) => path.join(asBytes(files), name)).filter((file) => !overlapsWritable(file)),
   ];
   for (const { name } of submodules) {
-    const submodule = await findSubmodule(checkout, name);
+    const submodule = await findSubmodule(checkout, onDisk(name).toString());
     if (submodule === undefined) continue; // Its files are kept.
     const below = await findRecreatable(submodule, { writable }, signal);
     if (below === undefined) return undefined;
-    found.push(...below, path.join(submodule.files, '.git'));
+    found.push(...below, asBytes(path.join(submodule.files, '.git')));
   }
   return found;
 }
@@ -204,7 +214,7 @@ async function isDirectory(target: string): Promise<boolean> {
   return (await lstat(target).catch(ignoreMissing))?.isDirectory() ?? false;
 }
 
-async function removeIfEmpty(dir: string): Promise<void> {
+async function removeIfEmpty(dir: Buffer): Promise<void> {
   await rmdir(dir).catch((thrown) => {
     if (!hasCode(thrown, 'ENOTEMPTY') && !hasCode(thrown, 'ENOENT')) throw thrown;
   });

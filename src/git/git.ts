@@ -2,6 +2,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { simpleGit } from 'simple-git';
+import { nameInAddress } from '../app/identity.ts';
 import { baseEnvironment } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { pathExists, readIfExists } from '../lib/files.ts';
@@ -74,6 +75,7 @@ export function createGit(settings: GitSettings = {}): Git {
   async function resolve(repo: string, branch: string, { signal }: GitOptions = {}): Promise<string> {
     assertRepo(repo, { allowFile });
     assertBranch(branch);
+    assertNotUploadAddress(repo);
     // Use full ref names, so that `refs/remotes/x/refs/heads/master` does not match.
     const [head, tag, peeled] = [`refs/heads/${branch}`, `refs/tags/${branch}`, `refs/tags/${branch}^{}`];
     const args = ['ls-remote', '--', repo, head, tag, peeled];
@@ -101,6 +103,7 @@ export function createGit(settings: GitSettings = {}): Git {
       }
       if (options.allows?.(repo) === false) throw repositoryDeniedError(`the repository ${redactUrl(repo)}`);
       const copy = await options.copy?.();
+      if (copy === undefined) assertNotUploadAddress(repo);
       const source = { repo, branch, commit, ...(copy !== undefined && { copy }) };
       const fetchOptions = { ...options, timeoutMs: checkoutTimeoutMs };
       await createReleaseDir(dir, (staging) => fetchTree(git, source, staging, fetchOptions));
@@ -112,6 +115,14 @@ export function createGit(settings: GitSettings = {}): Git {
       await fetchTree(localOnlyGit, source, dir, { ...options, timeoutMs: checkoutTimeoutMs });
     },
   };
+}
+
+/** The uploads of an app are read from this node's copy, so git never connects to their address. */
+function assertNotUploadAddress(repo: string): void {
+  if (nameInAddress(repo) === undefined) return;
+  throw new CoveyError('invalid', `${repo} is not a git repository.`, {
+    hint: 'Deploy the app with `covey up`.',
+  });
 }
 
 async function commitOf(dir: string): Promise<string> {

@@ -19,14 +19,21 @@ export const MAX_PUSHED_BYTES = 1_000_000_000;
 /** The name prefix of the directories that contain packs until they are validated. */
 const INCOMING_PREFIX = 'incoming-';
 
+/** The ref that retains the upload that an app runs, after a later upload has replaced it. */
+const RETAINED_REF = 'refs/heads/retained';
+
 /** The timeout is long because git checks every received object. */
 const GIT_TIMEOUT_MS = 10 * 60_000;
 
 /** The update of a pushed branch. */
-interface BranchUpdate {
+export interface BranchUpdate {
   commit: string;
   /** The previous commit, which must be an ancestor. If undefined, the history may be replaced. */
   after?: string | undefined;
+  /**
+   * Set for an upload. `running` is an earlier upload that stays in the repository if it is there.
+   */
+  upload?: { running?: string | undefined } | undefined;
 }
 
 /** This node's repositories of pushed branches. Changes to one app's must not run concurrently. */
@@ -37,6 +44,8 @@ export interface PushedRepositories {
   has(app: string, commit: string, signal: AbortSignal): Promise<boolean>;
   /** Returns the latest commit, or undefined if there is none. */
   latestCommit(app: string, signal: AbortSignal): Promise<string | undefined>;
+  /** Returns the IDs of all objects that a pack for this repository may omit. */
+  listObjects(app: string, signal: AbortSignal): Promise<string[]>;
   /**
    * Adds a git pack that completes the commit. The pack is not read if the commit already exists.
    * After an error, the repository is unchanged.
@@ -121,7 +130,9 @@ export function createPushedRepositories(
 
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
     assertCommit(commit);
-    return (await pathExists(pathOf(app))) && (await isAncestor(app, [commit, 'HEAD'], { signal }));
+    if (!(await pathExists(pathOf(app)))) return false;
+    if (await isAncestor(app, [commit, 'HEAD'], { signal })) return true;
+    return await isAncestor(app, [commit, RETAINED_REF], { signal });
   }
 
   async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
@@ -135,11 +146,15 @@ export function createPushedRepositories(
     return stdout || undefined;
   }
 
-  async function* limitSize(app: string, pack: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async function* limitSize(
+    app: string,
+    pack: AsyncIterable<Uint8Array>,
+    limit: number,
+  ): AsyncGenerator<Uint8Array> {
     let size = await sizeOf(path.join(pathOf(app), 'objects', 'pack'));
     for await (const chunk of pack) {
       size += chunk.length;
-      if (size > maxBytes) throw tooLarge(maxBytes);
+      if (size > limit) throw tooLarge(limit);
       yield chunk;
     }
   }
@@ -148,7 +163,12 @@ export function createPushedRepositories(
     pathOf,
     has,
     latestCommit,
-    receivePack: async (app, pack, { commit, after }, signal) => {
+    listObjects: async (app, signal) => {
+      if ((await latestCommit(app, signal)) === undefined) return [];
+      const { stdout } = await git(app, ['rev-list', '--objects', '--no-object-names', '--all'], { signal });
+      return stdout.split('\n');
+    },
+    receivePack: async (app, pack, { commit, after, upload }, signal) => {
       const dir = pathOf(app);
       if (await has(app, commit, signal)) {
         if (after !== undefined && !(await isAncestor(app, [after, commit], { signal })))
@@ -178,7 +198,9 @@ export function createPushedRepositories(
           env: { ...ISOLATED_ENV, ...env },
           isSelfDelimiting: true,
         };
-        await feedCommand('git', ['index-pack', '--stdin', '--fix-thin'], limitSize(app, pack), feedOptions);
+        // The running upload, the latest one and the new one are all stored for a moment.
+        const limited = limitSize(app, pack, upload ? 2 * maxBytes : maxBytes);
+        await feedCommand('git', ['index-pack', '--stdin', '--fix-thin'], limited, feedOptions);
         const listObjects = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];
         const { exitCode, stderr } = await git(app, listObjects, { signal, env, accept: [0, 1, 128] });
         if (exitCode !== 0)
@@ -195,7 +217,14 @@ export function createPushedRepositories(
       } finally {
         await rm(incoming, { recursive: true, force: true });
       }
-      await localGit(app, 'git update-ref', (git) => git.raw(['update-ref', 'HEAD', commit]), { signal });
+      const updateRef = (...args: string[]) =>
+        localGit(app, 'git update-ref', (git) => git.raw(['update-ref', ...args]), { signal });
+      if (upload) {
+        const { running } = upload;
+        const isRetained = running !== undefined && (await has(app, running, signal));
+        await (isRetained ? updateRef(RETAINED_REF, running) : updateRef('-d', RETAINED_REF));
+      }
+      await updateRef('HEAD', commit);
       const isReplaced = previous !== undefined && !(await isAncestor(app, [previous, commit], { signal }));
       // After a forced push, unreachable objects would count toward the size limit forever.
       await git(app, ['gc', '--quiet', ...(isReplaced ? [] : ['--auto'])], { signal });
@@ -223,7 +252,8 @@ const packOf = (
     {
       ...options,
       label: 'git pack-objects',
-      input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
+      // Git omits the files of `base` only if it is an ancestor, which an upload never is.
+      input: `${commit}\n${base === '' ? '' : `^${base}\n^${base}^{tree}\n`}`,
     },
   );
 

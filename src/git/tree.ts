@@ -1,6 +1,7 @@
-import { chmod, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { isUploadCommit } from '../app/settings/upload-commit.ts';
 import type { CommandOptions } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { pathExists } from '../lib/files.ts';
@@ -11,8 +12,10 @@ import {
   type RepositoryCallOptions,
   unreadableRepositoryError,
 } from './call.ts';
+import { RAW_ATTRIBUTES } from './committed-files.ts';
 import { fetchLfs, LFS_DISABLED_CONFIG, moveLfsObjects } from './lfs.ts';
 import { redactUrl } from './names.ts';
+import { applyUploadManifest } from './upload-files.ts';
 
 interface Source {
   url: string;
@@ -69,7 +72,8 @@ export async function fetchTree(
   const call = (args: readonly string[], options: RepositoryCallOptions) =>
     git(args, { ...options, ...limits });
 
-  async function fetchRepository(source: Source, subpath: string): Promise<void> {
+  /** Returns whether the repository declares submodules. */
+  async function fetchRepository(source: Source, subpath: string): Promise<boolean> {
     const { url, commit, branch = 'master', copy } = source;
     const workTree = path.join(dir, subpath);
     const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
@@ -115,11 +119,16 @@ export async function fetchTree(
     // Check out from the release's own objects, because they are not compressed.
     const checkoutGit = inScratch(path.join(gitDir, 'objects'));
     await checkoutGit(['update-ref', '--no-deref', 'HEAD', commit]);
+    if (subpath === '' && isUploadCommit((await checkoutGit(['cat-file', 'commit', commit])).stdout)) {
+      await checkOutUpload(checkoutGit, commit, { scratch, workTree });
+      return false;
+    }
     await checkoutGit(['read-tree', '-u', '--reset', commit]);
     if (allows) await assertLfsAllowed(checkoutGit, commit, allows);
     await fetchLfs((args, config = {}) => checkoutGit(args, { config }), workTree, source.name);
     await moveLfsObjects(scratch, gitDir);
-    if (await pathExists(path.join(workTree, '.gitmodules'))) {
+    const hasSubmodules = await pathExists(path.join(workTree, '.gitmodules'));
+    if (hasSubmodules) {
       const submodules = await submodulesOf(checkoutGit, source);
       const relative = submodules.find((each) => copy !== undefined && each.url.startsWith('covey:'));
       if (relative)
@@ -128,6 +137,15 @@ export async function fetchTree(
           `The submodule ${relative.place} has a relative URL, which cannot be resolved for a pushed app.`,
           {
             hint: 'Use an absolute URL in .gitmodules, or commit the files of the submodule to the repository.',
+          },
+        );
+      const inCluster = submodules.find((each) => each.url.startsWith('covey://'));
+      if (inCluster)
+        throw new CoveyError(
+          'invalid',
+          `Cannot fetch ${inCluster.name}: that address is not a git repository.`,
+          {
+            hint: 'Use the URL of a git server in .gitmodules.',
           },
         );
       if (allows) {
@@ -143,14 +161,30 @@ export async function fetchTree(
       await releaseGit(['config', 'submodule.active', '.']);
     }
     await rm(scratch, { recursive: true });
+    return hasSubmodules;
   }
 
   const name = `the repository ${redactUrl(repo)}`;
-  await fetchRepository({ ...from, url: repo, name }, '');
+  const hasSubmodules = await fetchRepository({ ...from, url: repo, name }, '');
   // Move the submodules' repositories to `.git/modules`, as git does. .dockerignore files and web
   // servers do not expect a `.git` directory in a submodule.
-  if (await pathExists(path.join(dir, '.gitmodules')))
-    await call(['submodule', 'absorbgitdirs'], { ...REPRODUCIBLE, cwd: dir });
+  if (hasSubmodules) await call(['submodule', 'absorbgitdirs'], { ...REPRODUCIBLE, cwd: dir });
+}
+
+/**
+ * Writes the files of an upload exactly as they were on the user's machine. Its `.gitattributes`,
+ * `.gitmodules` and Git LFS pointers are ordinary files.
+ */
+async function checkOutUpload(
+  checkoutGit: CallGitInRepository,
+  commit: string,
+  { scratch, workTree }: { scratch: string; workTree: string },
+): Promise<void> {
+  await mkdir(path.join(scratch, 'info'), { recursive: true });
+  await writeFile(path.join(scratch, 'info', 'attributes'), RAW_ATTRIBUTES);
+  await checkoutGit(['read-tree', '-u', '--reset', commit]);
+  await rm(scratch, { recursive: true });
+  await applyUploadManifest(workTree);
 }
 
 /** Matches the errors of a server that may have a commit but does not serve it by its hash. */

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { runCommand } from './command.ts';
 import { CoveyError } from './errors.ts';
 import { hasCode, ifExists, mountPoints, pathExists, syncDirectory } from './files.ts';
+import { isReleaseOf } from './release-names.ts';
 
 export { pathExists as exists };
 
@@ -24,8 +25,7 @@ export async function scanReleaseDirs(root: string): Promise<(name: string) => s
   const dirs = (await entriesOf(root)).filter((entry) => entry.isDirectory());
   return (name) =>
     dirs
-      .filter((dir) => dir.name.startsWith(name))
-      .filter((dir) => /^(-[A-Za-z0-9_-]+|@[0-9T:.-]+)$/.test(dir.name.slice(name.length)))
+      .filter((dir) => isReleaseOf(name, dir.name))
       .map((dir) => path.join(root, dir.name))
       .sort();
 }

@@ -1,6 +1,9 @@
 import { z } from 'zod';
 
-/** The file in the root of an upload that lists the owners and modes that git cannot store. */
+/**
+ * The file in the root of an upload that lists the owners, modes and empty directories that git
+ * cannot store. An upload has no such file if there is nothing to list.
+ */
 export const UPLOAD_MANIFEST_FILE = '.covey-files.json';
 
 export const uploadManifestSchema = z.object({
@@ -9,12 +12,15 @@ export const uploadManifestSchema = z.object({
     z.object({
       /** Relative to the root of the source. */
       path: z.string(),
+      /** The exact bytes of a path that is not UTF-8, in base64. */
+      bytes: z.string().optional(),
       kind: z.enum(['file', 'directory', 'symlink']),
       /** The permission bits, including setuid, setgid and sticky. */
       mode: z.int().min(0).max(0o7777),
-      /** The owner and the modification time (unix ms) are listed only within data directories. */
+      /** The owner is listed within data directories, and for paths that others cannot read. */
       uid: z.int().min(0).optional(),
       gid: z.int().min(0).optional(),
+      /** The modification time in unix milliseconds. It is listed only within data directories. */
       modified: z.number().optional(),
     }),
   ),

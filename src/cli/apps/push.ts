@@ -1,9 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
-import type { PushEnd__Output as PushEnd } from '../../generated/covey/v1/PushEnd.ts';
-import type { PushInput } from '../../generated/covey/v1/PushInput.ts';
 import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
-import type { PushThere__Output as PushThere } from '../../generated/covey/v1/PushThere.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -13,6 +10,7 @@ import { print, printJson, sanitizeLine } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { inspectLocalCheckout, type LocalCheckout } from './checkout.ts';
 import { ignoredFilesWarning } from './ignored-files.ts';
+import { callPush, type PushResult } from './push-call.ts';
 
 interface Options {
   master?: string;
@@ -74,35 +72,12 @@ export function pushCommand(): Command {
 }
 
 /** Sends the commits of the branch that the cluster does not have yet. */
-async function sendCommits(
-  checkout: LocalCheckout,
-  start: PushStart,
-  { connection, signal }: CliSession,
-): Promise<PushEnd & { bytes: number }> {
-  const remoteState = Promise.withResolvers<PushThere | undefined>();
-  let bytes = 0;
-  async function* inputs(callEnded: AbortSignal): AsyncGenerator<PushInput, void> {
-    callEnded.addEventListener('abort', () => remoteState.resolve(undefined), { once: true });
-    yield { start };
-    const remote = await remoteState.promise;
-    if (!remote) return;
-    const { commit, known: hasHistory } = remote;
+function sendCommits(checkout: LocalCheckout, start: PushStart, session: CliSession): Promise<PushResult> {
+  return callPush(session, start, async function* ({ commit, known: hasHistory }) {
     if (commit !== '' && !start.force && !(await checkout.contains(commit)))
       throw divergedError(commit, checkout);
     if (hasHistory && commit === checkout.commit) return;
-    for await (const pack of checkout.pack(hasHistory && (await checkout.contains(commit)) ? commit : '')) {
-      bytes += pack.length;
-      yield { pack };
-    }
-  }
-  let end: PushEnd | undefined;
-  for await (const reply of connection.exchange(clusterMethods.Push, inputs, { signal })) {
-    if (reply.there) remoteState.resolve(reply.there);
-    if (reply.end) end = reply.end;
-  }
-  if (end) return { ...end, bytes };
-  throw new CoveyError('unavailable', 'The peer did not confirm that it received the commits.', {
-    hint: 'Run `covey push` again. It sends only the missing commits.',
+    yield* checkout.pack(hasHistory && (await checkout.contains(commit)) ? commit : '');
   });
 }
 
@@ -130,10 +105,7 @@ function warnAboutUncommitted({ uncommitted }: LocalCheckout, session: CliSessio
   );
 }
 
-function printPushResult(
-  { app, nodes, lacking, bytes }: PushEnd & { bytes: number },
-  session: CliSession,
-): void {
+function printPushResult({ app, nodes, lacking, bytes }: PushResult, session: CliSession): void {
   if (session.json) printJson({ pushed: { app, nodes, lacking, bytes } });
   else print(`Pushed ${(bytes / 1_000).toFixed(0)} kB. The commits are stored on ${nodes.join(', ')}.`);
   if (lacking.length > 0) warn(`${lacking.join(', ')} will fetch the commits later.`, session);

@@ -1,8 +1,17 @@
 import { z } from 'zod';
 import type { Tenant } from '../../access/people.ts';
 import { assertBelowAppLimit } from '../../access/rules.ts';
+import { namedAppSource, nameInAddress } from '../../app/identity.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
-import { formatPushed, isPushedRepo, type PushedBranch, parsePushed } from '../../app/pushed.ts';
+import {
+  appOfPushedName,
+  formatPushed,
+  isPushedRepo,
+  type PushedBranch,
+  parsePushed,
+  pushedNameOf,
+} from '../../app/pushed.ts';
+import type { AppRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
@@ -10,6 +19,7 @@ import type { Kv, KvOp } from '../../consul/kv.ts';
 import { formerOwnerWrite } from '../../engine/operations/ownership.ts';
 import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
+import type { BranchUpdate } from '../../git/pushed-repositories.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { liveMember, resolvePlacement } from '../operations/placement.ts';
@@ -25,10 +35,12 @@ export interface PushedHere {
   add(
     app: string,
     pack: AsyncIterable<Uint8Array>,
-    incoming: { commit: string; after: string | undefined },
+    incoming: BranchUpdate,
     onStored: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void>;
+  /** Returns the IDs of the objects in this node's copy. */
+  objects(app: string, signal: AbortSignal): Promise<string[]>;
   /** Returns the pack for a node that already has the commit `known`. Errors: `not-found`. */
   give(app: string, commit: string, known: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
@@ -37,6 +49,9 @@ type PushDeps = Pick<ClusterContext, 'node' | 'kv' | 'members' | 'logger'> & { p
 
 /** How long a push waits for other nodes to fetch the commit before it reports them as lacking. */
 const DISTRIBUTION_TIMEOUT_MS = 60_000;
+
+/** The IDs in one message, which then has 400 kB. */
+const OBJECT_IDS_PER_MESSAGE = 20_000;
 
 /**
  * Handles `Push`, which receives commits from a client. The master and the slave then fetch them
@@ -48,32 +63,46 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
     const { signal, caller } = call;
     const { start, pack } = await readStart(inputs);
     const { commit, force } = start;
-    const { app, isNew, keepers, live } = await resolvePushTarget(deps, start, call);
-    const before = await loadPushed(kv, app, signal);
-    const hasPrevious = before !== undefined && (await tryObtainPrevious(deps, app, before, signal));
-    yield { there: { commit: before?.commit ?? '', known: hasPrevious, maxBytes: pushed.maxBytes } };
+    const { app, isNew, keepers, live, upload } = await resolvePushTarget(deps, start, call);
+    const name = pushedNameOf(app, start.repo);
+    const before = await loadPushed(kv, name, signal);
+    const hasPrevious = before !== undefined && (await tryObtainPrevious(deps, name, before, signal));
+    // Without an entry, a copy on this node is a leftover, possibly of another owner's app.
+    const objects = upload && before ? await pushed.objects(name, signal) : [];
+    for (let from = 0; from < objects.length; from += OBJECT_IDS_PER_MESSAGE)
+      yield { objects: Buffer.from(objects.slice(from, from + OBJECT_IDS_PER_MESSAGE).join(''), 'hex') };
+    yield { there: { commit: before?.commit ?? '', known: hasPrevious, most: pushed.maxBytes } };
 
+    const assertNoOtherPush = (current: PushedBranch | undefined) => {
+      if (current?.commit === before?.commit || current?.commit === commit) return;
+      throw upload ? concurrentUploadError(app) : concurrentPushError(app);
+    };
+    /** The pack is read under the lock of the copy, before it can replace another upload there. */
+    async function* checkedPack() {
+      if (upload) assertNoOtherPush(await loadPushed(kv, name, signal));
+      yield* pack;
+    }
     const recordPush = async () => {
       const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
-      const next = { commit, at: Date.now(), by: caller.name, wanted: keepers };
+      const next = { commit, at: Date.now(), by: caller.name, wanted: keepers, ...(upload && { upload }) };
       await changePushed(
         kv,
-        app,
+        name,
         signal,
         (current) => {
-          if (current?.commit !== before?.commit) throw concurrentPushError(app);
+          assertNoOtherPush(current);
           const nodes = current?.commit === commit ? current.nodes : [];
           return { ...next, nodes: [...new Set([...nodes, node])] };
         },
         extraOps,
       );
     };
-    const incoming = { commit, after: force ? undefined : before?.commit };
-    await pushed.add(app, pack, incoming, recordPush, signal);
+    const incoming = upload ? { commit, upload } : { commit, after: force ? undefined : before?.commit };
+    await pushed.add(name, checkedPack(), incoming, recordPush, signal);
     logger.info({ app, commit, by: caller.name }, 'Commits were pushed');
     const nodes = await waitForDistribution(
       kv,
-      app,
+      name,
       { commit, to: keepers.filter((each) => live.includes(each)) },
       signal,
     );
@@ -119,6 +148,10 @@ async function readStart(
   }
   assertBranch(start.branch);
   assertCommit(start.commit);
+  const named = nameInAddress(start.repo);
+  const uploadBranch = named && namedAppSource(named).branch;
+  if (uploadBranch && (start.branch !== uploadBranch || start.commit.length !== 40))
+    throw new CoveyError('invalid', `An upload must be a SHA-1 commit on the branch ${uploadBranch}.`);
   async function* pack() {
     for await (const { pack: bytes } of { [Symbol.asyncIterator]: () => iterator }) if (bytes) yield bytes;
   }
@@ -140,13 +173,26 @@ async function resolvePushTarget(
   for (const role of ['master', 'slave'] as const)
     if (start[role] !== '') liveMember(role, start[role], members);
   const existing = records.readable.find(({ name }) => name === app);
-  const { master, slave } = resolvePlacement({ ...start, fromReplica: false }, existing);
+  const isUpload = nameInAddress(start.repo) !== undefined;
+  if (existing && !isUpload) assertDeploysItsBranch(app, existing.record);
+  // The request that follows an upload chooses and validates the nodes.
+  const { master, slave } = isUpload ? start : resolvePlacement({ ...start, fromReplica: false }, existing);
   if (caller.tenant && !existing) await assertAppLimit(kv, caller.tenant, { app, records }, signal);
   // An existing app uses its current nodes. If the next deploy moves it, the new nodes fetch the
   // commits from them.
   const keepers = existing ? [existing.record.master, existing.record.slave ?? ''] : [master, slave];
   const live = liveMemberNames(members);
-  return { app, isNew: existing === undefined, keepers: keepers.filter((each) => each !== ''), live };
+  const source = existing?.record.settings?.source;
+  const upload = isUpload ? { running: source?.kind === 'upload' ? source.commit : undefined } : undefined;
+  return { app, isNew: existing === undefined, keepers: keepers.filter((each) => each !== ''), live, upload };
+}
+
+/** @throws CoveyError `refused` if a deploy of the app would ignore the pushed commits */
+function assertDeploysItsBranch(app: string, { settings }: AppRecord): void {
+  if (!settings?.source) return;
+  throw new CoveyError('refused', `Cannot push to ${app}: \`covey up\` has given it another source.`, {
+    hint: `Deploy this directory with \`covey up --name ${app}\`.`,
+  });
 }
 
 /** Checks the tenant's app limit. A branch that is pushed but not deployed counts as an app. */
@@ -159,12 +205,12 @@ async function assertAppLimit(
   const names = new Set(records.readable.map(({ name }) => name));
   const own = records.readable.filter(({ record }) => record.owner === tenant.name);
   const others = (await kv.list(PUSHED_PREFIX, { signal, consistent: true })).filter(({ key }) => {
-    const name = key.slice(PUSHED_PREFIX.length);
+    const name = appOfPushedName(key.slice(PUSHED_PREFIX.length));
     return name !== app && !names.has(name);
   });
   const formerOwners = await Promise.all(
     others.map(({ key }) => {
-      const { key: ownerKey } = formerOwnerWrite(key.slice(PUSHED_PREFIX.length));
+      const { key: ownerKey } = formerOwnerWrite(appOfPushedName(key.slice(PUSHED_PREFIX.length)));
       return kv.get(ownerKey, { signal });
     }),
   );
@@ -222,6 +268,11 @@ async function waitForDistribution(
 const concurrentPushError = (app: string) =>
   new CoveyError('locked', `Another push to ${app} finished while this one was in progress.`, {
     hint: 'Push again. Your commit is then compared with the one that was just pushed.',
+  });
+
+const concurrentUploadError = (app: string) =>
+  new CoveyError('locked', `Another upload of ${app} finished while this one was in progress.`, {
+    hint: 'Run `covey up` again to replace it with your directory.',
   });
 
 /** Reads the state of a pushed branch from Consul's leader. Returns undefined if there is none. */

@@ -1,6 +1,13 @@
-import { identify } from '../../app/identity.ts';
+import { nameInAddress } from '../../app/identity.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
-import { isPushedRepo, nextPushedCopyTask, type PushedBranch, parsePushed } from '../../app/pushed.ts';
+import {
+  appOfPushedName,
+  isPushedRepo,
+  nextPushedCopyTask,
+  type PushedBranch,
+  parsePushed,
+  pushedNameOfSource,
+} from '../../app/pushed.ts';
 import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Git } from '../../git/git.ts';
@@ -29,6 +36,8 @@ const IDLE_TIMEOUT_MS = 5 * 60_000;
 
 const RETRY_DELAY_MS = { first: 1_000, longest: 10 * 60_000 };
 
+const UPLOAD_AGAIN_HINT = "Run `covey up` again in the app's directory.";
+
 export function createPushedCommits(
   deps: PeerDirectory & {
     node: string;
@@ -56,7 +65,11 @@ export function createPushedCommits(
    * Fetches the commit unless this node has it. Errors: `unavailable`, with the reason for each
    * node that should have it.
    */
-  async function obtain(app: string, { commit, nodes }: PushedBranch, signal: AbortSignal): Promise<void> {
+  async function obtain(
+    app: string,
+    { commit, nodes, upload }: PushedBranch,
+    signal: AbortSignal,
+  ): Promise<void> {
     const fetchCommit = async () => {
       if (await copies.has(app, commit, signal)) return;
       const base = (await copies.latestCommit(app, signal)) ?? '';
@@ -67,7 +80,7 @@ export function createPushedCommits(
           await copies.receivePack(
             app,
             streamPack(other, { app, commit, known: base }, signal),
-            { commit },
+            { commit, upload },
             signal,
           );
           return;
@@ -81,18 +94,47 @@ export function createPushedCommits(
         'unavailable',
         `Cannot fetch the pushed commits of ${app} from any node. ${details}`,
         {
-          hint: 'Run `covey push` again in a checkout that has the commits.',
+          hint: upload ? UPLOAD_AGAIN_HINT : 'Run `covey push` again in a checkout that has the commits.',
         },
       );
     };
     await withLock(app, fetchCommit, signal);
   }
 
+  async function registerCopy(app: string, { commit }: PushedBranch, signal: AbortSignal): Promise<void> {
+    await changePushed(kv, app, signal, (current) =>
+      current?.commit === commit ? { ...current, nodes: [...new Set([...current.nodes, node])] } : current,
+    );
+  }
+
+  /** Returns the path of this node's copy, after fetching the commit if it is missing. */
+  async function copyWith(
+    commit: string,
+    repo: string,
+    branch: string,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const app = pushedNameOfSource(repo, branch);
+    if (await copies.has(app, commit, signal)) return copies.pathOf(app);
+    const pushed = await findPushed(repo, branch, signal);
+    // With this code, the deploy tries the other nodes, which may have retained the upload.
+    if (pushed.upload && pushed.commit !== commit)
+      throw new CoveyError(
+        'unavailable',
+        `The upload ${commit} of ${appOfPushedName(app)} was replaced by a later upload from ${pushed.by}.`,
+        { hint: UPLOAD_AGAIN_HINT },
+      );
+    await obtain(app, pushed, signal);
+    // The nodes of a new app are chosen after its upload. Only a listed copy is removed again.
+    if (pushed.upload) await registerCopy(app, pushed, signal);
+    return copies.pathOf(app);
+  }
+
   async function drop(app: string, view: ClusterView, signal: AbortSignal): Promise<'done' | 'later'> {
     return await withLock(
       app,
       async () => {
-        const record = recordOf(view, app);
+        const record = recordOf(view, appOfPushedName(app));
         const isDropDue = (current: PushedBranch) => {
           const next = nextPushedCopyTask(current, record, node, Date.now());
           return next?.what === 'drop' && next.due <= Date.now();
@@ -116,7 +158,7 @@ export function createPushedCommits(
   }
 
   function jobsOf(app: string, pushed: PushedBranch, view: ClusterView): ScheduledJob[] {
-    const found = appIn(view, app);
+    const found = appIn(view, appOfPushedName(app));
     // The record is unreadable, so it is unknown which nodes need a copy.
     if (found && !('record' in found)) return [];
     const next = nextPushedCopyTask(pushed, found?.record, node, Date.now());
@@ -124,16 +166,12 @@ export function createPushedCommits(
     const run: ScheduledJob['run'] = async (signal) => {
       if (next.what === 'drop') return await drop(app, view, signal);
       await obtain(app, pushed, signal);
-      await changePushed(kv, app, signal, (current) =>
-        current?.commit === pushed.commit
-          ? { ...current, nodes: [...new Set([...current.nodes, node])] }
-          : current,
-      );
+      await registerCopy(app, pushed, signal);
       return 'done';
     };
     const job = {
       key: app,
-      subject: { app },
+      subject: { app: appOfPushedName(app) },
       waitsForLock: false,
       version: pushed.at,
       retry: RETRY_DELAY_MS,
@@ -156,6 +194,7 @@ export function createPushedCommits(
           },
           signal,
         ),
+      objects: (app, signal) => withLock(app, () => copies.listObjects(app, signal), signal),
       give: copies.sendPack,
     },
     wrapGit: (git) => ({
@@ -168,12 +207,7 @@ export function createPushedCommits(
         if (!isPushedRepo(repo)) return await git.checkout(repo, branch, requestedCommit, dir, options);
         const { signal = new AbortController().signal } = options;
         const commit = requestedCommit ?? (await findPushed(repo, branch, signal)).commit;
-        const copy = async () => {
-          const { name: app } = identify(repo, branch);
-          if (!(await copies.has(app, commit, signal)))
-            await obtain(app, await findPushed(repo, branch, signal), signal);
-          return copies.pathOf(app);
-        };
+        const copy = () => copyWith(commit, repo, branch, signal);
         return await git.checkout(repo, branch, commit, dir, { ...options, copy });
       },
     }),
@@ -198,8 +232,11 @@ export function createPushedCommits(
     branch: string,
     signal: AbortSignal | undefined,
   ): Promise<PushedBranch> {
-    const found = await loadPushed(kv, identify(repo, branch).name, signal);
+    const found = await loadPushed(kv, pushedNameOfSource(repo, branch), signal);
     if (found) return found;
+    const app = nameInAddress(repo);
+    if (app !== undefined)
+      throw new CoveyError('not-found', `The cluster has no upload of ${app}.`, { hint: UPLOAD_AGAIN_HINT });
     throw new CoveyError('not-found', `Branch ${branch} of ${repo} has not been pushed to this cluster.`, {
       hint: 'Run `covey push` in a checkout of that branch.',
     });

@@ -13,6 +13,7 @@ import { findAmbiguousServiceNames } from '../../../docker/scoped-names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { readIfExists } from '../../../lib/files.ts';
 import { withOutput } from '../../../lib/output-block.ts';
+import { appOfReleaseName } from '../../../lib/release-names.ts';
 import {
   HAPROXY_DIGEST_PREFIX,
   haproxyConfigDigest,
@@ -105,8 +106,7 @@ export const createServiceNameSource =
       .filter(({ workingDir }) => workingDir.startsWith(`${config.deploy}/`))
       .map(({ workingDir, ...each }) => {
         const directory = basename(workingDir);
-        // An app's name ends with five hex digits. The rest of the name identifies the deployment.
-        return { ...each, app: /^.+\.[0-9a-f]{5}(?=[-@])/.exec(directory)?.[0] ?? directory };
+        return { ...each, app: appOfReleaseName(directory) ?? directory };
       });
 
 export function createHaproxySource({ config, engine }: Deps): HaproxySource {

@@ -32,6 +32,7 @@ function node(overrides: Partial<PushedHere> = {}) {
       added.push([app, Buffer.concat(await Array.fromAsync(pack)).toString(), incoming]);
       await settle();
     },
+    objects: async () => [],
     give: async function* () {},
     ...overrides,
   };
@@ -64,7 +65,7 @@ it('reports the stored commit, receives the pack, and records which nodes have i
   const { kv, added, send } = node();
   kv.write(`covey/pushed/${APP}`, formatPushed(before));
   expect(await send()).toEqual([
-    { there: { commit: old, known: true, maxBytes: 100 } },
+    { there: { commit: old, known: true, most: 100 } },
     { end: { app: APP, nodes: ['n1'], lacking: [] } },
   ]);
   await send({ force: true });

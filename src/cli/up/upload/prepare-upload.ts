@@ -1,0 +1,78 @@
+import { realpath } from 'node:fs/promises';
+import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { commitOfLeaves, hashSourceFile, objectOf, type TreeLeaf, type UploadObject } from './git-objects.ts';
+import { readLocalGitState } from './git-state.ts';
+import { bytesOfEntry, UPLOAD_LIMITS, type UploadLimits } from './limits.ts';
+import { assertLinksStayInside } from './links.ts';
+import { manifestOf } from './manifest.ts';
+import { resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
+import { type SourceEntry, sourceReadError } from './read-source.ts';
+import { scanSource } from './scan.ts';
+import { createUploadSelection } from './selection.ts';
+import { uploadWarnings } from './upload-warnings.ts';
+
+/** The number of files that are read at the same time. */
+const HASH_BATCH_SIZE = 16;
+
+/** A validated directory, as a git commit that depends only on its content. */
+export interface PreparedUpload {
+  /** The real path of the directory. */
+  root: string;
+  commit: string;
+  /** The number and the total size of the files. */
+  files: number;
+  bytes: number;
+  warnings: Problem[];
+  objects: readonly UploadObject[];
+}
+
+/**
+ * Scans, validates and hashes a directory. It writes nothing, and needs neither git nor a cluster.
+ * Errors: `refused` if the directory is too large, `invalid` for an unreadable path or a link that
+ * leaves the directory, `failed` if a file changes meanwhile.
+ */
+export async function prepareUpload(
+  directory: string,
+  paths: UploadPaths,
+  signal: AbortSignal,
+  limits: UploadLimits = UPLOAD_LIMITS,
+): Promise<PreparedUpload> {
+  const root = await realpath(directory).catch((thrown) => {
+    throw sourceReadError('', thrown);
+  });
+  const needs = await resolveProjectNeeds(root, paths);
+  const selection = await createUploadSelection(root, needs, await readLocalGitState(root, signal));
+  const scan = await scanSource(root, selection, limits, signal);
+  await assertLinksStayInside(scan.entries);
+  const files = scan.entries.filter(({ stats }) => !stats.isDirectory());
+  const leaves: TreeLeaf[] = [];
+  for (let from = 0; from < files.length; from += HASH_BATCH_SIZE) {
+    const batch = files.slice(from, from + HASH_BATCH_SIZE);
+    leaves.push(...(await Promise.all(batch.map((entry) => leafOf(root, entry, signal)))));
+  }
+  const manifest = manifestOf(scan.entries, process.platform === 'linux');
+  // Most projects need no manifest, and a web server that mounts the root would serve it.
+  if (manifest.entries.length > 0) {
+    const blob = objectOf('blob', Buffer.from(`${JSON.stringify(manifest)}\n`));
+    leaves.push({ path: UPLOAD_MANIFEST_FILE, mode: '100644', blob });
+  }
+  return {
+    ...commitOfLeaves(leaves),
+    root,
+    files: files.length,
+    bytes: files.reduce((sum, entry) => sum + bytesOfEntry(entry), 0),
+    warnings: uploadWarnings(scan, selection.leftOut),
+  };
+}
+
+async function leafOf(root: string, entry: SourceEntry, signal: AbortSignal): Promise<TreeLeaf> {
+  const { path, stats, target } = entry;
+  if (target !== undefined)
+    return { path, mode: '120000', blob: objectOf('blob', Buffer.from(target, 'latin1')) };
+  return {
+    path,
+    mode: stats.mode & 0o100 ? '100755' : '100644',
+    blob: await hashSourceFile(root, entry, signal),
+  };
+}

@@ -1,0 +1,44 @@
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import { type BytePath, displayPaths } from './byte-path.ts';
+import type { SourceScan } from './scan.ts';
+import { isEnvFileName, type LeftOutPaths } from './selection.ts';
+
+/** Returns the warnings about paths that are not uploaded, and about env files that are. */
+export function uploadWarnings({ entries, special }: SourceScan, leftOut: LeftOutPaths): Problem[] {
+  const envFiles = entries
+    .filter(({ path, stats, isData }) => !isData && stats.isFile() && isEnvFileName(path))
+    .map(({ path }) => path);
+  return [
+    ...warningAbout('file-not-deployed', leftOut.ignored, {
+      text: 'These ignored paths may be secrets or dumps, so they are not uploaded',
+      fix: 'If the app needs one, add the line `!PATH` to .coveyignore.',
+    }),
+    ...warningAbout('file-not-deployed', leftOut.coveyignored, {
+      text: 'The compose project uses paths that .coveyignore leaves out',
+      fix: 'If the app needs their content, remove them from .coveyignore.',
+    }),
+    ...warningAbout('file-not-deployed', leftOut.gitInData, {
+      text: 'A `.git` in a data directory cannot be uploaded, so the volume starts without it',
+      fix: 'Pack it into an archive, and unpack that in the container with `covey exec`.',
+    }),
+    ...warningAbout('file-not-deployed', special, {
+      text: 'Sockets, FIFOs and devices are not uploaded',
+      fix: 'List them in .coveyignore to remove this warning.',
+    }),
+    ...warningAbout('variable-visible', envFiles, {
+      text: 'These env files are uploaded without encryption, because compose does not read them',
+      fix: 'If they contain secrets, name them under `env_file`, or list them in .coveyignore.',
+    }),
+  ];
+}
+
+function warningAbout(
+  reason: 'file-not-deployed' | 'variable-visible',
+  paths: readonly BytePath[],
+  { text, fix }: { text: string; fix: string },
+): Problem[] {
+  if (paths.length === 0) return [];
+  const subject = displayPaths(paths);
+  return [createWarning(reason, { subject, message: `${text}: ${subject}.`, fix })];
+}
