@@ -25,11 +25,17 @@ const HOST_PATTERN = /^[a-z0-9_*.-]+$/;
 const SEGMENT = /^[\p{L}\p{N}._~+!$&'(),;=:*-]+$/u;
 
 /**
+ * Returns `covey:NAME` for `covey://apps/NAME`, and any other URL unchanged. A tenant who may push
+ * to a name may also upload to it.
+ */
+export const asPushedAddress = (url: string): string => url.replace(/^covey:\/\/apps\/(?=[^/]+$)/, 'covey:');
+
+/**
  * Parses a repository URL. Returns undefined for anything that two programs might read differently,
  * such as `..`, an escaped slash or a backslash. Such a URL matches no pattern.
  */
 function parseLocation(url: string, host: RegExp): RepositoryLocation | undefined {
-  const text = url.trim();
+  const text = asPushedAddress(url.trim());
   if (text.length > MAX_URL_CHARS) return undefined;
   const [, scheme = '', rest = ''] = /^([a-z]+):\/\/(.*)$/is.exec(text) ?? [];
   const lowerScheme = scheme.toLowerCase();

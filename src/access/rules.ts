@@ -3,7 +3,7 @@ import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Tenant, UserRole } from './people.ts';
-import { isRepositoryAllowed } from './repositories.ts';
+import { asPushedAddress, isRepositoryAllowed } from './repositories.ts';
 import { MAX_LIST_LIMIT } from './response-filters.ts';
 import type { TenantView, TenantViewApp } from './tenant-view.ts';
 
@@ -47,6 +47,8 @@ export interface TenantAccessRule<Request, Answer> {
    * tenant receives the full response.
    */
   filterResponse?(answer: Answer, view: TenantView, request: Request): Answer | undefined;
+  /** True if the response cannot mention another owner's app, so nothing in it is redacted. */
+  readonly isVerbatim?: boolean;
 }
 
 /** An app, by name or by repository and branch. Omitted fields default to the preceding app's. */
@@ -89,8 +91,10 @@ export function assertAllowedRepository(
   const { repositories } = limits;
   if (!isRepositoryAllowed(repo, repositories)) {
     const allowed = repositories.length === 0 ? 'none' : repositories.join(', ');
-    throw new CoveyError('denied', `${name} may not deploy from ${repo}. Allowed repositories: ${allowed}.`, {
-      hint: changeHint(name, '--repo PATTERN'),
+    const pushed = asPushedAddress(repo);
+    const action = pushed === repo ? `deploy from ${repo}` : `upload a directory as ${pushed}`;
+    throw new CoveyError('denied', `${name} may not ${action}. Allowed repositories: ${allowed}.`, {
+      hint: changeHint(name, pushed === repo ? '--repo PATTERN' : "--repo 'covey:*'"),
     });
   }
 }

@@ -8,9 +8,13 @@ export interface TenantViewApp {
   /** The compose project, which is the prefix of the app's container and volume names. */
   readonly project: string;
   readonly repo: string;
+  /** The repository that the code comes from, if the app's settings have a source. */
+  readonly source?: string | undefined;
   readonly master: string;
   readonly slave: string | undefined;
   readonly volumes: readonly string[];
+  /** The name of each service's container, by service. */
+  readonly containers?: Readonly<Record<string, string>>;
 }
 
 export interface TenantViewSource {
@@ -27,7 +31,21 @@ export interface TenantView {
   isForeign(app: string): boolean;
   /** Redacts the names of other owners' apps, and replaces node addresses with node names. */
   redact(text: string): string;
+  /**
+   * Like `redact`, for a field of a message. A value that only happens to equal the name of
+   * another owner's app, such as the state "live" or the service "web", is left unchanged.
+   */
+  redactField(text: string, path: readonly string[]): string;
 }
+
+/**
+ * Whether a user has chosen the app's name, which may therefore be an ordinary word. A name that is
+ * derived from a repository contains "_" and a hash.
+ */
+export const isPlainAppName = (name: string): boolean => /^[a-z0-9-]+$/.test(name);
+
+/** The fields whose value can be the name of another app. */
+const APP_NAME_FIELDS = ['app', 'apps', 'subject'];
 
 const OTHER_APP = 'another app';
 const OTHER_REPOSITORY = 'another repository';
@@ -50,23 +68,45 @@ export function createTenantView(
   const register = (word: string, replacement: string | undefined) => {
     if (word !== '' && !words.has(word)) words.set(word, replacement);
   };
-  for (const word of [...ownWords, ...own.map(({ repo }) => repo)]) register(word, undefined);
+  for (const word of [...ownWords, ...own.flatMap(repositoriesOf)]) register(word, undefined);
   for (const word of others.flatMap(wordsOf)) register(word, OTHER_APP);
-  for (const { repo } of others) register(repo, OTHER_REPOSITORY);
+  for (const repo of others.flatMap(repositoriesOf)) register(repo, OTHER_REPOSITORY);
   for (const { name, address } of nodes) register(address, name);
   const pattern = wordPattern([...words.keys()]);
+  const plainApps = others.filter(({ name }) => isPlainAppName(name));
+  const plainWords = new Set(plainApps.flatMap(({ name, project }) => [name, project]));
+  const foreignContainers = plainApps.flatMap(({ containers = {} }) => Object.values(containers));
+  const ownTerms = new Set([
+    ...own.flatMap(({ containers = {} }) => Object.keys(containers)),
+    ...nodes.map(({ name }) => name),
+  ]);
+  /** Whether a plain name refers to its app, and is not a service or part of a host or a path. */
+  const isMention = (found: string, word: string, before: string, after: string): boolean => {
+    if (found !== word) return found.startsWith(`${word}_`) || foreignContainers.includes(found);
+    return !ownTerms.has(word) && !/([./_-]|service )$/i.test(before) && !/^[./:][\w/]/.test(after);
+  };
   const sent = `${requestText}\n${withoutUrlCredentials(requestText)}`;
+  const redact = (text: string): string =>
+    text.replace(pattern, (found: string, word: string, at: number) => {
+      const replacement = words.get(word);
+      if (replacement === undefined || sent.includes(found)) return found;
+      const end = at + found.length;
+      const isOtherUse =
+        plainWords.has(word) &&
+        !isMention(found, word, text.slice(Math.max(0, at - 8), at), text.slice(end, end + 2));
+      return isOtherUse ? found : replacement;
+    });
   return {
     apps: own,
     owns: (app) => app !== undefined && names.has(app),
     isForeign: (app) => others.some(({ name }) => name === app),
-    redact: (text) =>
-      text.replace(pattern, (found: string, word: string) => {
-        const replacement = words.get(word);
-        return replacement === undefined || sent.includes(found) ? found : replacement;
-      }),
+    redact,
+    redactField: (text, path) =>
+      plainWords.has(text) && !APP_NAME_FIELDS.includes(path.at(-1) ?? '') ? text : redact(text),
   };
 }
+
+const repositoriesOf = ({ repo, source = '' }: TenantViewApp): string[] => [repo, source];
 
 const wordsOf = ({ name, project, volumes }: TenantViewApp): string[] => [name, project, ...volumes];
 
@@ -84,13 +124,19 @@ function wordPattern(words: readonly string[]): RegExp {
   return new RegExp(`(?<![A-Za-z0-9])(${any})(?:[_-][\\w-]*(?:[.][\\w-]+)*|(?![A-Za-z0-9]))`, 'g');
 }
 
-/** Returns a copy of a message with `change` applied to every string. Bytes are left unchanged. */
-export function mapMessageStrings<T>(message: T, change: (text: string) => string): T {
-  const walk = (value: unknown): unknown => {
-    if (typeof value === 'string') return change(value);
-    if (Array.isArray(value)) return value.map(walk);
+/**
+ * Returns a copy of a message with `change` applied to every string. Bytes are left unchanged.
+ * @param change receives the names of the fields that lead to the string, without list indexes
+ */
+export function mapMessageStrings<T>(
+  message: T,
+  change: (text: string, path: readonly string[]) => string,
+): T {
+  const walk = (value: unknown, path: readonly string[]): unknown => {
+    if (typeof value === 'string') return change(value, path);
+    if (Array.isArray(value)) return value.map((each) => walk(each, path));
     if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, walk(each)]));
+    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, walk(each, [...path, key])]));
   };
-  return walk(message) as T;
+  return walk(message, []) as T;
 }

@@ -1,5 +1,5 @@
 import { createTenantView, type TenantView, type TenantViewApp } from '../access/tenant-view.ts';
-import { normaliseRepo, projectOf } from '../app/identity.ts';
+import { namedAppSource, normaliseRepo, projectOf } from '../app/identity.ts';
 import type { Member } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { ViewedApp } from './view.ts';
@@ -10,14 +10,17 @@ export function toTenantViewApp(app: ViewedApp): TenantViewApp {
   const names = { name, project: projectOf(name) };
   if (!('record' in app))
     return { ...names, owner: undefined, repo: '', master: '', slave: undefined, volumes: [] };
-  const { owner, repo_url: repo, master, slave, volumes } = app.record;
+  const { owner, repo_url: repo, master, slave, volumes, ct, settings } = app.record;
+  const source = settings?.source;
   return {
     ...names,
     owner: owner ?? undefined,
     repo: normaliseRepo(repo),
+    source: source && (source.kind === 'git' ? source.repo : namedAppSource(name).repo),
     master,
     slave: slave ?? undefined,
     volumes,
+    containers: ct,
   };
 }
 

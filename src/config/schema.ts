@@ -48,6 +48,11 @@ export const configSchema = settingsGroup({
   address: addressSetting().optional(),
   /** Network interface whose first address is used if `address` is not set. */
   interface: textSetting('the name of a network interface').optional(),
+  /**
+   * If `true`, `covey up` never chooses this node as a master or a slave. A command can still name
+   * it.
+   */
+  witness: flagSetting().default(false),
   listen: settingsGroup({
     /** Address on which the gRPC API listens. Default: all addresses. */
     host: addressSetting().optional(),

@@ -18,7 +18,19 @@ const truncatedTo = (maxChars: number) =>
   z.string().transform((text) => (text.length > maxChars ? `${text.slice(0, maxChars - 1)}…` : text));
 const errorText = truncatedTo(MAX_ERROR_CHARS);
 
-const peerFact = z.object({ version: z.string(), commit: z.string().optional(), address: z.string() });
+/** The peer applies the settings of apps to their releases. */
+export const APP_SETTINGS_CAPABILITY = 'app-settings';
+
+const peerFact = z.object({
+  version: z.string(),
+  commit: z.string().optional(),
+  address: z.string(),
+  /** Older peers omit this field and the following ones. */
+  capabilities: z.array(z.string()).optional(),
+  architecture: z.string().optional(),
+  /** The node's `witness` setting. */
+  witness: z.boolean().optional(),
+});
 
 /** The node watches the records, and its proxies serve them up to this generation. */
 const servingFact = z.object({ generation: z.number() });

@@ -79,6 +79,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     port,
     logger,
     changed: watched.memory,
+    witness: config.witness,
     counter: counters.gossip,
     onClock: watched.clock.set,
   });

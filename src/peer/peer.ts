@@ -25,6 +25,7 @@ import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
 import { statusFeature } from '../handlers/status/feature.ts';
 import { tenantsFeature } from '../handlers/tenants/feature.ts';
+import { upFeature } from '../handlers/up/feature.ts';
 import { usageFeature } from '../handlers/usage/feature.ts';
 import { volumesFeature } from '../handlers/volumes/feature.ts';
 import { webUiFeature } from '../handlers/web-ui/feature.ts';
@@ -53,6 +54,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const releases = releasesFeature(core, secrets, tenants, volumes, push);
   const images = imagesFeature(core, access, tenants, volumes, releases);
   const apps = appsFeature(core, operations, secrets, volumes);
+  const up = upFeature(core, operations, secrets);
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates);
   const doctor = doctorFeature(core, releases, certificates);
   const status = statusFeature(core, follow, backups);
@@ -66,12 +68,13 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     eventBridgeFeature(core, reconciler),
     operations,
     apps,
+    up,
     volumes,
     images,
     releases,
     containersFeature(core, releases, images),
     backups,
-    plansFeature(apps, volumes, backups),
+    plansFeature(apps, up, volumes, backups),
     filesFeature(core, backups),
     certificates,
     tenants,

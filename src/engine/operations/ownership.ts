@@ -1,5 +1,6 @@
 import type { Tenant } from '../../access/people.ts';
 import { assertBelowAppLimit } from '../../access/rules.ts';
+import { isPlainAppName } from '../../access/tenant-view.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, FORMER_OWNER_PREFIX, TENANT_PREFIX } from '../../app/keys.ts';
 import type { AppRecord } from '../../app/record.ts';
@@ -46,7 +47,9 @@ export async function recheckQuota(
 /** The error for a tenant who requests another owner's app. It does not reveal the owner. */
 export function appNameTakenError(name: string): CoveyError {
   return new CoveyError('conflict', `The app name ${name} is already taken.`, {
-    hint: "Deploy another branch or a repository with another path, or contact the cluster's admin.",
+    hint: isPlainAppName(name)
+      ? "Choose another name with `--name`, or contact the cluster's admin."
+      : "Deploy another branch or a repository with another path, or contact the cluster's admin.",
   });
 }
 

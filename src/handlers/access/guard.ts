@@ -9,7 +9,7 @@ import {
   type TenantCaller,
 } from '../../access/rules.ts';
 import { createTenantView, mapMessageStrings, type TenantView } from '../../access/tenant-view.ts';
-import { identify } from '../../app/identity.ts';
+import { identify, nameInAddress } from '../../app/identity.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import {
   type AppRecords,
@@ -23,7 +23,7 @@ import {
 import { redactError, toTenantViewApp } from '../../cluster/tenant-view.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
+import { appNameTakenError, assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
@@ -174,7 +174,7 @@ async function admitTenant(
       const foreign = tenantCaller.found.find((app) => tenantView.isForeign(app.name));
       if (foreign) throw appNotFoundError(foreign.name);
       const visible = rule.filterResponse ? rule.filterResponse(message, tenantView, request) : message;
-      return visible === undefined ? undefined : redactForTenant(visible, tenantView);
+      return visible === undefined || rule.isVerbatim ? visible : redactForTenant(visible, tenantView);
     },
     filterError: (thrown) => redactError(thrown, currentView().redact),
   };
@@ -248,6 +248,8 @@ function findTargets(targets: readonly TargetApp[], records: AppRecords, { name 
 function assertBranchNotDeployed({ readable }: AppRecords, source: { repo: string; branch: string }): void {
   const isDeployed = unlessNotFound(() => findAppByRepo({ readable, unreadable: [] }, source)) !== undefined;
   if (!isDeployed) return;
+  const name = nameInAddress(source.repo);
+  if (name !== undefined) throw appNameTakenError(name);
   throw new CoveyError('conflict', `${source.repo} (${source.branch}) is already deployed by another user.`, {
     hint: 'Deploy another branch, or ask an operator of the cluster.',
   });

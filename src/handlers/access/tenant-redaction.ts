@@ -9,8 +9,12 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
 
 /**
  * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
- * app's volume named `backup` would corrupt the reason `backup-late`.
+ * app's volume named `backup` would corrupt the reason `backup-late`. The summary of a plan is also
+ * left unchanged, because it describes only the tenant's own compose project.
  */
 export function redactForTenant<T>(reply: T, tenantView: TenantView): T {
-  return mapMessageStrings(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : tenantView.redact(text)));
+  return mapMessageStrings(reply, (text, path) => {
+    const isSummary = path[0] === 'plan' && path[1] === 'summary';
+    return isSummary || PROBLEM_CONSTANTS.has(text) ? text : tenantView.redactField(text, path);
+  });
 }

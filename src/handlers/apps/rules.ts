@@ -4,13 +4,21 @@ import {
   byRepository,
   ownApp,
   type TargetApp,
+  type TenantCaller,
   WRITERS,
 } from '../../access/rules.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../../generated/covey/v1/MigrateRequest.ts';
 
-export const deployTargets = (request: DeployRequest): TargetApp[] =>
-  byRepository(request).map((app) => ({ ...app, mayBeNew: !request.fromReplica && !request.sameCommit }));
+export const deployRule = {
+  targetApps: (request: DeployRequest): TargetApp[] =>
+    byRepository(request).map((app) => ({ ...app, mayBeNew: !request.fromReplica && !request.sameCommit })),
+  /** Checks the repository that the code comes from. A new preview has that of its original. */
+  within: (request: DeployRequest, caller: TenantCaller): void => {
+    const app = caller.found[0] ?? caller.apps.find(({ name }) => name === request.trial?.of);
+    assertWithinLimits({ ...request, repo: app?.source ?? request.repo }, caller);
+  },
+};
 
 export const migrateTargets = ({ source, target }: MigrateRequest): TargetApp[] => {
   const empty = { name: '', repo: '', branch: '' };
@@ -18,11 +26,7 @@ export const migrateTargets = ({ source, target }: MigrateRequest): TargetApp[] 
 };
 
 export const APP_ACCESS_RULES: AccessRules = {
-  Deploy: {
-    does: 'deploy apps',
-    staff: WRITERS,
-    tenant: { targetApps: deployTargets, within: assertWithinLimits },
-  },
+  Deploy: { does: 'deploy apps', staff: WRITERS, tenant: deployRule },
   Destroy: { does: 'destroy apps', staff: WRITERS, tenant: { targetApps: byRepository } },
   Rollback: { does: 'roll back apps', staff: WRITERS, tenant: ownApp },
   Migrate: { does: 'migrate data', staff: WRITERS, tenant: { targetApps: migrateTargets } },

@@ -7,7 +7,7 @@ import type { CallContext, RpcHandlers, UnaryHandler } from '../../rpc/handler.t
 /** The operations that have a plan. */
 type PlannableHandlers = Pick<
   RpcHandlers['Cluster'],
-  'Deploy' | 'Destroy' | 'Snapshot' | 'Restore' | 'Clone' | 'Migrate' | 'Rollback'
+  'Deploy' | 'Destroy' | 'Snapshot' | 'Restore' | 'Clone' | 'Migrate' | 'Rollback' | 'Up'
 >;
 
 /**
@@ -31,7 +31,7 @@ function startDryRun(
   request: PlanRequest__Output,
   call: CallContext,
 ): AsyncIterable<Progress> {
-  const { deploy, destroy, snapshot, restore, clone, migrate, rollback } = request;
+  const { deploy, destroy, snapshot, restore, clone, migrate, rollback, up } = request;
   const planOnly = true;
   if (deploy) return operations.Deploy({ ...deploy, planOnly }, call);
   if (destroy) return operations.Destroy({ ...destroy, planOnly }, call);
@@ -40,7 +40,8 @@ function startDryRun(
   if (clone) return operations.Clone({ ...clone, planOnly }, call);
   if (migrate) return operations.Migrate({ ...migrate, planOnly }, call);
   if (rollback) return operations.Rollback({ ...rollback, planOnly }, call);
+  if (up) return operations.Up({ ...up, planOnly }, call);
   throw new CoveyError('invalid', 'The request does not specify an operation to plan.', {
-    hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate` or `rollback`.',
+    hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate`, `rollback` or `up`.',
   });
 }

@@ -1,6 +1,5 @@
 import {
   type AccessRules,
-  assertWithinLimits,
   byName,
   byRepository,
   noApps,
@@ -8,8 +7,9 @@ import {
   WRITERS,
 } from '../../access/rules.ts';
 import type { PlanRequest__Output as PlanRequest } from '../../generated/covey/v1/PlanRequest.ts';
-import { deployTargets, migrateTargets } from '../apps/rules.ts';
+import { deployRule, migrateTargets } from '../apps/rules.ts';
 import { restoreRule } from '../backups/rules.ts';
+import { upRule } from '../up/rules.ts';
 import { cloneRule } from '../volumes/rules.ts';
 
 /**
@@ -17,11 +17,11 @@ import { cloneRule } from '../volumes/rules.ts';
  * the handler.
  */
 function planRule(request: PlanRequest): Pick<TenantAccessRule<void, never>, 'targetApps' | 'within'> {
-  const { deploy, destroy, snapshot, restore, clone, migrate, rollback } = request;
+  const { deploy, destroy, snapshot, restore, clone, migrate, rollback, up } = request;
   if (deploy)
     return {
-      targetApps: () => deployTargets(deploy),
-      within: (_, caller) => assertWithinLimits(deploy, caller),
+      targetApps: () => deployRule.targetApps(deploy),
+      within: (_, caller) => deployRule.within(deploy, caller),
     };
   if (destroy) return { targetApps: () => byRepository(destroy) };
   if (snapshot) return { targetApps: () => byName(snapshot) };
@@ -30,7 +30,10 @@ function planRule(request: PlanRequest): Pick<TenantAccessRule<void, never>, 'ta
   if (clone)
     return { targetApps: () => byName(clone), within: (_, caller) => cloneRule.within(clone, caller) };
   if (migrate) return { targetApps: () => migrateTargets(migrate) };
-  return rollback ? { targetApps: () => byName(rollback) } : noApps; // the handler rejects an empty request
+  if (rollback) return { targetApps: () => byName(rollback) };
+  if (up)
+    return { targetApps: () => upRule.targetApps(up), within: (_, caller) => upRule.within(up, caller) };
+  return noApps; // the handler rejects an empty request
 }
 
 export const PLAN_ACCESS_RULES: AccessRules = {

@@ -11,12 +11,14 @@ import {
 } from '../../gossip/gossip.ts';
 import { createGossipReplica } from '../../gossip/replica.ts';
 import { encodeGossipRequest, gossipReplyTime, parseGossipReply } from '../../gossip/wire.ts';
+import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { programCommit } from '../../lib/commit.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
+import { APP_SETTINGS_CAPABILITY } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
 import { connectionTo } from '../../rpc/peer-client.ts';
@@ -59,6 +61,8 @@ export function createNodeGossip(deps: {
   logger: Logger;
   /** Set whenever gossip or the list of members has changed. */
   changed: Pick<Watched<void>, 'set'>;
+  /** The node's `witness` setting. */
+  witness?: boolean;
   counter?: GossipCounter;
   /** Called when the comparison with the other nodes' clocks has a different result. */
   onClock?: () => void;
@@ -66,7 +70,13 @@ export function createNodeGossip(deps: {
   round?: number;
 }): NodeGossip {
   const { node, logger, changed, counter, round = ROUND_INTERVAL_MS } = deps;
-  const commit = programCommit();
+  const peerFact = {
+    version,
+    commit: programCommit(),
+    capabilities: [APP_SETTINGS_CAPABILITY],
+    architecture: NODE_ARCHITECTURE,
+    ...(deps.witness && { witness: true }),
+  };
   const random = Math.random;
   const replica = createGossipReplica({
     node,
@@ -171,7 +181,7 @@ export function createNodeGossip(deps: {
       contacts.keep(new Set(present));
       clocks.retainOnly(new Set(present));
       const own = list.find(({ name }) => name === node);
-      if (own) publish('peer', new Map([[undefined, { version, commit, address: own.address }]]));
+      if (own) publish('peer', new Map([[undefined, { ...peerFact, address: own.address }]]));
       changed.set();
     }
   }

@@ -27,7 +27,7 @@ const requestOf = (call: string, app: keyof typeof records) => {
 const viewerCalls = [
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
   ...['Events', 'Records', 'Doctor', 'RootCertificate', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
-  ...['Backups', 'BackupStore', 'Outdated'],
+  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain'],
 ];
 const adminCalls = [
   'Users',
@@ -45,11 +45,11 @@ const allowedCalls: Record<string, readonly string[]> = {
   operator: calls.filter((call) => !adminCalls.includes(call)),
 };
 /** The calls that a tenant may make and that target no app. */
-const tenantGeneralCalls = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI'];
+const tenantGeneralCalls = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain'];
 /** The calls that a tenant may make for their own apps. */
 const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
-  ...['Follow', 'Push'],
+  ...['Follow', 'Push', 'Up', 'Settings'],
   ...['Traffic', 'Steps', 'Outdated'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
@@ -95,7 +95,7 @@ describe.each(calls)('%s', (call) => {
       return;
     }
     const code = tenantAppCalls.includes(call)
-      ? /Deploy|Plan|Push/.test(call)
+      ? /Deploy|Plan|Push|^Up$/.test(call)
         ? /conflict/
         : /not-found/
       : /denied/;

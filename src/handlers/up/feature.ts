@@ -1,0 +1,32 @@
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { OperationsFeature } from '../operations/feature.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import { baseDomainHandler } from './base-domain.ts';
+import { createHostResolver } from './domain-dns.ts';
+import { UP_ACCESS_RULES } from './rules.ts';
+import { settingsHandler } from './settings-handler.ts';
+import { upHandler } from './up-handler.ts';
+
+export interface UpFeature extends Feature {
+  handlers: { Cluster: Pick<RpcHandlers['Cluster'], 'Up' | 'Settings' | 'BaseDomain'> };
+}
+
+/** `covey up`: the settings of apps, the choice of their nodes, and the base domain. */
+export function upFeature(
+  { cluster, engine, gossip }: Core,
+  { withProgressLog }: OperationsFeature,
+  { vault, variables }: SecretsFeature,
+): UpFeature {
+  const resolveHost = createHostResolver();
+  return {
+    rules: UP_ACCESS_RULES,
+    handlers: {
+      Cluster: {
+        Up: withProgressLog(upHandler({ ...engine, vault, variables, gossip, resolveHost })),
+        Settings: settingsHandler(cluster),
+        BaseDomain: baseDomainHandler(cluster),
+      },
+    },
+  };
+}

@@ -1,0 +1,58 @@
+import { changeSettings } from '../../app/settings/change.ts';
+import type { AppSettings } from '../../app/settings/settings.ts';
+import { appNotFoundError, type ExistingRecord } from '../../cluster/records.ts';
+import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import { assertBranch, assertRepo } from '../../git/names.ts';
+import { CoveyError } from '../../lib/errors.ts';
+
+/**
+ * Returns the settings that an `Up` request results in, without its changes to variables, and the
+ * commit to deploy. The commit is empty for the newest one of a git source.
+ * @throws CoveyError `invalid`, `not-found`, or `refused` if the app cannot be changed in this way
+ */
+export function requestedRelease(
+  request: UpRequest,
+  existing: ExistingRecord | undefined,
+): { settings: AppSettings; commit: string } {
+  if (request.adopt) assertAdoptable(request.app, existing);
+  else assertChangeable(request, existing);
+  const changed = changeSettings(existing?.record.settings ?? undefined, request);
+  const settings = request.adopt ? { ...changed, adopted: true } : changed;
+  const { source } = settings;
+  if (!request.source || !source) return { settings, commit: existing?.record.commit ?? '' };
+  if (source.kind === 'upload') return { settings, commit: source.commit };
+  assertRepo(source.repo);
+  assertBranch(source.branch);
+  return { settings, commit: '' };
+}
+
+function assertChangeable({ app, source }: UpRequest, existing: ExistingRecord | undefined): void {
+  if (!existing) {
+    if (!source) throw appNotFoundError(app);
+    return;
+  }
+  const { settings, trial } = existing.record;
+  if (!settings)
+    throw new CoveyError('refused', `${app} has no settings, because \`covey up\` did not create it.`, {
+      hint: `Run \`covey adopt ${app}\` to convert it with its data, or choose another name with \`--name\`.`,
+    });
+  if (trial && source)
+    throw new CoveyError('refused', `The source of ${app} cannot change, because it is a preview.`, {
+      hint: `Run \`covey preview ${trial.of} BRANCH\` to preview another branch.`,
+    });
+}
+
+function assertAdoptable(app: string, existing: ExistingRecord | undefined): void {
+  if (!existing) throw appNotFoundError(app);
+  const { settings, trial, commit } = existing.record;
+  const refuse = (reason: string, hint: string) =>
+    new CoveyError('refused', `Cannot adopt ${app}: ${reason}.`, { hint });
+  if (settings)
+    throw refuse('it already has settings', 'Change them with `covey up`, `covey domain` or `covey env`.');
+  if (trial) throw refuse('it is a preview', `Adopt the original app, ${trial.of}.`);
+  if (commit === undefined)
+    throw refuse(
+      'its running commit is unknown, because another program wrote its record',
+      'Deploy the app once with `covey deploy`, which records the commit.',
+    );
+}

@@ -1,0 +1,31 @@
+import {
+  type AccessRules,
+  assertWithinLimits,
+  noApps,
+  ownApp,
+  READERS,
+  type TargetApp,
+  type TenantCaller,
+  WRITERS,
+} from '../../access/rules.ts';
+import { namedAppSource } from '../../app/identity.ts';
+import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+
+/** An upload needs the permission to push. Without a source, the app's current one is checked. */
+export const upRule = {
+  targetApps: ({ app, source, adopt }: UpRequest): TargetApp[] => [
+    { name: app, ...namedAppSource(app), mayBeNew: Boolean(source) && !adopt },
+  ],
+  within: ({ app, source, master, slave }: UpRequest, caller: TenantCaller): void => {
+    const [found] = caller.found;
+    const requested = source?.upload ? namedAppSource(app).repo : source?.repo;
+    assertWithinLimits({ repo: requested ?? found?.source ?? found?.repo ?? '', master, slave }, caller);
+  },
+};
+
+export const UP_ACCESS_RULES: AccessRules = {
+  Up: { does: 'deploy apps', staff: WRITERS, tenant: upRule },
+  Settings: { does: 'read the settings of apps', staff: READERS, tenant: { ...ownApp, isVerbatim: true } },
+  // The handler allows changes only for admins.
+  BaseDomain: { does: 'read the base domain', staff: READERS, tenant: { ...noApps, isVerbatim: true } },
+};

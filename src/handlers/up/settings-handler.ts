@@ -1,0 +1,51 @@
+import { type NamedRecord, siteUrls } from '../../app/record.ts';
+import { formatDomain } from '../../app/settings/domain.ts';
+import type { AppSource, DomainSetting } from '../../app/settings/settings.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import type { Source } from '../../generated/covey/v1/Source.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+
+/**
+ * Handles `Settings`. It reads from Consul's leader, because `covey up` decides by the reply which
+ * data directories it leaves out of an upload.
+ */
+export function settingsHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['Settings'] {
+  return async ({ app }, { signal }) => {
+    if (app === '')
+      throw new CoveyError('invalid', 'No app was specified.', {
+        hint: 'Run `covey apps` to list the apps.',
+      });
+    return settingsReplyOf(findApp(await loadRecords(kv, signal), app));
+  };
+}
+
+/** The inverse of `settingsOfReply`. */
+function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
+  const { settings } = record;
+  if (!settings) return { app, hasSettings: false };
+  const { source, path, files, profiles, domains, variables } = settings;
+  const isServed = ({ host, optional }: DomainSetting) =>
+    !optional || record.domains.some((domain) => domain.replace(/:\d+$/, '') === host);
+  return {
+    app,
+    hasSettings: true,
+    source: source ? sourceMessageOf(source) : null,
+    project: { path, files, profiles },
+    domains: domains.filter(isServed).map(formatDomain),
+    defaultDomain: domains.find(({ optional }) => optional)?.host ?? '',
+    paths: settings.paths.map((each) => ({ path: each.path, use: each.use })),
+    unpublished: settings.unpublished,
+    variables: variables?.names.map(({ name, file }) => ({ name, file })) ?? [],
+    variablesVersion: variables?.version ?? '',
+    imageVolumes: settings.image_volumes.map(({ service, target }) => ({ service, target })),
+    adopted: settings.adopted ?? false,
+    volumes: record.volumes,
+    urls: siteUrls(record),
+  };
+}
+
+const sourceMessageOf = (source: AppSource): Source =>
+  source.kind === 'upload' ? { upload: source.commit } : { repo: source.repo, branch: source.branch };

@@ -1,0 +1,143 @@
+import type { Tenant } from '../../access/people.ts';
+import { type Identity, namedAppSource } from '../../app/identity.ts';
+import { withDefaultDomain } from '../../app/settings/change.ts';
+import { assertNewAppName } from '../../app/settings/name.ts';
+import type { AppSettings } from '../../app/settings/settings.ts';
+import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import type { Member } from '../../consul/members.ts';
+import { recordUpdateOf } from '../../engine/operations/change.ts';
+import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
+import type { Progress } from '../../generated/covey/v1/Progress.ts';
+import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import type { Problem } from '../../lib/problem.ts';
+import type { StreamHandler } from '../../rpc/handler.ts';
+import { deployRelease } from '../apps/deploy/deploy-release.ts';
+import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
+import { assertMaster, liveMember } from '../operations/placement.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
+import { defaultHostFor } from './base-domain.ts';
+import { chooseNodes } from './choose-nodes.ts';
+import {
+  assertSettingsSupported,
+  type NodeReportDeps,
+  nodeCandidates,
+  reportedNodes,
+} from './cluster-nodes.ts';
+import { domainDnsWarnings, type ResolveHost } from './domain-dns.ts';
+import { requestedRelease } from './requested-settings.ts';
+
+export interface UpDeps extends DeployDeps, Pick<NodeReportDeps, 'gossip'> {
+  variables: Pick<SecretsFeature['variables'], 'change'>;
+  resolveHost: ResolveHost;
+}
+
+/** A valid request, with the release that it results in. Its variables are not stored yet. */
+interface ResolvedUp {
+  spec: ReleaseSpec & { settings: AppSettings };
+  owner: Tenant | undefined;
+  members: readonly Member[];
+  warnings: readonly Problem[];
+}
+
+/** Handles `Up`, which changes an app's source and settings, and deploys the result. */
+export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
+  return (request, call) =>
+    streamMessages(async (emit) => {
+      const { app } = request;
+      const baseRequest = commonRequestFields(call, request, emit);
+      const records = await loadRecords(deps.kv, call.signal);
+      // A repeated request may no longer be valid, for example because it has removed its domain.
+      const isRepeated = records.readable.some(
+        ({ name, record }) => name === app && record.deploy_id === baseRequest.requestId,
+      );
+      // This is repeated under the lock. A request that fails here leaves no lock and no history.
+      if (!isRepeated) await resolveUp(deps, request, records, baseRequest);
+      await runOperation(deps, { ...baseRequest, app, kind: 'deploy' }, (operation) =>
+        deployWithSettings(deps, request, operation, baseRequest.by),
+      );
+    });
+}
+
+async function deployWithSettings(
+  deps: UpDeps,
+  request: UpRequest,
+  operation: AppOperation,
+  by: string,
+): Promise<void> {
+  let resolved: ResolvedUp | undefined;
+  // The app's hosts are known only once the release is inspected, so their warnings are added last.
+  const execute: AppOperation['execute'] = async (plan, existing, change, deployId) => {
+    const { members = [], warnings = [] } = resolved ?? {};
+    const hosts = recordUpdateOf(change)?.record.domains ?? [];
+    const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
+    const addresses = members.flatMap(({ address, state }) => (state === 'left' ? [] : address));
+    const dnsWarnings = await domainDnsWarnings(deps.resolveHost, newHosts, addresses);
+    const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
+    await operation.execute({ ...plan, warnings: allWarnings }, existing, change, deployId);
+  };
+  await deployRelease(deps, { ...operation, execute }, async ({ records }) => {
+    resolved = await resolveUp(deps, request, records, operation);
+    const { spec, owner } = resolved;
+    if (!request.variables) return spec;
+    const { variables: current, ...settings } = spec.settings;
+    const scope = { app: request.app, owner: owner?.name };
+    const variables = await deps.variables.change(scope, current, request.variables, by, operation.signal);
+    return { ...spec, settings: { ...settings, ...(variables && { variables }) } };
+  });
+}
+
+/** Validates the request against the records and the nodes. It changes nothing. */
+async function resolveUp(
+  deps: UpDeps,
+  request: UpRequest,
+  records: AppRecords,
+  { tenant, signal }: Pick<AppOperation, 'tenant' | 'signal'>,
+): Promise<ResolvedUp> {
+  const { app } = request;
+  assertRecordReadable(records, app);
+  const existing = records.readable.find(({ name }) => name === app);
+  const { settings, commit } = requestedRelease(request, existing);
+  const identity = identityOf(app, records, tenant);
+
+  const members = await deps.members();
+  const nodes = reportedNodes(deps, members);
+  assertSettingsSupported(nodes, records);
+  assertMaster(existing, liveMemberNames(members), { fromReplica: false });
+  for (const role of ['master', 'slave'] as const)
+    if (request[role]) liveMember(role, request[role], members);
+  const owner = await loadAppOwner(deps, existing, tenant, signal);
+  // Adopting changes only how the app is described. A missing slave is added by a later request.
+  const current = existing && { ...existing.record, ...(request.adopt && { slave_lost: false }) };
+  const { master, slave, warnings } = chooseNodes(request, current, nodeCandidates(nodes, records, owner));
+
+  const defaultHost = existing ? undefined : await defaultHostFor(deps.kv, { app, owner, records }, signal);
+  return {
+    spec: {
+      identity,
+      commit,
+      master,
+      slave,
+      declinesSlave: request.noSlave,
+      settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
+      acceptDefaults: request.acceptDefaults,
+      update: false,
+      images: null,
+      data: { from: 'volumes' },
+    },
+    owner,
+    members,
+    warnings,
+  };
+}
+
+/** An adopted app keeps its repository and branch. Errors: `invalid`, `conflict`. */
+function identityOf(app: string, records: AppRecords, tenant: Tenant | undefined): Identity {
+  const record = records.readable.find(({ name }) => name === app)?.record;
+  if (!record) assertNewAppName(app);
+  const source = record ? { repo: record.repo_url, branch: record.branch } : namedAppSource(app);
+  return resolveAppIdentity(tenant, source, records);
+}
