@@ -8,6 +8,7 @@ import {
   type UiAction,
 } from './actions.ts';
 import { type ApiError, callApi } from './api.ts';
+import { codeSourceOf } from './app/source.ts';
 import { ErrorAlert } from './error-alert.tsx';
 import {
   appLinkOf,
@@ -51,11 +52,14 @@ const ROLLBACK_SCOPES = {
  */
 function describeAction(action: UiAction): string | undefined {
   switch (action.kind) {
-    case 'again':
+    case 'again': {
+      const source = codeSourceOf(action.app);
+      if (!source) return t('Builds and deploys the uploaded files again. To upload changes, run covey up.');
       return t(
         'Fetches and builds the newest commit of {}, then replaces the running release with it.',
-        action.app.branch,
+        source.branch,
       );
+    }
     case 'move':
       return action.isLost
         ? t(
@@ -95,10 +99,13 @@ function describeAction(action: UiAction): string | undefined {
       return action.app.maintenance
         ? t('Clients can reach the app again.')
         : t('Clients see the maintenance page. The app keeps running.');
-    case 'follow':
+    case 'follow': {
+      const source = codeSourceOf(action.app);
+      if (!source) return undefined;
       return action.app.following
-        ? t('Commits pushed to {} will no longer be deployed automatically.', action.app.branch)
-        : t('Commits pushed to {} will be deployed automatically.', action.app.branch);
+        ? t('Commits pushed to {} will no longer be deployed automatically.', source.branch)
+        : t('Commits pushed to {} will be deployed automatically.', source.branch);
+    }
     case 'destroy':
       return t('Stops the app and deletes its volumes. Their snapshots are kept.');
     default:

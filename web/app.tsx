@@ -4,6 +4,7 @@ import type { SnapshotsReply__Output as SnapshotsReply } from '../src/generated/
 import type { UiAction } from './actions.ts';
 import { callApi } from './api.ts';
 import { ComposeFiles } from './app/compose-files.tsx';
+import { codeSourceOf } from './app/source.ts';
 import { Timeline } from './app/timeline.tsx';
 import { ErrorAlert } from './error-alert.tsx';
 import { describeMember, isMasterLost, serviceKeyOf } from './facts.ts';
@@ -141,7 +142,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
           ...(app.trial ? [t('preview of {}', app.trial.of)] : []),
           ...(app.trial?.until ? [t('expires {}', formatRelativeTime(app.trial.until))] : []),
         ].join(', ')}
-        . {app.branch} {currentRelease?.commit.slice(0, 10)},{' '}
+        . {codeSourceOf(app)?.branch ?? t('Upload')} {currentRelease?.commit.slice(0, 10)},{' '}
         {t('deployed {}', formatRelativeTime(parseDeployDate(app.deployDate)))}.
       </p>
       <p class="soft">
@@ -149,7 +150,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
           <span class="multiline">
             <InlineCode
               text={[
-                t('Automatic deploys from {}', app.branch),
+                t('Automatic deploys from {}', codeSourceOf(app)?.branch ?? t('Upload')),
                 ...(app.following.commit
                   ? [t('commit {} is not deployed', app.following.commit.slice(0, 10))]
                   : []),
@@ -158,7 +159,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
             />
           </span>
         )}
-        {onAction && (
+        {onAction && (app.following || codeSourceOf(app)) && (
           <button type="button" class="quiet" onClick={() => onAction({ kind: 'follow', app })}>
             {app.following ? t('Disable automatic deploys') : t('Enable automatic deploys')}
           </button>
@@ -319,7 +320,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
               </button>
             )}
           </section>
-          {cluster && app.repo && <p class="soft">{app.repo}</p>}
+          {cluster && codeSourceOf(app)?.repo && <p class="soft">{codeSourceOf(app)?.repo}</p>}
         </div>
       </div>
     </>

@@ -101,6 +101,9 @@ export const FRENCH: Readonly<Record<string, string>> = {
   'owned by {}': 'appartient à {}',
   'preview of {}': 'prévisualisation de {}',
   'expires {}': 'expire {}',
+  Upload: 'Dossier envoyé',
+  'Builds and deploys the uploaded files again. To upload changes, run covey up.':
+    'Construit et déploie à nouveau les fichiers envoyés. Pour envoyer des modifications, lancez covey up.',
   'Automatic deploys from {}': 'Déploiement automatique de {}',
   'commit {} is not deployed': 'le commit {} n’est pas déployé',
   'Enable automatic deploys': 'Activer le déploiement automatique',

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { normaliseRepo } from './identity.ts';
+import { type AppSettings, gitSourceOf } from './settings/settings.ts';
 
 /** The record field of a preview, which is a copy of another app that runs a different branch. */
 export const previewSchema = z.looseObject({
@@ -24,6 +25,7 @@ interface RecordFields {
   domains: readonly string[];
   balanced?: { quorum?: readonly string[] | undefined } | null | undefined;
   trial?: PreviewSettings | null | undefined;
+  settings?: AppSettings | null | undefined;
 }
 
 /** A valid host prefix: letters, digits and hyphens. */
@@ -49,10 +51,17 @@ export function describePreview(
       `${source.name} is itself a preview.`,
       `Create the preview from the original app, ${trial.of}.`,
     );
-  if (normaliseRepo(repo) !== target.repoUrl || branch === target.branch)
+  if (source.record.settings?.source?.kind === 'upload')
+    throw new CoveyError(
+      'refused',
+      `Cannot create a preview of ${source.name}: it was uploaded from a directory, so it has no branches.`,
+      { hint: 'Run a second instance with `covey up --name NAME`, and copy the data with `covey migrate`.' },
+    );
+  const code = gitSourceOf(source.record);
+  if (normaliseRepo(repo) !== target.repoUrl || [branch, code.branch].includes(target.branch))
     throw fail(
       `${target.name} is not another branch of the repository of ${source.name}.`,
-      `Specify a different branch of ${repo}.`,
+      `Specify a different branch of ${code.repo}.`,
     );
   if (target.record && !target.record.trial)
     throw new CoveyError('refused', `${target.name} already exists and is not a preview.`, {

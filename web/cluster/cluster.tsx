@@ -145,8 +145,8 @@ function useColumns({
 }
 
 /** Returns the text that a search matches an app against. */
-const searchTextOf = ({ name, urls, master, slave, owner, repo }: App) =>
-  [name, ...urls.map(displayUrlOf), master, slave, owner, repo].join(' ').toLowerCase();
+const searchTextOf = ({ name, urls, master, slave, owner, repo, source }: App) =>
+  [name, ...urls.map(displayUrlOf), master, slave, owner, source || repo].join(' ').toLowerCase();
 
 const Welcome = ({ onAction }: Pick<Props, 'onAction'>) => (
   <section class="sheet welcome">

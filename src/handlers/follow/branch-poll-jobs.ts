@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { type Follow, type WaitingCommit, withSkippedCommit } from '../../app/follow.ts';
 import type { PastOperation } from '../../app/history.ts';
 import { formatHours, isWithinHours } from '../../app/hours.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -113,9 +115,14 @@ export function branchPollJobs(deps: {
 
   async function pollBranch(
     app: string,
-    { repo, branch }: { repo: string; branch: string },
+    polled: AppRecord,
     signal: AbortSignal,
   ): ReturnType<ScheduledJob['run']> {
+    if (polled.settings?.source?.kind === 'upload') {
+      const why = `the app was last uploaded from a directory. Run \`covey follow ${app} --off\`.`;
+      return storeWaiting(app, { commit: '', why, failed: true }, signal);
+    }
+    const { repo, branch } = gitSourceOf(polled);
     const commit = await git.resolve(repo, branch, { signal }).catch(async (thrown) => {
       signal.throwIfAborted();
       const why = asCoveyError(thrown).message;
@@ -127,6 +134,7 @@ export function branchPollJobs(deps: {
     const follow = await loadFollow(kv, app, signal);
     const record = (await loadRecord(kv, app, signal))?.record;
     if (follow === undefined || record?.master !== node) return 'done';
+    if (!isDeepStrictEqual(record.settings?.source, polled.settings?.source)) return 'soon';
     // Once the newest commit is running, from any deploy, earlier commits are no longer
     // skipped.
     const clearSkipped = (now: Follow) => ({
@@ -173,7 +181,9 @@ export function branchPollJobs(deps: {
     const commitTried = async () =>
       (await deploysInHistory(app, ({ id }) => id === requestId, signal))[0]?.commit ?? commit;
     await reportStatus(commit, { state: 'pending', text: 'Deploying.' });
-    const failure = await deployNewest({ repo, branch, requestId }, caller, signal);
+    // `Deploy` takes the address that identifies the app, and finds the source in its settings.
+    const address = { repo: record.repo_url, branch: record.branch };
+    const failure = await deployNewest({ ...address, requestId }, caller, signal);
     if (failure === undefined) {
       await reportStatus(await commitTried(), { state: 'success', text: 'Deployed.' });
       return storeWaiting(app, undefined, signal, clearSkipped);
@@ -245,7 +255,7 @@ export function branchPollJobs(deps: {
         const run: ScheduledJob['run'] = async (signal) => {
           const startedAt = Date.now();
           await statuses.resend(statusTarget(app, record), signal);
-          const outcome = await pollBranch(app, { repo: record.repo_url, branch: record.branch }, signal);
+          const outcome = await pollBranch(app, record, signal);
           // The jitter spreads out the polls of apps that started at the same time.
           const due = startedAt + times.every * (0.9 + Math.random() / 5);
           if (outcome === 'done') {

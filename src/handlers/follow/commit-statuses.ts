@@ -18,7 +18,7 @@ export interface CommitStatusTarget {
   tokenOf: string;
   /** The git server's API URL, or undefined if statuses are not reported. */
   api: string | undefined;
-  record: Pick<AppRecord, 'repo_url' | 'owner'>;
+  record: Pick<AppRecord, 'repo_url' | 'branch' | 'settings' | 'owner'>;
 }
 
 /**

@@ -19,13 +19,14 @@ export function declaredFollowJobs(deps: {
     failure: 'Cannot apply the `follow` setting of the compose file',
     concurrency: 3,
     jobs: (view) =>
-      recordedAppsIn(view).flatMap((existing): ScheduledJob[] => {
-        const { name: app, record } = existing;
+      recordedAppsIn(view).flatMap(({ name: app, record: stored }): ScheduledJob[] => {
+        // An upload has no branch to follow, whatever its compose file declares.
+        const record = stored.settings?.source?.kind === 'upload' ? { ...stored, follow: null } : stored;
         const { master, deploy_id: id = '' } = record;
         const isRelevant = record.follow || follows.get().get(app)?.declared;
         if (master !== node || !isRelevant || applied.get(app) === id) return [];
         const run: ScheduledJob['run'] = async (signal) => {
-          await followAsDeclared(kv, existing, signal);
+          await followAsDeclared(kv, { name: app, record }, signal);
           applied.set(app, id);
           return 'done';
         };

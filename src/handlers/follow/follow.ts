@@ -17,6 +17,7 @@ import {
   type MergeRequestReport,
   parsePreviewLifetimeChange,
 } from '../../app/merge-requests.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -47,9 +48,10 @@ export function followHandler({
   return async (request, { signal, caller }) => {
     const { record } = findApp(await loadRecords(kv, signal), request.app);
     const { app, off } = request;
+    const { repo, branch } = gitSourceOf(record);
     const baseReply = {
       app,
-      branch: record.branch,
+      branch,
       notBetween: '',
       url: '',
       secret: '',
@@ -71,6 +73,14 @@ export function followHandler({
       logger.info({ app, by: caller.name }, 'Automatic deploys were disabled for the app');
       return baseReply;
     }
+    if (record.settings?.source?.kind === 'upload')
+      throw new CoveyError(
+        'refused',
+        `${app} was uploaded from a directory, so it has no branch to follow.`,
+        {
+          hint: `Deploy it from git first, with \`covey up URL --branch BRANCH --name ${app}\`.`,
+        },
+      );
     if (request.asDeclared) {
       if (!record.follow)
         throw new CoveyError('refused', `The compose file of ${app} does not enable automatic deploys.`, {
@@ -98,7 +108,7 @@ export function followHandler({
       throw new CoveyError('denied', 'A tenant cannot report commit statuses to another host.', {
         hint: 'Ask an operator to run this command.',
       });
-    const report = parseReportChange(request, record.repo_url);
+    const report = parseReportChange(request, repo);
     if (report && !(await vault.find({ app, owner: record.owner, name: GIT_SERVER_TOKEN_SECRET }, signal)))
       throw new CoveyError(
         'refused',

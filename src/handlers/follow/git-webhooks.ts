@@ -8,6 +8,7 @@ import {
   type MergeRequest,
   type MergeRequestReport,
 } from '../../app/merge-requests.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { assertBranch } from '../../git/names.ts';
@@ -137,7 +138,7 @@ export function createGitWebhookHandler({
   }
 
   function handlePush(app: string, { branch }: { branch: string }): HttpReply {
-    const apps = siblingsOf(app).filter(({ record }) => record.branch === branch);
+    const apps = siblingsOf(app).filter(({ record }) => gitSourceOf(record).branch === branch);
     const names = apps.map(({ name }) => name).filter((name) => follows.get().has(name));
     for (const each of names) void notifyMaster(each, { isPushed: true, requests: [] });
     if (names.length === 0) return [200, `Ignored: no app follows branch ${branch}.`];
@@ -159,7 +160,7 @@ export function createGitWebhookHandler({
     const siblings = siblingsOf(webhookApp);
     const app = selectPreviewedApp(siblings, { webhookApp, into, request });
     if (app === undefined) return ignored('no app has merge request previews enabled.');
-    const own = siblings.find(({ record }) => record.branch === branch && !record.trial);
+    const own = siblings.find(({ record }) => gitSourceOf(record).branch === branch && !record.trial);
     if (own) return ignored(`${own.name} already runs branch ${branch}.`);
     const tracked = (pending.get(app)?.requests ?? []).reduce<readonly MergeRequest[]>(
       (all, each) => applyMergeRequestReport(all, each, Date.now()) ?? all,
@@ -189,7 +190,7 @@ export function createGitWebhookHandler({
       const isTracked = requests.some((each) => each.number === number);
       // A preview that was created before previews were disabled is also removed on close.
       const isCandidate = !record.trial && (trials !== undefined || (isTracked && !isOpen));
-      return isCandidate ? [{ name, isTracked, branch: record.branch }] : [];
+      return isCandidate ? [{ name, isTracked, branch: gitSourceOf(record).branch }] : [];
     });
     const best = all.find(({ isTracked }) => isTracked) ?? all.find(({ branch }) => branch === into);
     return (best ?? all.find(({ name }) => name === webhookApp) ?? all[0])?.name;
@@ -200,9 +201,10 @@ export function createGitWebhookHandler({
     const now = view();
     const own = recordOf(now, app);
     if (now === undefined || own === undefined) return [];
-    const repo = normaliseRepo(own.repo_url);
+    const repo = normaliseRepo(gitSourceOf(own).repo);
     return recordedAppsIn(now).filter(
-      ({ record }) => normaliseRepo(record.repo_url) === repo && (record.owner || '') === (own.owner || ''),
+      ({ record }) =>
+        normaliseRepo(gitSourceOf(record).repo) === repo && (record.owner || '') === (own.owner || ''),
     );
   }
 

@@ -4,6 +4,7 @@ import {
   needsPreviewUpdate,
   parsePreviewLifetimeChange,
 } from '../../app/merge-requests.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import { findApp, loadRecord, loadRecords } from '../../cluster/records.ts';
 import { type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -74,14 +75,15 @@ export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
     const records = await loadRecords(kv, signal);
     const { record } = findApp(records, app);
     const existing = findAppOfBranch(records.readable, record.repo_url, request.branch);
-    if (record.master !== node || !isDue(app, request, existing)) return 'done';
+    const isUpload = record.settings?.source?.kind === 'upload';
+    if (record.master !== node || isUpload || !isDue(app, request, existing)) return 'done';
     const { commit, branch } = request;
     const done = async (change: Partial<MergeRequest> = {}): Promise<'done'> => {
       await updateRequest(app, number, { seen: commit, why: undefined, ...change }, signal);
       return 'done';
     };
     if (existing && !isMissingData(app, request, existing)) return done();
-    const newest = await git.resolve(record.repo_url, branch, { signal }).catch((thrown) => {
+    const newest = await git.resolve(gitSourceOf(record).repo, branch, { signal }).catch((thrown) => {
       signal.throwIfAborted();
       if (asCoveyError(thrown).code === 'not-found') return undefined;
       throw thrown;

@@ -1,5 +1,6 @@
 import type { Follow } from '../../app/follow.ts';
 import { formatHours } from '../../app/hours.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { abbreviateCommit } from '../../engine/planner/release-steps.ts';
@@ -71,9 +72,9 @@ function followNotices(apps: readonly ExistingRecord[], follows: Follows): Probl
 }
 
 function waitingCommits(apps: readonly ExistingRecord[], follows: Follows) {
-  return apps.flatMap(({ name: app, record: { branch } }) => {
+  return apps.flatMap(({ name: app, record }) => {
     const waiting = follows.get(app)?.waiting;
-    return waiting ? [{ app, branch, waiting }] : [];
+    return waiting ? [{ app, branch: gitSourceOf(record).branch, waiting }] : [];
   });
 }
 

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { parseRepositoryUrl } from '../../access/repositories.ts';
 import { type Follow, GIT_SERVER_TOKEN_SECRET, type OpenStatus } from '../../app/follow.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -35,7 +36,7 @@ export type SendCommitStatus = (
   signal: AbortSignal,
 ) => Promise<CommitStatusFailure | undefined>;
 
-type ReportedRepository = Pick<AppRecord, 'repo_url' | 'owner'>;
+type ReportedRepository = Pick<AppRecord, 'repo_url' | 'branch' | 'settings' | 'owner'>;
 
 /** The timeout is short, because the deploy waits for the request. */
 const REQUEST_TIMEOUT_MS = 5_000;
@@ -101,7 +102,7 @@ export function createCommitStatusSender(deps: {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
     try {
       const token = await tokenOf(tokenApp, record, deadline);
-      const { url, headers, body } = requestFor(api, { app, repo: record.repo_url, token }, report);
+      const { url, headers, body } = requestFor(api, { app, repo: gitSourceOf(record).repo, token }, report);
       const response = await fetch(url, {
         method: 'POST',
         body: JSON.stringify(body),

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { normaliseRepo } from '../../app/identity.ts';
 import { isPreviewObsolete } from '../../app/merge-requests.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -42,7 +43,7 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
    * itself may be unreadable.
    */
   async function isBranchDeleted(record: AppRecord, original: AppRecord | undefined, signal: AbortSignal) {
-    const branchExists = ({ repo_url: repo, branch }: AppRecord) =>
+    const branchExists = ({ repo, branch }: { repo: string; branch: string }) =>
       git.resolve(repo, branch, { signal }).then(
         () => true,
         (thrown) => {
@@ -52,8 +53,9 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
       );
     return (
       original !== undefined &&
-      (await branchExists(record)) === false &&
-      (await branchExists(original)) === true
+      original.settings?.source?.kind !== 'upload' &&
+      (await branchExists(gitSourceOf(record))) === false &&
+      (await branchExists(gitSourceOf(original))) === true
     );
   }
 

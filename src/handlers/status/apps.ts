@@ -71,6 +71,7 @@ function appRows(
     state: health ? appHealthState({ name, record, index }, health) : 'unknown',
     repo: record.repo_url,
     branch: record.branch,
+    source: sourceTextOf(record),
     master: record.master,
     slave: record.slave ?? '',
     deployId: record.deploy_id ?? '',
@@ -94,6 +95,12 @@ function appRows(
     error,
   }));
   return [...readable, ...unreadable].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function sourceTextOf({ settings }: ExistingRecord['record']): string {
+  const source = settings?.source;
+  if (source === undefined) return '';
+  return source.kind === 'upload' ? 'upload' : `${source.repo} ${source.branch}`;
 }
 
 /**

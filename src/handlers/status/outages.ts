@@ -144,11 +144,14 @@ export function lostSlaveProblems(apps: readonly ExistingRecord[]): Problem[] {
     .filter(({ record }) => hasLostSlave(record))
     .map((app) => {
       const deploy = `${deployCommand(app)} --same-commit`;
+      const addSlave = app.record.settings
+        ? 'The next `covey up` chooses a slave. To add one now, run'
+        : 'Add a slave with';
       return statusProblem('slave-lost', {
         app: app.name,
         message: `${app.name} has had no replica since its failover.`,
         fix:
-          `Add a slave with \`${deploy} --slave NODE\`. ` +
+          `${addSlave} \`${deploy} --slave NODE\`. ` +
           `To continue without one, run \`${deploy} --master ${app.record.master}\`.`,
       });
     });

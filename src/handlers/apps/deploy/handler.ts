@@ -1,7 +1,7 @@
 import type { Tenant } from '../../../access/people.ts';
 import { volumeCoOwners } from '../../../app/claims.ts';
-import { findIdentity, type Identity } from '../../../app/identity.ts';
-import { describePreview, type PreviewSettings } from '../../../app/preview.ts';
+import { findIdentity, type Identity, nameInAddress } from '../../../app/identity.ts';
+import { describePreview } from '../../../app/preview.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import {
   type AppRecords,
@@ -15,19 +15,21 @@ import {
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { FenceAction } from '../../../engine/actions/coordinator.ts';
 import { runOperation } from '../../../engine/operations/operation.ts';
-import { streamMessages } from '../../../engine/operations/progress.ts';
+import { type EmitProgress, streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { warningProgress } from '../../../lib/warnings.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
 import { resolveAppIdentity } from '../../tenants/ownership.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { deployRelease } from './deploy-release.ts';
-import type { DeployDeps } from './stages.ts';
+import { inheritedSettings } from './preview-settings.ts';
+import type { DeployDeps, ReleaseSpec } from './stages.ts';
 import { finishIfUpToDate } from './up-to-date.ts';
 
 /**
@@ -45,6 +47,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
       assertRecordReadable(records, app);
       const assertNotRunning = createLostMasterCheck(deps, call.signal);
       const resolveTarget = async (existing: ExistingRecord | undefined, alive: readonly string[]) => {
+        if (!existing && !request.trial) assertCreatable(identity);
         const placement = resolvePlacement(request, existing);
         assertMaster(existing, alive, request);
         if (existing && request.fromReplica) await assertNotRunning(existing, alive);
@@ -77,23 +80,31 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
           images: null,
           newest,
           ...(await resolveTarget(existing, alive)),
-          trial: request.trial
-            ? resolvePreview(request.trial, {
-                records: lockedRecords,
-                identity,
-                existing,
-                tenant: call.caller.tenant,
-              })
-            : undefined,
+          ...(request.trial &&
+            resolvePreview(request.trial, {
+              records: lockedRecords,
+              identity,
+              existing,
+              tenant: call.caller.tenant,
+              emit,
+            })),
           data: { from: fromReplica ? 'replicas' : 'volumes' },
         }));
       });
     });
 }
 
+/** Only `Up` creates an app with an address of `namedAppSource`, because it needs settings. */
+function assertCreatable({ name, repoUrl }: Identity): void {
+  if (nameInAddress(repoUrl) === undefined) return;
+  throw new CoveyError('not-found', `There is no app ${name}, and ${repoUrl} is not a git repository.`, {
+    hint: 'Create the app with `covey up`.',
+  });
+}
+
 /**
- * Returns the settings of a preview. A tenant may only preview their own apps. Errors: `not-found`,
- * and those of `describePreview`.
+ * Describes a preview, and gives a new one the settings of its original. A tenant may only preview
+ * their own apps. Errors: `not-found`, and those of `describePreview`.
  */
 function resolvePreview(
   requested: TrialRequest,
@@ -102,20 +113,25 @@ function resolvePreview(
     identity: Identity;
     existing: ExistingRecord | undefined;
     tenant: Tenant | undefined;
+    emit: EmitProgress;
   },
-): PreviewSettings {
-  const { records, identity, existing, tenant } = options;
+): Pick<ReleaseSpec, 'trial' | 'settings'> {
+  const { records, identity, existing, tenant, emit } = options;
   const source = findApp(records, requested.of);
   if (tenant && source.record.owner !== tenant.name) throw appNotFoundError(requested.of);
   const labels = records.readable.flatMap(({ record: { trial } }) =>
     trial?.of === source.name ? [trial.label] : [],
   );
-  return describePreview(
+  const trial = describePreview(
     { ...source, labels },
     { ...identity, record: existing?.record },
     requested,
     Date.now(),
   );
+  // An existing preview keeps its settings, because they name its own variables and data paths.
+  const inherited = existing ? undefined : inheritedSettings(source, identity.branch);
+  for (const warning of inherited?.warnings ?? []) emit(warningProgress(identity.name, warning));
+  return { trial, settings: inherited?.settings };
 }
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */
