@@ -23,6 +23,11 @@ export interface ContainerControls {
    * Docker's event history is too short to rule out a request, so stop each one again to be sure.
    */
   stoppingContainers(project: string, options?: DockerCallOptions): Promise<string[]>;
+  /**
+   * Returns whether a container's health check is running or about to start, and a single failure
+   * would make the container unhealthy.
+   */
+  isCriticalHealthCheckDue(id: string, options?: DockerCallOptions): Promise<boolean>;
   /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
   usage(id: string, options?: DockerCallOptions): Promise<ContainerUsage | undefined>;
 }
@@ -49,6 +54,12 @@ const EVENT_HISTORY_SIZE = 256;
 
 /** Many servers reload their configuration on this signal. It is not treated as a stop request. */
 const SIGHUP = '1';
+
+/** Docker's defaults for a health check. */
+const HEALTH_CHECK_DEFAULTS = { intervalMs: 30_000, retries: 3 };
+
+/** A health check is about to start within this time, or within half of its interval. */
+const HEALTH_CHECK_MARGIN_MS = 1_500;
 
 const event = z.looseObject({
   timeNano: z.number(),
@@ -130,6 +141,18 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
           );
         };
         return running.filter(isStopping).map(({ Id }) => Id);
+      }),
+
+    isCriticalHealthCheckDue: (id, options) =>
+      call(`inspect container ${id}`, options, async (abortSignal) => {
+        const { State, Config } = await docker.getContainer(id).inspect({ abortSignal });
+        const last = State.Health?.Log?.at(-1);
+        const retries = Config.Healthcheck?.Retries || HEALTH_CHECK_DEFAULTS.retries;
+        if (last === undefined || (State.Health?.FailingStreak ?? 0) + 1 < retries) return false;
+        const intervalMs = (Config.Healthcheck?.Interval ?? 0) / 1e6 || HEALTH_CHECK_DEFAULTS.intervalMs;
+        return (
+          Date.parse(last.End) + intervalMs - Date.now() < Math.min(HEALTH_CHECK_MARGIN_MS, intervalMs / 2)
+        );
       }),
 
     usage: (id, options) =>

@@ -12,6 +12,7 @@ import {
   demuxFrames,
   type StreamName,
 } from './docker-call.ts';
+import { startWhenThawed } from './exec-gate.ts';
 
 interface TerminalSize {
   rows: number;
@@ -85,7 +86,10 @@ export async function openExec(
     // Only a hijacked connection can close its input and still be read from.
     const start = (requestSignal: AbortSignal) =>
       created.start({ hijack: true, stdin: true, Tty: tty, abortSignal: requestSignal });
-    return { exec: created, stream: await abortableUntilStarted(abortSignal, start) };
+    return {
+      exec: created,
+      stream: await startWhenThawed(id, () => abortableUntilStarted(abortSignal, start)),
+    };
   });
   let state: 'open' | 'ended' | 'broken' = 'open';
   const { items, push, end } = createItemStream<{ stream: StreamName; data: Buffer }>(stream);
@@ -201,7 +205,9 @@ export async function execInContainer(
     abortSignal,
   });
   // Only a hijacked connection can close its input and still be read from.
-  const stream = await exec.start({ hijack: true, stdin: input !== undefined, abortSignal });
+  const stream = await startWhenThawed(id, () =>
+    exec.start({ hijack: true, stdin: input !== undefined, abortSignal }),
+  );
   const printed: Record<StreamName, Buffer[]> = { stdout: [], stderr: [] };
   const remainingBytes = { stdout: MAX_OUTPUT_BYTES, stderr: MAX_OUTPUT_BYTES };
   const abort = () => stream.destroy(abortSignal.reason);

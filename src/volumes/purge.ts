@@ -5,6 +5,7 @@ import type { Logger } from '../lib/logger.ts';
 import { logStateLoss, openStateFile } from '../lib/state-file.ts';
 import type { ReplicationStates } from './replicas.ts';
 import { selectExpiredSnapshots } from './retention.ts';
+import { type SetRetention, selectExpiredSetMembers } from './set-retention.ts';
 import { newestSnapshotOf, type SnapshotName } from './snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from './store.ts';
 import type { VolumeGuard } from './transfer/guard.ts';
@@ -20,6 +21,8 @@ interface PurgeRequest {
   partner: string | null;
   /** The snapshots of any volume that a rollback may need, or null if they are unknown. */
   releases: readonly string[] | null;
+  /** Present if the volume's snapshots are members of sets. */
+  sets?: SetRetention;
 }
 
 interface PurgePlan {
@@ -76,6 +79,7 @@ export function createPurger(deps: {
     ages,
     partner,
     releases,
+    sets,
   }: PurgeRequest): Promise<PurgePlan & { isDoubted?: boolean }> {
     const all = await store.snapshots(volume);
     const held = (reason: string) => ({ snapshots: all.length, remove: [], held: reason });
@@ -86,13 +90,14 @@ export function createPurger(deps: {
     if (partner !== null && !all.some(({ name }) => common.includes(name)))
       return held(`this node and ${partner} have no known snapshot in common yet`);
     if (releases === null) return held('the releases that the app can roll back to are unknown');
-    const referenced = new Set([...replicas.snapshots(volume), ...releases]);
+    const replicated = (sets?.alike ?? [volume]).flatMap((each) => replicas.snapshots(each));
+    const referenced = new Set([...replicated, ...releases]);
     const isProtected = (name: string) => referenced.has(name) || pins.isPinned(name);
-    return {
-      snapshots: all.length,
-      remove: selectExpiredSnapshots(all, { ages, now: Date.now(), isProtected }),
-      held: null,
-    };
+    const options = { ages, now: Date.now(), isProtected };
+    const remove = sets
+      ? selectExpiredSetMembers(await store.snapshots(), volume, sets, options)
+      : selectExpiredSnapshots(all, options);
+    return { snapshots: all.length, remove, held: null };
   }
 
   return {

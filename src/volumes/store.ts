@@ -1,5 +1,5 @@
 import { type FSWatcher, watch } from 'node:fs';
-import { mkdir, readdir } from 'node:fs/promises';
+import { mkdir, readdir, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
 import {
@@ -32,12 +32,14 @@ import {
   unmarkProvisional,
   volumeStagingPath,
 } from './replace.ts';
+import { setStampFrom } from './sets.ts';
 import {
   assertSnapshotLabel,
   assertSnapshotName,
   assertVolumeName,
   BEFORE_RESTORE_LABEL,
   bySnapshotDate,
+  DIVERGED_LABEL,
   formatSnapshotName,
   newestSnapshotOf,
   parseSnapshotName,
@@ -75,6 +77,18 @@ export interface VolumeStore {
    * `not-found`.
    */
   snapshot(volume: string, options?: BtrfsOptions & { label?: string }): Promise<string>;
+  /**
+   * Creates a snapshot set (see sets.ts), and returns its members by volume. After an error, none of
+   * them exists. Errors: `not-found`.
+   */
+  snapshotSet(volumes: readonly string[], options?: SnapshotSetOptions): Promise<Record<string, string>>;
+  /** Copies snapshots of different volumes into a new set. Otherwise the same as `snapshotSet`. */
+  promoteSet(snapshots: readonly string[], options?: BtrfsOptions): Promise<Record<string, string>>;
+  /**
+   * Turns the plain snapshots of a volume that are later than `snapshot` into safety snapshots, so
+   * that it is the newest. Returns their new names.
+   */
+  markLaterAsDiverged(snapshot: string): Promise<string[]>;
   /**
    * Saves a copy of a directory outside the store as a safety snapshot of `volume`. Returns its
    * name, or null if the directory is empty. Errors: `refused` if the copy would use more than half
@@ -115,6 +129,12 @@ export interface VolumeStore {
   clone(volume: string, to: string, options?: BtrfsOptions): Promise<void>;
 }
 
+interface SnapshotSetOptions extends BtrfsOptions {
+  isForReplication?: boolean | undefined;
+  /** Runs the creation of the snapshots, for example while the volumes' writers are frozen. */
+  around?: ((snapshot: () => Promise<void>) => Promise<void>) | undefined;
+}
+
 export type VolumeSnapshot = SnapshotName & { subvolume: Subvolume };
 
 /**
@@ -138,17 +158,53 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
   };
   const snapshotPath = (snapshot: string) => path.join(snapshotsDir, assertSnapshotName(snapshot).name);
 
-  async function snapshotVolume(
-    volume: string,
-    label: string | undefined,
-    signal?: AbortSignal,
-  ): Promise<string> {
+  /** Acquires the locks in a fixed order, so that two callers cannot wait for each other. */
+  function allLocked<T>(volumes: readonly string[], work: () => Promise<T>): Promise<T> {
+    const [first, ...others] = [...new Set(volumes)].sort();
+    return first === undefined ? work() : locked(first, () => allLocked(others, work));
+  }
+
+  async function existingVolumePath(volume: string): Promise<string> {
     const source = volumePath(volume);
     if (!(await subvolumeExists(source)))
       throw new CoveyError('not-found', `Volume ${volume} is missing from the volume store of this node.`, {
         hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore`.',
       });
-    return snapshotPathAs(volume, source, label, signal);
+    return source;
+  }
+
+  const snapshotVolume = async (volume: string, label: string | undefined, signal?: AbortSignal) =>
+    snapshotPathAs(volume, await existingVolumePath(volume), label, signal);
+
+  /** @param sources the path to snapshot for each volume */
+  async function snapshotPathsAsSet(
+    sources: ReadonlyMap<string, string>,
+    { signal, isForReplication = false, around = (snapshot) => snapshot() }: SnapshotSetOptions,
+  ): Promise<Record<string, string>> {
+    const own = (await snapshots()).filter(({ volume }) => sources.has(volume));
+    // The old master may still have a diverged snapshot as a plain one.
+    const preceding = [undefined, DIVERGED_LABEL].flatMap((label) => precedingSnapshotsOf(own, label));
+    const members: Record<string, string> = {};
+    await around(async () => {
+      const stamp = setStampFrom(nextSnapshotStamp(preceding), isForReplication);
+      // Concurrent snapshots share a transaction, which is faster than one for each.
+      const outcomes = await Promise.allSettled(
+        [...sources].map(([volume, source]) => {
+          const name = formatSnapshotName(volume, stamp);
+          members[volume] = name;
+          return snapshotWithNested(source, snapshotPath(name), volumeStagingPath(volumesDir, volume), {
+            signal,
+          });
+        }),
+      );
+      const failure = outcomes.find((outcome) => outcome.status === 'rejected');
+      if (failure) throw failure.reason;
+    }).catch(async (thrown: unknown) => {
+      for (const target of Object.values(members).map(snapshotPath))
+        if (await isSubvolume(target)) await deleteSubvolume(target);
+      throw thrown;
+    });
+    return members;
   }
 
   async function snapshotPathAs(
@@ -245,6 +301,36 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
       assertVolumeName(volume);
       if (label !== undefined) assertSnapshotLabel(label);
       return locked(volume, () => snapshotVolume(volume, label, signal));
+    },
+
+    snapshotSet: (volumes, options = {}) =>
+      allLocked(volumes, async () => {
+        const sources = new Map<string, string>();
+        for (const volume of volumes) sources.set(volume, await existingVolumePath(volume));
+        return snapshotPathsAsSet(sources, options);
+      }),
+
+    async promoteSet(names, options = {}) {
+      const parsed = names.map(assertSnapshotName);
+      const volumes = parsed.map(({ volume }) => volume);
+      return allLocked(volumes, async () => {
+        const sources = new Map<string, string>();
+        for (const { volume, name } of parsed)
+          sources.set(volume, snapshotPath(await resolveSnapshot(volume, name)));
+        return snapshotPathsAsSet(sources, options);
+      });
+    },
+
+    async markLaterAsDiverged(snapshot) {
+      const chosen = assertSnapshotName(snapshot);
+      return locked(chosen.volume, async () => {
+        const later = (await snapshots(chosen.volume)).filter(
+          (each) => each.kind === 'plain' && each.subvolume.readonly && bySnapshotDate(each, chosen) > 0,
+        );
+        const divergedName = (name: string) => `${name}@+${DIVERGED_LABEL}`;
+        for (const { name } of later) await rename(snapshotPath(name), snapshotPath(divergedName(name)));
+        return later.map(({ name }) => divergedName(name));
+      });
     },
 
     async snapshotDirectory(volume, directory, { label, copyOnWrite, signal }) {

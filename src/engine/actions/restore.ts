@@ -6,9 +6,10 @@ import type { MountGuard } from '../guards/mounts.ts';
 import { snapshotsFromStep } from '../results.ts';
 import { removeContainers, stopContainers } from './containers.ts';
 import { defineNodeStep, fillSnapshots } from './kind.ts';
+import type { SnapshotSetDeps } from './snapshots.ts';
 import { assertVolumesUnused, removeAddedVolumes, revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
-export interface IncomingVolumeDeps extends VolumeDeps {
+export interface IncomingVolumeDeps extends VolumeDeps, SnapshotSetDeps {
   /** Allows mounting volumes here before the record names this node as their master. */
   mounts: Pick<MountGuard, 'allow' | 'revoke'>;
 }
@@ -96,8 +97,8 @@ export const adoptStep = defineNodeStep({
     project: z.string().optional(),
   }),
   fill: fillSnapshots,
-  run: async (deps: IncomingVolumeDeps, { volumes, snapshots }, { signal, report }) => {
-    const { store, mounts } = deps;
+  run: async (deps: IncomingVolumeDeps, { volumes, snapshots }, { signal, report, mandate }) => {
+    const { store, mounts, sets } = deps;
     await assertVolumesUnused(deps, Object.keys(snapshots), signal);
     const kept: Record<string, string> = {};
     const provisional = await store.provisional();
@@ -107,6 +108,9 @@ export const adoptStep = defineNodeStep({
       if ((await store.exists(volume)) && !provisional.includes(volume))
         kept[volume] = await store.snapshot(volume, { label: REMOVED_LABEL, signal });
       await store.restore(volume, snapshot, { keep: false, signal });
+      // A failover leaves out the members of a set that has arrived only in part.
+      const unused = sets?.isUsedBy(mandate.app) ? await store.markLaterAsDiverged(snapshot) : [];
+      for (const name of unused) report(-1, `newer data of volume ${volume} is in safety snapshot ${name}`);
     }
     mounts.allow(volumes);
     return { kept };

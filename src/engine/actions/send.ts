@@ -4,6 +4,7 @@ import { isWorthAnotherRound } from '../planner/rounds.ts';
 import { snapshotResult } from '../results.ts';
 import type { ActionOptions, ReportStepProgress } from './action.ts';
 import { defineNodeStep, fillSnapshots } from './kind.ts';
+import type { SnapshotSetDeps } from './snapshots.ts';
 
 /** Sends a volume, or a snapshot of it. Resolves once the other node has stored it. */
 export type SendVolumeToNode = (
@@ -52,19 +53,23 @@ export const sendStep = defineNodeStep({
     return { ...fillSnapshots(action, context), ...(landsFor && { landsFor }) };
   },
   run: async (
-    { handOff }: { handOff: SendVolumeToNode },
+    { handOff, sets }: { handOff: SendVolumeToNode } & SnapshotSetDeps,
     { volumes, to, rounds, snapshots: sourceSnapshots = {}, passing, landsFor = {} },
     options,
   ) => {
     const mandate = { ...options.mandate, ...landsFor };
     const snapshots: Record<string, string> = {};
     const sent: number[] = [];
+    const { app } = options.mandate;
+    const live = volumes.filter((volume) => sourceSnapshots[volume] === undefined);
     do {
       const round = rounds === 1 ? '' : `round ${sent.length + 1}, `;
       const report: ReportStepProgress = (percent, detail) => options.report(percent, `${round}${detail}`);
+      const isSet = live.length > 0 && sets?.isUsedBy(app);
+      const set = isSet ? await sets?.create(app, live, { signal: options.signal, report }) : undefined;
       let bytes = 0;
       for (const volume of volumes) {
-        const overrides = { report, mandate, passing, snapshot: sourceSnapshots[volume] };
+        const overrides = { report, mandate, passing, snapshot: sourceSnapshots[volume] ?? set?.[volume] };
         const received = await handOff(volume, to, { ...options, ...overrides });
         snapshots[volume] = received.snapshot;
         bytes += received.bytes;

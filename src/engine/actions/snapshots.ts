@@ -3,9 +3,30 @@ import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
+import type { ReportStepProgress } from './action.ts';
 import { stopContainers } from './containers.ts';
 import { defineNodeStep } from './kind.ts';
 import { revertVolumes, type VolumeDeps } from './volume-undo.ts';
+
+/** Snapshots all volumes of an app at the same instant. See volumes/sets.ts. */
+export interface SnapshotSetSteps {
+  /** Returns whether the app's volumes are snapshotted as sets, according to its record. */
+  isUsedBy(app: string): boolean;
+  /**
+   * Creates a set and returns its members by volume. If the containers that write to the volumes
+   * cannot be frozen, it creates the set anyway and reports why. Errors: `not-found`.
+   */
+  create(
+    app: string,
+    volumes: readonly string[],
+    options: { signal: AbortSignal; report?: ReportStepProgress; isForReplication?: boolean },
+  ): Promise<Record<string, string>>;
+}
+
+export interface SnapshotSetDeps {
+  /** If absent, no app uses sets. */
+  sets?: SnapshotSetSteps;
+}
 
 /**
  * Takes a snapshot of each existing volume, or a safety snapshot if `label` is set. The app is
@@ -23,7 +44,16 @@ export const snapshotStep = defineNodeStep({
     project: z.string().optional(),
   }),
   names: ({ label }) => Boolean(label),
-  run: async ({ store }: VolumeDeps, { volumes, label }, { signal, report }) => {
+  run: async (
+    { store, sets }: VolumeDeps & SnapshotSetDeps,
+    { volumes, label },
+    { signal, report, mandate },
+  ) => {
+    if (!label && sets?.isUsedBy(mandate.app)) {
+      const live = await store.list();
+      const existing = volumes.filter((volume) => live.includes(volume));
+      return { snapshots: await sets.create(mandate.app, existing, { signal, report }) };
+    }
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       if (!(await store.exists(volume))) continue;
@@ -58,7 +88,13 @@ export const snapshotStep = defineNodeStep({
 export const keepStep = defineNodeStep({
   schema: z.object({ kind: z.literal('keep'), volumes: z.array(z.string()) }),
   names: () => true,
-  run: async ({ store }: { store: VolumeStore }, { volumes }, { signal, report }) => {
+  run: async (
+    { store, sets }: { store: VolumeStore } & SnapshotSetDeps,
+    { volumes },
+    { signal, report, mandate },
+  ) => {
+    if (sets?.isUsedBy(mandate.app))
+      return reportSet(await sets.create(mandate.app, volumes, { signal, report }), report);
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       const name = await store.snapshot(volume, { signal });
@@ -76,7 +112,13 @@ export const keepStep = defineNodeStep({
  */
 export const promoteStep = defineNodeStep({
   schema: z.object({ kind: z.literal('promote'), snapshots: z.array(z.string()) }),
-  run: async ({ store }: { store: VolumeStore }, action, { signal, report }) => {
+  run: async (
+    { store, sets }: { store: VolumeStore } & SnapshotSetDeps,
+    action,
+    { signal, report, mandate },
+  ) => {
+    if (sets?.isUsedBy(mandate.app))
+      return reportSet(await store.promoteSet(action.snapshots, { signal }), report);
     const snapshots: Record<string, string> = {};
     for (const snapshot of action.snapshots) {
       const name = await store.promote(snapshot, { signal });
@@ -87,3 +129,8 @@ export const promoteStep = defineNodeStep({
   },
   undo: null,
 });
+
+function reportSet(snapshots: Record<string, string>, report: ReportStepProgress) {
+  for (const name of Object.values(snapshots)) report(-1, name);
+  return { snapshots };
+}

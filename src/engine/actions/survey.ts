@@ -10,6 +10,7 @@ import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { VolumeLeftover } from '../../volumes/leftover.ts';
+import { newestCompleteSet } from '../../volumes/sets.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { estimateMissingBytes, listSnapshotIdentities } from '../../volumes/transfer/estimate.ts';
 import { imageIdsSchema } from '../results.ts';
@@ -107,6 +108,8 @@ interface SurveyDeps extends VolumeDeps {
   deployRoot: string;
   /** The name of covey's volume driver. */
   driver: string;
+  /** Returns the app's volumes of which a failover needs one complete snapshot set. */
+  setVolumesOf?: (app: string) => readonly string[];
 }
 
 /**
@@ -170,7 +173,7 @@ export const surveyStep = defineNodeStep({
           .filter(({ image }) => !image.includes('@') && !image.startsWith('sha256:'))
           .map(({ image, imageId }) => [image, imageId]),
       ),
-      replicas: replicas ? await findNewestSnapshots(store, volumes) : {},
+      replicas: replicas ? await findNewestSnapshots(store, volumes, deps.setVolumesOf?.(name)) : {},
       ...(answers && {
         answers: {
           http: await balance.isServing(name, 'http', signal),
@@ -293,10 +296,14 @@ function isLasting(container: Container, deployRoot: string): boolean {
 async function findNewestSnapshots(
   store: VolumeStore,
   volumes: readonly string[],
+  setVolumes: readonly string[] = [],
 ): Promise<NodeSurvey['replicas']> {
   const found: NodeSurvey['replicas'] = {};
+  const all = setVolumes.length === 0 ? [] : await store.snapshots();
+  const complete = all.filter(({ subvolume }) => subvolume.readonly);
+  const members = newestCompleteSet(complete, setVolumes);
   for (const volume of volumes) {
-    const newest = await store.newest(volume);
+    const newest = members.find((each) => each.volume === volume) ?? (await store.newest(volume));
     if (newest?.at) found[volume] = { snapshot: newest.name, at: newest.at / 1000 };
   }
   return found;

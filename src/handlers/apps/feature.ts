@@ -6,6 +6,7 @@ import type { Core, Feature } from '../feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
+import { failoverSetVolumesIn } from '../volumes/sets/members.ts';
 import { deployHandler } from './deploy/handler.ts';
 import { destroyHandler } from './destroy.ts';
 import { migrateHandler } from './migrate.ts';
@@ -45,6 +46,7 @@ export function appsFeature(
         deployRoot,
         driver: config.driver.name,
         balance: proxies.balance,
+        setVolumesOf: (app) => failoverSetVolumesIn(watched.view.get(), app),
         host: {
           listeners: listHostListeners,
           haproxySockets: (signal) =>

@@ -7,6 +7,7 @@ import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { REMOVED_LABEL, UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
+import { isCatchingUpAfterDeploy } from './sets/catching-up.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
 const MIN_LATE_AGE_MS = 60_000;
@@ -21,13 +22,18 @@ export function replicationProblems(
   now: number,
 ): Problem[] {
   const deployed = new Map(records.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
+  const withSets = new Set(records.filter(({ record }) => record.settings).map(({ name }) => name));
   return rows.flatMap(({ app, volume, master, slave, intervalMs, lastReplicatedAt, error }) => {
     const report = nodes.find(({ name, reachable }) => name === master && reachable);
     if (intervalMs <= 0 || report === undefined) return [];
-    if (wasNeverCreated(report.volumes?.find((each) => each.volume === volume))) return [];
+    const status = report.volumes?.find((each) => each.volume === volume);
+    if (wasNeverCreated(status)) return [];
     const never = lastReplicatedAt === 0;
     // A record without a readable date is an old one.
-    const age = now - (never ? (deployed.get(app) ?? 0) : lastReplicatedAt);
+    const deployedAt = deployed.get(app) ?? 0;
+    const age = now - (never ? deployedAt : lastReplicatedAt);
+    const progress = { newest: status?.newest ?? '', replicatedAt: lastReplicatedAt, deployedAt, now };
+    if (withSets.has(app) && error === '' && isCatchingUpAfterDeploy(progress)) return [];
     const replication = `Replication of volume ${volume} of ${app} to ${slave}`;
     const fields = {
       app,

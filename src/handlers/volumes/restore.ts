@@ -13,6 +13,7 @@ import {
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { withoutIncompleteSets } from '../../volumes/sets.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import {
@@ -82,7 +83,8 @@ function chooseSnapshots(
   if (snapshots.length === 0) {
     const selected = (to === '' ? resolveReplaceableVolumes : resolveAppVolumes)(existing, volumes);
     const missing = selected.filter((volume) => !survey.volumes.includes(volume));
-    return chooseNewestSnapshots(selected, available, until, missing);
+    const usable = existing.record.settings ? upToCompleteSet(available, selected, until) : available;
+    return chooseNewestSnapshots(selected, usable, until, missing);
   }
   if (volumes.length > 0 || until !== null) {
     throw new CoveyError('invalid', '`--snapshot` cannot be used together with `--volume` or `--at`.', {
@@ -96,6 +98,18 @@ function chooseSnapshots(
   const candidates = [...snapshottedVolumes(existing.record), ...availableVolumes];
   const fullNames = snapshots.map((name) => fullSnapshotName(existing.name, candidates, name));
   return chooseNamedSnapshots(fullNames, available, isOwn);
+}
+
+/** Omits the snapshots after the newest complete set that is not later than `until`. */
+function upToCompleteSet(
+  available: MasterSnapshots,
+  volumes: readonly string[],
+  until: number | null,
+): MasterSnapshots {
+  const earlier = available.snapshots
+    .flatMap((name) => parseSnapshotName(name) ?? [])
+    .filter(({ at }) => until === null || (at !== null && at <= until));
+  return { ...available, snapshots: withoutIncompleteSets(earlier, volumes).map(({ name }) => name) };
 }
 
 export function snapshotHandler(deps: EngineContext): RpcHandlers['Cluster']['Snapshot'] {

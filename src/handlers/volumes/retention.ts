@@ -10,6 +10,7 @@ import { parseRetention } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Purger } from '../../volumes/purge.ts';
+import { setRecordIn, setRetentionOn } from './sets/members.ts';
 
 /**
  * Returns what a purge would remove now on each node that has snapshots of the apps, sorted by app,
@@ -77,7 +78,9 @@ export function retentionHandler({
     );
     const retention = purged.map(async ({ app, volume, pattern, partner }): Promise<Retention> => {
       const releases = releaseSnapshots.get(app) ?? null;
-      const plan = await purger.plan({ volume, ages: parseRetention(pattern), partner, releases });
+      const record = setRecordIn(view(), app);
+      const sets = record && setRetentionOn(node, record, volume);
+      const plan = await purger.plan({ volume, ages: parseRetention(pattern), partner, releases, ...sets });
       return { app, volume, node, pattern, ...plan, held: plan.held ?? '' };
     });
     return { retention: await Promise.all(retention) };

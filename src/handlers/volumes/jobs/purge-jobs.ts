@@ -9,6 +9,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
 import type { Purger, PurgeTimes } from '../../../volumes/purge.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
+import { setRecordIn, setRetentionOn } from '../sets/members.ts';
 
 export interface PurgeJobDeps {
   node: string;
@@ -31,6 +32,12 @@ const FIRST_PURGE_DELAY_MS = { after: 10 * 60_000, spread: 50 * 60_000 };
  */
 const RETRY_MS = { first: 60_000, longest: 60 * 60_000 };
 
+/**
+ * Replication creates a set every few seconds, so those volumes are purged more often. Their retry
+ * delay does not divide the usual intervals, so that a retry does not meet the next transfer.
+ */
+const SET_PURGE_MS = { every: 5 * 60_000, retry: { first: 7_000, longest: 5 * 60_000 } };
+
 type VolumeToPurge = { app: string; index: number; volume: string };
 
 /**
@@ -43,12 +50,12 @@ export function purgeJobs({
   kv,
   purger,
   logger,
-  every = PURGE_INTERVAL_MS,
+  every: dailyEvery = PURGE_INTERVAL_MS,
 }: PurgeJobDeps): JobKind {
   let retainedFor: ClusterView | undefined;
-  let sweepAt = Date.now() + Math.min(FIRST_PURGE_DELAY_MS.after, every);
+  let sweepAt = Date.now() + Math.min(FIRST_PURGE_DELAY_MS.after, dailyEvery);
 
-  async function dueAt(volume: string): Promise<number> {
+  async function dueAt(volume: string, every: number): Promise<number> {
     const now = Date.now();
     const storedAt = times.of(volume);
     if (storedAt !== undefined && storedAt <= now + every) return storedAt;
@@ -64,6 +71,7 @@ export function purgeJobs({
 
   async function purgeVolume(
     { app, volume }: VolumeToPurge,
+    every: number,
     signal: AbortSignal,
   ): ReturnType<ScheduledJob['run']> {
     const snapshots: string[] = [];
@@ -87,7 +95,7 @@ export function purgeJobs({
     const snapshots: string[] = [];
     try {
       await purger.sweepParts({ signal, removed: (name) => snapshots.push(name) });
-      sweepAt = Date.now() + every;
+      sweepAt = Date.now() + dailyEvery;
       return 'done';
     } finally {
       if (snapshots.length > 0)
@@ -104,15 +112,22 @@ export function purgeJobs({
     const read = (key: string) => kv.get(key, { consistent: true, signal });
     if ((await read(`${JOURNAL_PREFIX}${app}`)) !== undefined) return null;
     const entry = await read(`${APP_PREFIX}${app}`);
-    const retention = entry && retentionOn(node, parseRecord(app, entry.value), volume);
+    const record = entry && parseRecord(app, entry.value);
+    const retention = record && retentionOn(node, record, volume);
     if (!retention) return null;
     const { pattern, partner } = retention;
     const releases = await loadRollbackSnapshots(kv, app, signal);
-    return { volume, ages: parseRetention(pattern), partner, releases };
+    return {
+      volume,
+      ages: parseRetention(pattern),
+      partner,
+      releases,
+      ...setRetentionOn(node, record, volume),
+    };
   }
 
   const sweepJob = (): ScheduledJob => {
-    sweepAt = Math.min(sweepAt, Date.now() + every);
+    sweepAt = Math.min(sweepAt, Date.now() + dailyEvery);
     return { key: 'parts', subject: {}, due: sweepAt, retry: RETRY_MS, run: sweep };
   };
 
@@ -126,14 +141,16 @@ export function purgeJobs({
       const volumes = volumesToPurge(node, view).map(async (job): Promise<ScheduledJob> => {
         const { app, index, volume } = job;
         const subject = { app, volume };
-        const run = (signal: AbortSignal) => purgeVolume(job, signal);
-        const due = await dueAt(volume);
+        const hasSets = setRecordIn(view, app)?.volumes.includes(volume) ?? false;
+        const every = hasSets ? Math.min(dailyEvery, SET_PURGE_MS.every) : dailyEvery;
+        const run = (signal: AbortSignal) => purgeVolume(job, every, signal);
+        const due = await dueAt(volume, every);
         return {
           key: JSON.stringify([app, volume]),
           subject,
           version: index,
           due,
-          retry: RETRY_MS,
+          retry: hasSets ? SET_PURGE_MS.retry : RETRY_MS,
           run,
         };
       });

@@ -113,7 +113,8 @@ export function replicationJobs({ node, replicas, replicate, logger }: Replicati
 export function volumesToReplicate(node: string, view: ClusterView): VolumeToReplicate[] {
   return recordedAppsIn(view).flatMap(({ name, index, record }) => {
     const to = record.slave;
-    if (record.master !== node || to === null || to === node) return [];
+    // The volumes of an app with settings are replicated as sets, by `setReplicationJobs`.
+    if (record.master !== node || to === null || to === node || record.settings) return [];
     return record.volumes
       .map((volume) => ({ app: name, index, volume, to, every: replicationIntervalMs(record, volume) }))
       .filter(({ every }) => every > 0);

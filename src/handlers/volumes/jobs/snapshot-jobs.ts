@@ -1,9 +1,12 @@
 import { snapshotIntervalMs, volumesWrittenOn } from '../../../app/definition/schedules.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { isReplicationSnapshot } from '../../../volumes/sets.ts';
 import { newestSnapshotOf } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import type { JobKind } from '../../job.ts';
+import { replicatedSetVolumesOf, setVolumesOf } from '../sets/members.ts';
+import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 
 /** A volume that this node snapshots periodically. */
 interface VolumeToSnapshot {
@@ -12,6 +15,8 @@ interface VolumeToSnapshot {
   volume: string;
   /** The interval, in milliseconds. */
   every: number;
+  /** The volumes that are snapshotted together with this one, including itself. */
+  set?: readonly string[];
 }
 
 export interface SnapshotJobDeps {
@@ -19,6 +24,8 @@ export interface SnapshotJobDeps {
   store: Pick<VolumeStore, 'snapshots'>;
   /** Returns the new snapshot's name, or null if the volume is unchanged since the newest one. */
   snapshot: (volume: string, signal: AbortSignal) => Promise<string | null>;
+  /** If absent, each volume is snapshotted alone. */
+  sets?: Pick<SnapshotSets, 'create' | 'createdVolumes' | 'findCurrent'>;
   logger: Logger;
 }
 
@@ -31,7 +38,7 @@ const FIRST_RUN_SPREAD_MS = 10_000;
  * Snapshots the volumes that apps write to on this node, each at its own interval and only if it
  * has changed.
  */
-export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps): JobKind {
+export function snapshotJobs({ node, store, snapshot, sets, logger }: SnapshotJobDeps): JobKind {
   /** For each job's key, the start of the current interval. */
   let intervalStarts = new Map<string, number>();
 
@@ -39,14 +46,29 @@ export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps)
    * The interval continues from the newest snapshot, so a restart of the peer does not affect it.
    */
   function firstIntervalStart(
-    { volume, every }: VolumeToSnapshot,
+    { volume, every, set }: VolumeToSnapshot,
     all: Awaited<ReturnType<VolumeStore['snapshots']>>,
   ): number {
     const complete = all.filter((each) => each.volume === volume && each.subvolume.readonly);
-    const at = newestSnapshotOf(complete)?.at;
+    const at = newestSnapshotOf(complete.filter((each) => !set || !isReplicationSnapshot(each)))?.at;
     return at == null
       ? Date.now() - every + Math.random() * Math.min(FIRST_RUN_SPREAD_MS, every / 10)
       : at / 1000;
+  }
+
+  /** Returns the names of the new snapshots, or null if nothing has changed. */
+  async function snapshotIfDue(
+    { app, volume, set }: VolumeToSnapshot,
+    signal: AbortSignal,
+  ): Promise<string | null> {
+    if (!set || !sets) return snapshot(volume, signal);
+    const volumes = await sets.createdVolumes(set);
+    // A set that replication created does not replace a scheduled one, because it is thinned out.
+    const current = await sets.findCurrent(app, volumes, {
+      signal,
+      accepts: (each) => !isReplicationSnapshot(each),
+    });
+    return current ? null : Object.values(await sets.create(app, volumes, { signal })).join(', ');
   }
 
   return {
@@ -62,7 +84,7 @@ export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps)
       const from = (key: string, job: VolumeToSnapshot) =>
         Math.min(intervalStarts.get(key) ?? firstIntervalStart(job, all), Date.now());
       intervalStarts = new Map(jobs.map(({ key, job }) => [key, from(key, job)]));
-      return jobs.map(({ key, job: { app, index, volume, every } }) => ({
+      return jobs.map(({ key, job, job: { app, index, volume, every } }) => ({
         key,
         subject: { app, volume },
         version: index,
@@ -70,7 +92,7 @@ export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps)
         retry: { first: Math.min(every, MAX_RETRY_MS), longest: Math.min(every, MAX_RETRY_MS) },
         run: async (signal) => {
           const startedAt = Date.now();
-          const created = await snapshot(volume, signal);
+          const created = await snapshotIfDue(job, signal);
           intervalStarts.set(key, startedAt);
           if (created !== null)
             logger.info({ app, volume, snapshot: created }, 'Created a scheduled snapshot');
@@ -82,9 +104,15 @@ export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps)
 }
 
 export function volumesToSnapshot(node: string, view: ClusterView): VolumeToSnapshot[] {
-  return recordedAppsIn(view).flatMap(({ name, index, record }) =>
-    volumesWrittenOn(node, record)
+  return recordedAppsIn(view).flatMap(({ name, index, record }) => {
+    const scheduled = volumesWrittenOn(node, record)
       .map((volume) => ({ app: name, index, volume, every: snapshotIntervalMs(record, volume) }))
-      .filter(({ every }) => every > 0),
-  );
+      .filter(({ every }) => every > 0);
+    const inSet = scheduled.filter(({ volume }) => setVolumesOf(record).includes(volume));
+    const [mostFrequent] = inSet.toSorted((a, b) => a.every - b.every);
+    if (mostFrequent === undefined) return scheduled;
+    // A set includes the replicated volumes even if they have no schedule, or it would be incomplete.
+    const set = [...new Set([...inSet.map(({ volume }) => volume), ...replicatedSetVolumesOf(record)])];
+    return [{ ...mostFrequent, set }, ...scheduled.filter((each) => !inSet.includes(each))];
+  });
 }

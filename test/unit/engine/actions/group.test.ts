@@ -9,6 +9,6 @@ it('rejects a table of steps in which a group is not bound', () => {
 
 it('requires the dependencies of every step in a group, and no others', () => {
   expectTypeOf<keyof Parameters<typeof transferSteps.bind>[0]>().toEqualTypeOf<
-    'handOff' | 'store' | 'isPinned'
+    'handOff' | 'store' | 'isPinned' | 'sets'
   >();
 });

@@ -150,7 +150,21 @@ export async function setUpReplication() {
       (await runCommand('cat', [`${nodeStore.snapshotPath(newest.name)}/row`], { accept: [0, 1] })).stdout
     );
   };
-  return { name, store, transfers, slave, second: slaveRoot, put, start, bytes, write, snapshots, row };
+  return {
+    name,
+    store,
+    state,
+    kv,
+    transfers,
+    slave,
+    second: slaveRoot,
+    put,
+    start,
+    bytes,
+    write,
+    snapshots,
+    row,
+  };
 }
 
 /** Sets up disks, Consul and certificates for a test file, and cleans up after each test. */

@@ -1,0 +1,173 @@
+import path from 'node:path';
+import { z } from 'zod';
+import { formatDuration } from '../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep, sleepOrThrow } from '../lib/sleep.ts';
+import { logFailedWrite, logStateLoss, openStateFile } from '../lib/state-file.ts';
+import { type FreezerCgroup, findFreezerCgroups, requestFreeze, thawCgroup } from './cgroup-freezer.ts';
+import type { Container, Engine } from './engine.ts';
+import { holdExecStarts } from './exec-gate.ts';
+
+export interface FreezeOutcome<T> {
+  result: T;
+  /** How long the containers were frozen, in milliseconds. */
+  frozenMs: number;
+  /** Why the containers were not frozen during all of the work, or null if they were. */
+  problem: string | null;
+}
+
+/**
+ * Suspends containers briefly with the kernel's cgroup freezer. Unlike with `docker pause`, Docker
+ * does not notice: it sends no events, and the containers stay running and healthy. Connections and
+ * signals wait in the kernel.
+ */
+export interface ContainerFreezer {
+  /**
+   * Runs `work` while the containers are frozen, or without a freeze if that is impossible. They
+   * are thawed when the work settles, the signal aborts or the time limit is reached. Calls for the
+   * same container must not overlap. Errors: those of `work`, `cancelled`, and `failed` if a
+   * container cannot be thawed.
+   */
+  whileFrozen<T>(
+    containers: readonly Container[],
+    work: () => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<FreezeOutcome<T>>;
+}
+
+interface FreezerDeps {
+  engine: Pick<Engine, 'container' | 'isCriticalHealthCheckDue'>;
+  stateDir: string;
+  logger: Pick<Logger, 'error' | 'warn'>;
+  /** The mount point of the host's cgroups. */
+  cgroups?: string;
+  /** The longest freeze, in milliseconds. Tests override it. */
+  limitMs?: number;
+}
+
+const FREEZE_LIMIT_MS = 10_000;
+const FREEZE_POLL_MS = 2;
+
+const HEALTH_CHECK_WAIT_MS = { longest: 3_000, poll: 100 };
+
+const frozenSchema = z.array(z.object({ directory: z.string(), version: z.literal([1, 2]) }));
+
+/** Thaws the containers that a crash left frozen. They are listed in `frozen.json`. */
+export async function openContainerFreezer(deps: FreezerDeps): Promise<ContainerFreezer> {
+  const { engine, stateDir, logger, cgroups = '/run/cgroup', limitMs = FREEZE_LIMIT_MS } = deps;
+  const frozen = await openStateFile(path.join(stateDir, 'frozen.json'), {
+    schema: frozenSchema,
+    empty: [],
+    loss: logStateLoss(logger, 'a container that was frozen stays frozen until the next snapshot of its app'),
+  });
+
+  async function thaw(targets: readonly FreezerCgroup[]): Promise<void> {
+    const outcomes = await Promise.allSettled(targets.map(thawCgroup));
+    const failure = outcomes.find((outcome) => outcome.status === 'rejected');
+    if (failure) {
+      const message = `Cannot thaw a container after a snapshot: ${asCoveyError(failure.reason).message}`;
+      throw new CoveyError('failed', message, { hint: 'Run `docker restart covey-peer` on the node.' });
+    }
+    const isThawed = (cgroup: FreezerCgroup) => targets.some((each) => each.directory === cgroup.directory);
+    await logFailedWrite(logger, frozen.set(frozen.value().filter((cgroup) => !isThawed(cgroup))));
+  }
+
+  async function locate(containers: readonly Container[], signal: AbortSignal): Promise<FreezerCgroup[]> {
+    const found = await findFreezerCgroups(
+      cgroups,
+      containers.map(({ id }) => id),
+    );
+    for (const { name } of containers.filter(({ id }) => !found.has(id))) {
+      if ((await engine.container(name, { signal }))?.state === 'running')
+        throw new CoveyError('not-found', `The cgroup of container ${name} was not found in ${cgroups}.`);
+    }
+    return [...found.values()];
+  }
+
+  /** A health check that starts during a freeze fails, which must not make a container unhealthy. */
+  async function avoidHealthChecks(containers: readonly Container[], signal: AbortSignal): Promise<void> {
+    const checked = containers.filter(({ health }) => health === 'healthy');
+    const deadline = performance.now() + HEALTH_CHECK_WAIT_MS.longest;
+    while (performance.now() < deadline) {
+      const areDue = await Promise.all(
+        checked.map(({ id }) => engine.isCriticalHealthCheckDue(id, { signal })),
+      );
+      if (!areDue.includes(true)) return;
+      await sleepOrThrow(HEALTH_CHECK_WAIT_MS.poll, signal);
+    }
+  }
+
+  /** Returns the cgroups to freeze once they are listed on disk, or why a freeze is impossible. */
+  async function prepare(containers: readonly Container[], signal: AbortSignal) {
+    try {
+      const targets = await locate(containers, signal);
+      await avoidHealthChecks(containers, signal);
+      const others = frozen
+        .value()
+        .filter((one) => !targets.some((each) => each.directory === one.directory));
+      await frozen.set([...others, ...targets]);
+      return { targets, problem: null };
+    } catch (thrown) {
+      signal.throwIfAborted();
+      return { targets: [], problem: asCoveyError(thrown).message };
+    }
+  }
+
+  /** Returns why the cgroups are not frozen, or null if they are. */
+  async function freeze(targets: readonly FreezerCgroup[], limit: AbortSignal): Promise<string | null> {
+    while (!limit.aborted) {
+      // All requests must have finished before a thaw, also if one of them fails.
+      const outcomes = await Promise.allSettled(targets.map(requestFreeze));
+      const failure = outcomes.find((outcome) => outcome.status === 'rejected');
+      if (failure) return asCoveyError(failure.reason).message;
+      if (outcomes.every((outcome) => outcome.status === 'fulfilled' && outcome.value)) return null;
+      await sleep(FREEZE_POLL_MS, limit);
+    }
+    return `The processes did not stop within ${formatDuration(limitMs)}.`;
+  }
+
+  /** Starts the work during a freeze, and returns it once the containers are thawed. */
+  async function startFrozen<T>(
+    containers: readonly Container[],
+    work: () => Promise<T>,
+    signal: AbortSignal,
+  ) {
+    using _held = await holdExecStarts(containers.map(({ id }) => id));
+    const { targets, problem } = await prepare(containers, signal);
+    if (problem !== null) return { frozenMs: 0, problem };
+    const startedAt = performance.now();
+    const elapsedMs = () => Math.round(performance.now() - startedAt);
+    const limit = new AbortController();
+    const timer = setTimeout(() => limit.abort(), limitMs);
+    const until = AbortSignal.any([signal, limit.signal]);
+    try {
+      const failure = await freeze(targets, until);
+      if (failure !== null) return { frozenMs: elapsedMs(), problem: failure };
+      const working = work();
+      const isInTime = await Promise.race([
+        Promise.allSettled([working]).then(() => true),
+        sleep(limitMs, until).then(() => false),
+      ]);
+      const late = `The snapshots took longer than the freeze limit of ${formatDuration(limitMs)}.`;
+      return { working, frozenMs: elapsedMs(), problem: isInTime ? null : late };
+    } finally {
+      clearTimeout(timer);
+      limit.abort();
+      await thaw(targets);
+    }
+  }
+
+  if (frozen.value().length > 0) {
+    logger.warn('Thawing the containers that were frozen when the peer stopped');
+    await thaw(frozen.value()).catch((thrown: unknown) => logger.error(asCoveyError(thrown).message));
+  }
+
+  return {
+    async whileFrozen(containers, work, signal) {
+      const { working, frozenMs, problem } = await startFrozen(containers, work, signal);
+      if (working === undefined) signal.throwIfAborted();
+      return { result: await (working ?? work()), frozenMs, problem };
+    },
+  };
+}

@@ -1,0 +1,135 @@
+import { projectOf } from '../../../app/identity.ts';
+import type { ClusterView } from '../../../cluster/view.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import type { ContainerFreezer } from '../../../docker/freezer.ts';
+import type { SnapshotSetSteps } from '../../../engine/actions/snapshots.ts';
+import { type Check, combineFindings, errorFinding, okFinding } from '../../../lib/check.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { singleLine } from '../../../lib/output-block.ts';
+import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
+import { newestCompleteSet } from '../../../volumes/sets.ts';
+import type { VolumeSnapshot, VolumeStore } from '../../../volumes/store.ts';
+import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
+import { setRecordIn } from './members.ts';
+
+/** Creates the snapshot sets of the apps on this node. See volumes/sets.ts. */
+export interface SnapshotSets extends SnapshotSetSteps {
+  /** Returns the volumes that exist, or that were lost. Omits those that were never created. */
+  createdVolumes(volumes: readonly string[]): Promise<string[]>;
+  /**
+   * Returns the newest set by volume if none of the volumes has changed since, or else null.
+   * @param accepts selects the snapshots to consider
+   */
+  findCurrent(
+    app: string,
+    volumes: readonly string[],
+    options: { signal: AbortSignal; accepts?: (snapshot: VolumeSnapshot) => boolean },
+  ): Promise<Record<string, string> | null>;
+  /** Reports the apps whose containers cannot be frozen. */
+  check: Check;
+}
+
+interface SnapshotSetDeps {
+  node: string;
+  view: () => ClusterView | undefined;
+  store: VolumeStore;
+  engine: Pick<Engine, 'containers'>;
+  freezer: ContainerFreezer;
+  logger: Pick<Logger, 'warn' | 'debug'>;
+}
+
+/** A single slow snapshot is only logged, so that the status does not flap. */
+const REPORTED_AFTER_FAILURES = 3;
+
+const FREEZE_HINT =
+  'Check that the container covey-peer has /sys/fs/cgroup mounted writable at /run/cgroup, and that the disk is not overloaded. Until then, `covey snapshot APP --stop` creates snapshots that agree.';
+
+export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
+  const { node, view, store, engine, freezer, logger } = deps;
+  const locked = createKeyedLock();
+  /** For each app, the consecutive sets that were created without a complete freeze. */
+  const unfrozen = new Map<string, { count: number; problem: string }>();
+
+  function recordFreeze(app: string, problem: string | null): void {
+    if (problem === null) return void unfrozen.delete(app);
+    const count = (unfrozen.get(app)?.count ?? 0) + 1;
+    unfrozen.set(app, { count, problem });
+    if (count === 1) logger.warn({ app }, `The volumes were not snapshotted at the same instant: ${problem}`);
+  }
+
+  /** Returns the containers to freeze, or why they are unknown. */
+  async function findWriters(app: string, volumes: readonly string[], signal: AbortSignal) {
+    if (volumes.length < 2) return { writers: [], problem: null };
+    try {
+      const writers = (await engine.containers({ project: projectOf(app), signal })).filter(
+        ({ state, mounts }) =>
+          state === 'running' && mounts.some(({ name = '', writable }) => writable && volumes.includes(name)),
+      );
+      return { writers, problem: null };
+    } catch (thrown) {
+      signal.throwIfAborted();
+      return { writers: [], problem: asCoveyError(thrown).message };
+    }
+  }
+
+  const create: SnapshotSets['create'] = async (app, volumes, { signal, isForReplication, report }) => {
+    const found = await findWriters(app, volumes, signal);
+    let { problem } = found;
+    const frozen = async (snapshot: () => Promise<void>) => {
+      // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
+      await store.flush({ signal });
+      const outcome = await freezer.whileFrozen(found.writers, snapshot, signal);
+      logger.debug({ app, frozenMs: outcome.frozenMs }, 'Froze the containers for a snapshot set');
+      problem = outcome.problem;
+    };
+    const around = found.writers.length > 0 ? frozen : undefined;
+    const snapshots = await store.snapshotSet(volumes, { signal, isForReplication, around });
+    recordFreeze(app, problem);
+    if (problem !== null)
+      report?.(-1, `The snapshots may not be from the same instant. ${singleLine(problem)}`);
+    return snapshots;
+  };
+
+  return {
+    isUsedBy: (app) => setRecordIn(view(), app) !== undefined,
+    create: (app, volumes, options) => locked(app, () => create(app, volumes, options), options.signal),
+
+    async createdVolumes(volumes) {
+      const live = await store.list();
+      if (volumes.every((volume) => live.includes(volume))) return [...volumes];
+      const snapshotted = (await store.snapshots()).map(({ volume }) => volume);
+      return volumes.filter((volume) => live.includes(volume) || snapshotted.includes(volume));
+    },
+
+    async findCurrent(app, volumes, { signal, accepts = () => true }) {
+      const all = (await store.snapshots()).filter((each) => each.subvolume.readonly && accepts(each));
+      const members = newestCompleteSet(all, volumes);
+      if (members.length < volumes.length) return null;
+      for (const { volume, name } of members) {
+        if (!(await store.exists(volume))) return null;
+        if (!(await isVolumeUnchangedSince(store, volume, name, { signal }))) return null;
+      }
+      // The set equals the live volumes, so its members agree even if it had no freeze.
+      recordFreeze(app, null);
+      return Object.fromEntries(members.map(({ volume, name }) => [volume, name]));
+    },
+
+    check: {
+      name: 'snapshot sets',
+      hint: FREEZE_HINT,
+      run: async () => {
+        const findings = [...unfrozen]
+          .filter(([app]) => setRecordIn(view(), app)?.master === node)
+          .filter(([, { count }]) => count >= REPORTED_AFTER_FAILURES)
+          .map(([app, { problem }]) =>
+            errorFinding(
+              `The volumes of ${app} are not snapshotted at the same instant, so they may disagree after a failover or a restore: ${singleLine(problem)}`,
+              FREEZE_HINT,
+            ),
+          );
+        return findings.length > 0 ? combineFindings(findings) : okFinding('no failed freezes');
+      },
+    },
+  };
+}

@@ -1,0 +1,107 @@
+import { describe, expect, it } from 'vitest';
+import { adoptStep } from '../../../../../src/engine/actions/restore.ts';
+import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { newestCompleteSet } from '../../../../../src/volumes/sets.ts';
+import type { VolumeStore } from '../../../../../src/volumes/store.ts';
+import { cleanup, locks, useNodes } from './replication-nodes.ts';
+import { SET_VOLUMES, setUpSetReplication } from './set-nodes.ts';
+
+useNodes();
+
+const names = async (store: VolumeStore) => (await store.snapshots()).map(({ name }) => name);
+const newestSet = async (store: VolumeStore) =>
+  newestCompleteSet(await store.snapshots(), SET_VOLUMES).map(({ name }) => name);
+
+describe('the replication of snapshot sets', () => {
+  it('sends a complete set if one volume has changed, and creates none if nothing has', async () => {
+    const { store, slave, round, write } = await setUpSetReplication();
+    await round();
+    await round();
+    expect(await names(store)).toHaveLength(2);
+    await write('two');
+    await round();
+    expect(await names(slave.store)).toEqual(await names(store));
+    expect(await newestSet(slave.store)).toEqual((await names(store)).slice(2));
+  });
+
+  it('completes a partly sent set before it creates another, and only then is in sync', async () => {
+    const { store, slave, round, write, replicas, faults } = await setUpSetReplication();
+    await round();
+    const { equalAt } = replicas.of('db', 'node2');
+    await write('two');
+    faults.set('files', new CoveyError('unavailable', 'The connection was lost.'));
+    await expect(round()).rejects.toThrow('The connection was lost.');
+    expect(replicas.of('db', 'node2')).toMatchObject({
+      equalAt,
+      failure: { error: 'The connection was lost.' },
+    });
+    await write('three');
+    faults.clear();
+    await round();
+    expect(await names(store)).toHaveLength(4);
+    expect(await names(slave.store)).toEqual(await names(store));
+  });
+
+  it('leaves the previous set for a failover if the master dies between two volumes', async () => {
+    const { name, store, slave, sets, round, write, faults, row } = await setUpSetReplication();
+    await write('one');
+    await round();
+    const first = await names(store);
+    await write('two');
+    faults.set('files', new CoveyError('unavailable', 'The connection was lost.'));
+    await expect(round()).rejects.toThrow();
+    const [, , orphan] = await names(slave.store);
+    expect(await newestSet(slave.store)).toEqual(first);
+
+    const deps = {
+      store: slave.store,
+      sets,
+      engine: { containers: async () => [] },
+      mounts: { allow: () => {} },
+    };
+    const [db = '', files = ''] = first;
+    await adoptStep.run(
+      deps as unknown as Parameters<typeof adoptStep.run>[0],
+      { kind: 'adopt', volumes: SET_VOLUMES, snapshots: { db, files }, from: '', present: [] },
+      {
+        signal: AbortSignal.timeout(30_000),
+        report: () => {},
+        mandate: { app: name, fence: 1, operation: 'o' },
+      },
+    );
+    expect(await names(slave.store)).toEqual([...first, `${orphan}@+diverged`]);
+    expect(await row(slave.store)).toBe('one');
+  });
+
+  it.each([
+    ['continues during a build', 'build', false, 'done', 2],
+    ['pauses once a deploy has stopped the app', 'stop', false, 'soon', 0],
+    ['resumes at the commit', 'stop', true, 'done', 2],
+  ] as const)('%s', async (_, kind, committed, outcome, count) => {
+    const { name, slave, round, putJournal } = await setUpSetReplication();
+    const holder = { node: 'node3', operation: 'deploy', requestId: 'r', since: new Date().toISOString() };
+    const lock = await locks.acquire(`lock/app/${name}`, holder, {
+      wait: false,
+      signal: AbortSignal.timeout(30_000),
+    });
+    cleanup.add(() => lock.release());
+    await putJournal(kind, committed);
+    expect(await round()).toBe(outcome);
+    expect(await names(slave.store)).toHaveLength(count);
+  });
+
+  it('creates no snapshots on a master that has been replaced', async () => {
+    const { store, put, round } = await setUpSetReplication();
+    await put({ master: 'node3' });
+    expect(await round()).toBe('soon');
+    expect(await names(store)).toEqual([]);
+  });
+});
+
+it('promoted snapshots of different dates form the newest set', async () => {
+  const { store, round } = await setUpSetReplication();
+  const older = [await store.snapshot('db'), await store.snapshot('files')];
+  await round();
+  const promoted = await store.promoteSet(older);
+  expect(await newestSet(store)).toEqual(Object.values(promoted));
+});
