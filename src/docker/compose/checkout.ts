@@ -41,7 +41,7 @@ export async function findEscapingPaths(dir: string, paths: readonly string[]): 
  * Whether a path leads out of a directory. Links are resolved one by one, because a target outside
  * need not exist: it may exist on another node, and Docker creates missing directories.
  */
-async function escapesDirectory(dir: string, file: string): Promise<boolean> {
+export async function escapesDirectory(dir: string, file: string): Promise<boolean> {
   const remaining = file.split('/');
   const resolved: string[] = [];
   let links = 0;

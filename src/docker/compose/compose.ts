@@ -2,7 +2,7 @@ import path from 'node:path';
 import { z } from 'zod';
 import { type CommandOptions, type CommandResult, runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
@@ -15,6 +15,7 @@ import { serializeModel, unescapeDollars } from './model.ts';
 import {
   type DeclaredImage,
   declaredImagesOf,
+  PINNED_FILE,
   type PinOptions,
   pinModel,
   tenantOfPinnedModel,
@@ -30,7 +31,17 @@ import {
   writePinnedModel,
 } from './release-files.ts';
 import { requiredSecretFiles, withoutSecretsAsFiles, withSecretsAsFiles } from './release-secrets.ts';
+import { readReleaseSettings } from './release-settings.ts';
 import type { SecretFiles } from './secret-files.ts';
+import { withRedactedMessage } from './settings/redact.ts';
+import {
+  type LocalSource,
+  openReleaseWithSettings,
+  type ReleaseWithSettings,
+  type RunnableModel,
+  withoutSummary,
+} from './settings/releases.ts';
+import type { VariableStore } from './settings/value-files.ts';
 import { buildStrictly } from './strict-build.ts';
 import { totalHealthTimeoutMs } from './timeouts.ts';
 
@@ -48,6 +59,10 @@ export interface ComposeSettings {
    * If absent, external secrets are left to compose, which fails to start services that use them.
    */
   secrets?: SecretFiles;
+  /** Required for releases whose settings name variables. */
+  variables?: VariableStore;
+  /** The name of covey's volume driver. Required for releases with settings. */
+  driver?: string;
   /** The program that builds for tenants. Default: `docker-buildx`. */
   buildx?: string;
 }
@@ -97,11 +112,15 @@ export interface Compose {
    * Returns the model that the repository declares, normalized by compose (plain JSON), whether or
    * not the release is pinned. With `allProfiles`, the model includes the services of all profiles,
    * and none of its keys is interpreted as an addition by covey.
+   *
+   * For a release with settings, or with `local`, the settings are applied, and the model contains
+   * the values of the variables. Its warnings are in its summary.
    */
   config(
     dir: string,
     project: string,
-    options?: ComposeOptions & Pick<LoadOptions, 'onWarning'> & { allProfiles?: boolean },
+    options?: ComposeOptions &
+      Pick<LoadOptions, 'onWarning'> & { allProfiles?: boolean; local?: LocalSource | undefined },
   ): Promise<unknown>;
   /** Returns the images of the services that `up` starts. */
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
@@ -211,6 +230,10 @@ export const tenantLoginEnv = (
     ? {}
     : { DOCKER_CONFIG: path.join(dockerConfig, 'tenants', tenant) };
 
+/** Returns the options that pass the model of a release with settings to compose. */
+const inputOptions = (runnable: RunnableModel | undefined): Pick<CommandOptions, 'input' | 'redact'> =>
+  runnable ? { input: serializeModel(withoutSummary(runnable.model)), redact: runnable.redact } : {};
+
 export function createCompose(settings: ComposeSettings = {}): Compose {
   const env = {
     ...dockerEnvironment(settings),
@@ -225,10 +248,15 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     args: string[],
     options: ComposeOptions &
       NamingOptions &
-      Pick<CommandOptions, 'env' | 'input' | 'timeoutMs'> & { profiles?: readonly string[] },
+      Pick<CommandOptions, 'env' | 'input' | 'timeoutMs' | 'redact'> & { profiles?: readonly string[] },
   ): Promise<CommandResult> {
-    await findComposeFile(dir);
-    const files = options.input === undefined ? [] : ['--project-directory', dir, '--file', '-'];
+    const hasSettings = (await readReleaseSettings(dir)) !== undefined;
+    if (!hasSettings) await findComposeFile(dir);
+    const files = [
+      ...(options.input === undefined ? [] : ['--project-directory', dir, '--file', '-']),
+      // The model of a release with settings is complete, so `.env` must not configure compose.
+      ...(hasSettings ? ['--env-file', '/dev/null'] : []),
+    ];
     const naming = options.underscores ? ['--compatibility'] : [];
     const profiles = (options.profiles ?? []).flatMap((name) => ['--profile', name]);
     const plain = ['--ansi', 'never', '--progress', 'plain'];
@@ -238,11 +266,48 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     return runCommand('docker', ['compose', ...global, ...args], { ...runOptions, label });
   }
 
-  const sourceOf = (dir: string, project: string, signal: AbortSignal | undefined): ModelSource => ({
+  const sourceOf = (
+    dir: string,
+    project: string,
+    signal: AbortSignal | undefined,
+    runnable?: RunnableModel,
+  ): ModelSource => ({
     dir,
+    ...(runnable && { file: PINNED_FILE }),
     config: (flags, profiles) =>
-      compose(dir, project, ['config', ...flags], { signal, profiles, timeoutMs: 2 * MINUTE_MS }),
+      compose(dir, project, ['config', ...flags], {
+        signal,
+        profiles,
+        timeoutMs: 2 * MINUTE_MS,
+        ...inputOptions(runnable),
+      }),
   });
+
+  /** Returns undefined for a release without settings. */
+  async function withSettings(
+    dir: string,
+    project: string,
+    { signal, local }: DockerCallOptions & { local?: LocalSource | undefined },
+  ): Promise<ReleaseWithSettings | undefined> {
+    const release = local?.release ?? (await readReleaseSettings(dir));
+    if (release === undefined) return undefined;
+    const { driver, variables: store, secrets } = settings;
+    if (driver === undefined)
+      throw new CoveyError(
+        'internal',
+        `Cannot apply the settings of ${release.app} without a volume driver.`,
+      );
+    return openReleaseWithSettings({
+      dir,
+      project,
+      driver,
+      release,
+      localVariables: local?.variables,
+      store,
+      secretsFolder: secrets?.folder,
+      call: { env, signal },
+    });
+  }
 
   /** Returns the model with `$` doubled in values, so that it can be passed to compose again. */
   async function escapedConfig(
@@ -259,12 +324,15 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
   const effectiveConfig = async (dir: string, project: string, options: ComposeOptions & LoadOptions) =>
     unescapeDollars(await escapedConfig(dir, project, options));
 
-  const config: Compose['config'] = async (dir, project, { allProfiles = false, ...options } = {}) =>
-    allProfiles
+  const config: Compose['config'] = async (dir, project, { allProfiles = false, ...options } = {}) => {
+    const release = await withSettings(dir, project, options);
+    if (release) return unescapeDollars((await release.declared({ allProfiles })).model);
+    return allProfiles
       ? unescapeDollars(await escapedConfig(dir, project, { ...options, profiles: ['*'] }))
       : unpinModel(
           withoutPreviewNetwork(withoutSecretsAsFiles(await effectiveConfig(dir, project, options))),
         );
+  };
 
   async function hasLocalImage(image: string, signal: AbortSignal | undefined): Promise<boolean> {
     const args = ['image', 'inspect', '--format', '{{.Id}}', image];
@@ -282,43 +350,130 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     return 15 * MINUTE_MS + totalHealthTimeoutMs(model);
   }
 
-  const withSecrets: Compose['withSecrets'] = async (dir, project, work, { signal } = {}) => {
+  /** Provides the release's files. `work` gets the model if the release has settings. */
+  async function whileStarting<T>(
+    dir: string,
+    project: string,
+    work: (runnable?: RunnableModel) => Promise<T>,
+    { signal }: DockerCallOptions = {},
+  ): Promise<T> {
+    const release = await withSettings(dir, project, { signal });
+    const start = () => (release ? release.whileStarting(work) : work());
     const model = settings.secrets && (await readPinnedModel(dir));
     const files = requiredSecretFiles(model);
-    if (files.length === 0 || !settings.secrets) return work();
+    if (files.length === 0 || !settings.secrets) return start();
     return settings.secrets.withFiles(
       { dir, project, owner: tenantOfPinnedModel(model), files },
-      work,
+      start,
       signal,
     );
-  };
+  }
 
   /**
    * Runs a `docker compose` command that creates or starts containers, and so needs the secrets.
    */
   const composeWithSecrets: typeof compose = (dir, project, args, options) =>
-    withSecrets(dir, project, () => compose(dir, project, args, options), options);
+    whileStarting(
+      dir,
+      project,
+      (runnable) => compose(dir, project, args, { ...options, ...inputOptions(runnable) }),
+      options,
+    );
+
+  /** Runs a `docker compose` command that stops containers. */
+  async function stopWith(
+    dir: string,
+    project: string,
+    args: string[],
+    options: ComposeOptions,
+  ): Promise<void> {
+    const release = await withSettings(dir, project, options);
+    // Hooks may use variables, and compose needs the networks that the pinned file names.
+    await (release ? composeWithSecrets : compose)(dir, project, args, options);
+  }
+
+  /** Builds the services of a model, and returns the base images of each one. */
+  async function buildModel(
+    { dir, project }: { dir: string; project: string },
+    { model, redact }: RunnableModel,
+    { services: selected, ...buildOptions }: NonNullable<Parameters<Compose['build']>[2]>,
+  ): Promise<Record<string, BaseImages>> {
+    const { network, alias, tenant, cgroup, newest, onLine, ...options } = buildOptions;
+    const input = services.parse(model);
+    const built = Object.entries(input.services).flatMap(([name, { build }]) =>
+      build && (selected?.includes(name) ?? true) ? [{ name, build }] : [],
+    );
+    if (built.length === 0) return {};
+    const baseImages = createBaseImageCollector();
+    const onBuildLine = (line: string) => {
+      baseImages.addLine(line);
+      // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
+      if (!line.includes('configured to build using Bake')) onLine?.(redact(line));
+    };
+    const commandOptions = { ...options, onLine: onBuildLine, timeoutMs: 120 * MINUTE_MS };
+    // The collector needs the lines as they are, so only an error is redacted afterwards.
+    const redactError = (thrown: unknown) => Promise.reject(withRedactedMessage(thrown, redact));
+    if (tenant !== undefined) {
+      const builds = built.map(({ name: service }) => ({
+        project,
+        service,
+        cgroup,
+        name: alias?.(service) ?? builtImageName(project, service),
+      }));
+      const runOptions = {
+        ...commandOptions,
+        cwd: dir,
+        env: { ...env, ...tenantLoginEnv(settings, tenant) },
+      };
+      await buildStrictly(unescapeDollars(model), builds, runOptions, settings.buildx).catch(redactError);
+    } else {
+      // `compose build` has no flags for these settings, so they are added to the model.
+      for (const { name, build } of built) {
+        if (network !== undefined) build.network = network;
+        if (alias) build.tags = [...(build.tags ?? []), alias(name)];
+      }
+      const args = ['build', ...(newest ? ['--pull'] : []), ...(selected ?? [])];
+      await compose(dir, project, args, { ...commandOptions, input: serializeModel(input) }).catch(
+        redactError,
+      );
+    }
+    const bases: Record<string, BaseImages> = {};
+    for (const { name, build } of built) {
+      const recipe = await readBuildRecipe(unescapeDollars(build));
+      if (recipe) bases[name] = baseImages.baseImagesOf(recipe);
+    }
+    return bases;
+  }
 
   return {
     config,
-    withSecrets,
+    withSecrets: (dir, project, work, options) => whileStarting(dir, project, () => work(), options),
 
-    images: async (dir, project, options = {}) =>
-      declaredImagesOf(await effectiveConfig(dir, project, options), project),
+    async images(dir, project, options = {}) {
+      const release = await withSettings(dir, project, options);
+      const model = release ? await release.structure() : await escapedConfig(dir, project, options);
+      return declaredImagesOf(unescapeDollars(model), project);
+    },
 
     async pin(dir, project, pinOptions, { signal } = {}) {
-      // Include the services of all profiles, because a script of the release may run one of them.
-      const declared = await escapedConfig(dir, project, { signal }, loadAllProfiles);
-      const release = { dir, project, owner: pinOptions.tenant?.name };
       const { secrets } = settings;
-      const withSecretMounts = secrets
-        ? await withSecretsAsFiles(declared, release, secrets, signal)
-        : declared;
-      const isPreview = (await readPreviewHosts(dir)) !== undefined;
-      const model = pinModel(withSecretMounts, { ...pinOptions, isPreview });
-      await writePinnedModel(dir, project, isPreview ? withPreviewNetwork(model) : model);
+      const toPinned = async (declared: unknown) => {
+        const consumer = { dir, project, owner: pinOptions.tenant?.name };
+        const withSecretMounts = secrets
+          ? await withSecretsAsFiles(declared, consumer, secrets, signal)
+          : declared;
+        const isPreview = (await readPreviewHosts(dir)) !== undefined;
+        const model = pinModel(withSecretMounts, { ...pinOptions, isPreview });
+        return isPreview ? withPreviewNetwork(model) : model;
+      };
+      // Include the services of all profiles, because a script of the release may run one of them.
+      const runnable = await (await withSettings(dir, project, { signal }))?.pin(toPinned);
+      if (runnable === undefined) {
+        const declared = await escapedConfig(dir, project, { signal }, loadAllProfiles);
+        await writePinnedModel(dir, project, await toPinned(declared));
+      }
       // If compose cannot load the pinned file, fail now, before the running release is stopped.
-      await loadComposeModel(sourceOf(dir, project, signal));
+      await loadComposeModel(sourceOf(dir, project, signal, runnable));
     },
 
     async version({ signal } = {}) {
@@ -329,7 +484,9 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async pull(dir, project, { missing = false, newest, tenant, services: selected, ...options } = {}) {
       const { signal, onLine } = options;
-      const declared = Object.entries(services.parse(await config(dir, project, options)).services);
+      const runnable = await (await withSettings(dir, project, options))?.declared();
+      const declaredModel = runnable ? unescapeDollars(runnable.model) : await config(dir, project, options);
+      const declared = Object.entries(services.parse(declaredModel).services);
       const toPull: { service: string; image: string }[] = [];
       for (const [service, { image, build, pull_policy: policy }] of declared) {
         if (!image || build || policy === 'never' || policy === 'build') continue;
@@ -339,8 +496,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       if (toPull.length === 0) return;
       const isTenantApp = tenant !== undefined;
       const isForced = isTenantApp || newest;
-      const model = isForced ? withPullAlways(await escapedConfig(dir, project, options)) : undefined;
+      const model = isForced
+        ? withPullAlways(withoutSummary(runnable?.model ?? (await escapedConfig(dir, project, options))))
+        : undefined;
       const pullOptions = {
+        ...inputOptions(runnable),
         ...(isForced && { input: serializeModel(model) }),
         env: tenantLoginEnv(settings, tenant),
       };
@@ -364,49 +524,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       }
     },
 
-    async build(dir, project, { services: selected, ...buildOptions } = {}) {
-      const { network, alias, tenant, cgroup, newest, onLine, ...options } = buildOptions;
-      const model = await escapedConfig(dir, project, options);
-      const input = services.parse(model);
-      const built = Object.entries(input.services).flatMap(([name, { build }]) =>
-        build && (selected?.includes(name) ?? true) ? [{ name, build }] : [],
-      );
-      if (built.length === 0) return {};
-      const baseImages = createBaseImageCollector();
-      const onBuildLine = (line: string) => {
-        baseImages.addLine(line);
-        // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
-        if (!line.includes('configured to build using Bake')) onLine?.(line);
-      };
-      const commandOptions = { ...options, onLine: onBuildLine, timeoutMs: 120 * MINUTE_MS };
-      if (tenant !== undefined) {
-        const builds = built.map(({ name: service }) => ({
-          project,
-          service,
-          cgroup,
-          name: alias?.(service) ?? builtImageName(project, service),
-        }));
-        const runOptions = {
-          ...commandOptions,
-          cwd: dir,
-          env: { ...env, ...tenantLoginEnv(settings, tenant) },
-        };
-        await buildStrictly(unescapeDollars(model), builds, runOptions, settings.buildx);
-      } else {
-        // `compose build` has no flags for these settings, so they are added to the model.
-        for (const { name, build } of built) {
-          if (network !== undefined) build.network = network;
-          if (alias) build.tags = [...(build.tags ?? []), alias(name)];
-        }
-        const args = ['build', ...(newest ? ['--pull'] : []), ...(selected ?? [])];
-        await compose(dir, project, args, { ...commandOptions, input: serializeModel(input) });
-      }
-      const bases: Record<string, BaseImages> = {};
-      for (const { name, build } of built) {
-        const recipe = await readBuildRecipe(unescapeDollars(build));
-        if (recipe) bases[name] = baseImages.baseImagesOf(recipe);
-      }
-      return bases;
+    async build(dir, project, options = {}) {
+      const build = (runnable: RunnableModel) => buildModel({ dir, project }, runnable, options);
+      const release = await withSettings(dir, project, options);
+      if (release) return release.whileBuilding(build);
+      return build({ model: await escapedConfig(dir, project, options), redact: (text) => text });
     },
 
     async create(dir, project, options = {}) {
@@ -426,16 +548,20 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       const recreateFlags = forceRecreate ? ['--force-recreate'] : [];
       const args = ['up', '--detach', '--no-build', '--remove-orphans', ...recreateFlags];
       const commandOptions = { ...options, timeoutMs: await prepareStart(dir, options) };
-      const start = async () => {
+      const start = async (runnable?: RunnableModel) => {
         // Load the model only now: compose reads secret variables into it from the secret files.
         const partialModel =
-          selected && serializeModel(selectServices(await escapedConfig(dir, project, options), selected));
+          selected &&
+          serializeModel(
+            selectServices(runnable?.model ?? (await escapedConfig(dir, project, options)), selected),
+          );
         await compose(dir, project, args, {
           ...commandOptions,
+          ...inputOptions(runnable),
           ...(partialModel && { input: partialModel }),
         });
       };
-      await withSecrets(dir, project, start, options);
+      await whileStarting(dir, project, start, options);
     },
 
     async scaleUp(dir, project, { scale, retained, ...options }) {
@@ -450,12 +576,12 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async stop(dir, project, options = {}) {
-      await compose(dir, project, ['stop'], options);
+      await stopWith(dir, project, ['stop'], options);
     },
 
     async down(dir, project, { removeVolumes = false, ...options } = {}) {
       const volumes = removeVolumes ? ['--volumes'] : [];
-      await compose(dir, project, ['down', '--remove-orphans', ...volumes], options);
+      await stopWith(dir, project, ['down', '--remove-orphans', ...volumes], options);
     },
   };
 }

@@ -17,7 +17,7 @@ export async function loadComposeModel(
   { profiles = [], onWarning }: LoadOptions = {},
 ): Promise<unknown> {
   const { stdout, stderr } = await source.config(['--format', 'json'], profiles).catch(async (thrown) => {
-    throw await loadError(source.dir, thrown);
+    throw await loadError(source, thrown);
   });
   const model = parseModel(stdout);
   if (onWarning)
@@ -59,7 +59,7 @@ export async function loadAllProfiles(source: ModelSource): Promise<unknown> {
 /** The log lines that compose prints before its error. */
 const LOGGED_WARNING = /\n *time="[^"]*" level=warning msg=".*"(?=\n)/g;
 
-async function loadError(dir: string, thrown: unknown): Promise<CoveyError> {
+async function loadError({ dir, file }: ModelSource, thrown: unknown): Promise<CoveyError> {
   const cause = explainMissingPlugin(thrown);
   if (cause.code !== 'failed') return cause;
   if (/MarshalJSON for type \*?types\.SSHKey/.test(cause.message))
@@ -70,9 +70,10 @@ async function loadError(dir: string, thrown: unknown): Promise<CoveyError> {
   const reason = cause.message.replace(LOGGED_WARNING, '');
   const hint =
     'Commit the env file, or set its passwords with `covey secret set`. Nodes have only committed files.';
-  return new CoveyError('invalid', `${await findComposeFile(dir)} is not a valid compose file: ${reason}`, {
+  const name = file ?? (await findComposeFile(dir));
+  return new CoveyError('invalid', `${name} is not a valid compose file: ${reason}`, {
     cause,
-    ...(/env file .* not found/.test(reason) && { hint }),
+    ...(file === undefined && /env file .* not found/.test(reason) && { hint }),
   });
 }
 

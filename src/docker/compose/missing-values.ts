@@ -12,6 +12,8 @@ import { DEFAULT_COMPOSE_FILES, isPinnedRelease } from './release-files.ts';
 /** A project whose model is loaded by `docker compose config`. */
 export interface ModelSource {
   dir: string;
+  /** The name of the compose file in errors. Default: the file that compose finds in `dir`. */
+  file?: string;
   /** Runs `docker compose config` with these flags; no profiles means those that `.env` enables. */
   config(flags: readonly string[], profiles: readonly string[]): Promise<CommandResult>;
 }

@@ -8,7 +8,8 @@ import { isJsonObject, type JsonObject } from '../../lib/json.ts';
  * compose file.
  */
 
-const unescapeText = (text: string) => text.replaceAll('$$', () => '$');
+export const unescapeText = (text: string): string => text.replaceAll('$$', () => '$');
+export const escapeText = (text: string): string => text.replaceAll('$', () => '$$');
 
 const mapKeys = (mapping: JsonObject, rename: (key: string) => string): JsonObject =>
   Object.fromEntries(Object.entries(mapping).map(([key, value]) => [rename(key), value]));
@@ -102,9 +103,19 @@ export function serializeModel(model: unknown, indent?: number): string {
 }
 
 /** Returns the model, or a part of it, with the values that containers get. */
-export function unescapeDollars(value: unknown): unknown {
-  if (typeof value === 'string') return unescapeText(value);
-  if (Array.isArray(value)) return value.map(unescapeDollars);
+export const unescapeDollars = (value: unknown): unknown => mapModelStrings(value, unescapeText);
+
+/** Changes each string in a model. `keys` are the keys that lead to it, without list indexes. */
+export function mapModelStrings(
+  value: unknown,
+  change: (text: string, keys: readonly string[]) => string,
+  keys: readonly string[] = [],
+): unknown {
+  if (typeof value === 'string') return change(value, keys);
+  if (Array.isArray(value)) return value.map((item) => mapModelStrings(item, change, keys));
   if (!isJsonObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, unescapeDollars(item)]));
+  const entries = Object.entries(value);
+  return Object.fromEntries(
+    entries.map(([key, item]) => [key, mapModelStrings(item, change, [...keys, key])]),
+  );
 }

@@ -2,21 +2,22 @@ import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode, pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
+import { hasCode, ignoreMissing, pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { serializeModel } from './model.ts';
 import { PINNED_FILE } from './pinned.ts';
+import { readReleaseSettings } from './release-settings.ts';
 
 /** In the order in which compose searches for them. */
-const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+export const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
 
 /** Compose also reads whichever of these files exists. */
-const OVERRIDES = ['compose', 'docker-compose'].flatMap((name) => [
+export const COMPOSE_OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((name) => [
   `${name}.override.yml`,
   `${name}.override.yaml`,
 ]);
 
 /** All file names that compose loads automatically. */
-export const DEFAULT_COMPOSE_FILES = [...COMPOSE_FILES, ...OVERRIDES];
+export const DEFAULT_COMPOSE_FILES = [...COMPOSE_FILES, ...COMPOSE_OVERRIDE_FILES];
 
 /**
  * Returns the name of the compose file, or `.env` if that sets `COMPOSE_FILE`.
@@ -154,6 +155,12 @@ const LEGACY_FILE = 'covey.logging.yml';
 export const ENV_FILE = '.env';
 
 /**
+ * A link to the complete model in memory, for a release whose pinned file conceals values. A manual
+ * `docker compose` reads it, and fails while the target is missing.
+ */
+export const VALUES_LINK = 'covey.values.yml';
+
+/**
  * Writes the pinned compose file, which both covey and a manual `docker compose` then use.
  * Errors: as `writeCoveyEnvLines`.
  */
@@ -183,7 +190,10 @@ export async function readPinnedModel(dir: string): Promise<unknown> {
  * Errors: `invalid` if `.env` links out of the directory or is not a regular file.
  */
 export async function writeCoveyEnvLines(dir: string, project: string): Promise<void> {
-  const lines = [MARKER, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${path.join(dir, PINNED_FILE)}`];
+  const hasLink =
+    (await readReleaseSettings(dir)) !== undefined && (await isLink(path.join(dir, VALUES_LINK)));
+  const file = path.join(dir, hasLink ? VALUES_LINK : PINNED_FILE);
+  const lines = [MARKER, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${file}`];
   const text = withoutCoveyLines(await readEnv(dir));
   const separator = text === '' || text.endsWith('\n') ? '' : '\n';
   await writeIfChanged(path.join(dir, ENV_FILE), `${text}${separator}${lines.join('\n')}\n`, { sync: true });
@@ -198,14 +208,42 @@ export async function unpinRelease(dir: string): Promise<void> {
   const text = await readEnv(dir);
   const original = withoutCoveyLines(text);
   if (original !== text || text === '') await writeIfChanged(path.join(dir, ENV_FILE), original);
+  await removeMountPoints(dir);
   for (const file of [PINNED_FILE, LEGACY_FILE]) await rm(path.join(dir, file), { force: true });
+  await removeValuesLink(dir);
 }
+
+const isLink = async (file: string): Promise<boolean> =>
+  (await lstat(file).catch(ignoreMissing))?.isSymbolicLink() ?? false;
+
+async function removeValuesLink(dir: string): Promise<void> {
+  if (await isLink(path.join(dir, VALUES_LINK))) await rm(path.join(dir, VALUES_LINK));
+}
+
+/** Removes the empty files on which stored env files were mounted. */
+async function removeMountPoints(dir: string): Promise<void> {
+  if (!(await lstat(path.join(dir, PINNED_FILE)).catch(ignoreMissing))?.isFile()) return;
+  const { [MOUNT_POINTS_KEY]: files } = mountPointsSchema.safeParse(await readPinnedModel(dir)).data ?? {};
+  for (const file of files ?? []) {
+    const full = path.join(await realpath(dir), file);
+    // The app may have replaced a part of the path with a link.
+    if ((await realpath(full).catch(ignoreMissing)) !== full || file.split('/').includes('..')) continue;
+    const stats = await stat(full);
+    if (stats.isFile() && stats.size === 0) await rm(full);
+  }
+}
+
+/** The key in a pinned file that lists the empty files that pinning created. */
+export const MOUNT_POINTS_KEY = 'x-covey-mount-points';
+const mountPointsSchema = z.object({ [MOUNT_POINTS_KEY]: z.array(z.string()).optional() });
 
 /**
  * Removes everything that covey wrote into a release directory. A path that is no longer a regular
  * file is not covey's and stays, as does an `.env` with other lines.
  */
 export async function removeCoveyFiles(dir: string): Promise<void> {
+  await removeValuesLink(dir);
+  await removeMountPoints(dir);
   for (const name of [PINNED_FILE, LEGACY_FILE, ENV_FILE]) {
     const file = path.join(dir, name);
     const stats = await lstat(file).catch((thrown) => {

@@ -48,7 +48,7 @@ export interface SecretFiles {
 }
 
 const number = z.union([z.string(), z.number()]).nullish();
-const secretReference = z.looseObject({
+export const secretReference = z.looseObject({
   source: z.string(),
   target: z.string().nullish(),
   uid: number,
@@ -110,7 +110,7 @@ export function withSecretFiles(
       return {
         type: 'bind',
         source: file.path,
-        target: targetOf(reference),
+        target: secretTargetOf(reference),
         read_only: true,
         bind: { create_host_path: false },
       };
@@ -168,16 +168,24 @@ export function secretFilesOf(model: unknown): SecretFile[] {
   return config.safeParse(model).data?.[SECRETS_KEY]?.files ?? [];
 }
 
-function fileOf(
-  { source, uid, gid, mode }: SecretReference,
-  name: string,
-  dir: string,
-): Omit<SecretFile, 'optional'> {
+function fileOf(reference: SecretReference, name: string, dir: string): Omit<SecretFile, 'optional'> {
   // The name becomes a file name. `covey secret` applies the same rule.
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name))
     throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid secret name.`, {
       hint: 'Use at most 64 letters, digits, ".", "_" and "-", and start with a letter or digit.',
     });
+  const ownership = secretOwnership(reference);
+  const subdirectory = `${ownership.uid}-${ownership.gid}-${ownership.mode.toString(8)}`;
+  return { path: `${dir}/${subdirectory}/${name}`, name, ...ownership };
+}
+
+/** Returns the owner and the mode that a service requests for a secret. Errors: `invalid`. */
+export function secretOwnership({
+  source,
+  uid,
+  gid,
+  mode,
+}: SecretReference): Pick<SecretFile, 'uid' | 'gid' | 'mode'> {
   const id = (value: z.output<typeof number>, key: string) => {
     if (/^\d{1,9}$/.test(`${value ?? 0}`)) return Number(value ?? 0);
     throw new CoveyError('invalid', `The \`${key}\` of secret ${source} must be a number, not "${value}".`);
@@ -187,12 +195,11 @@ function fileOf(
   // defines.
   const defaultMode = uid === undefined || uid === null ? 0o444 : 0o400;
   const bits = typeof mode === 'string' ? Number.parseInt(mode, 8) : (mode ?? defaultMode);
-  const subdirectory = `${owner.uid}-${owner.gid}-${bits.toString(8)}`;
-  return { path: `${dir}/${subdirectory}/${name}`, name, ...owner, mode: bits };
+  return { ...owner, mode: bits };
 }
 
 /** Returns the path in the container. A relative target is a file in `/run/secrets`. */
-function targetOf({ source, target }: SecretReference): string {
+export function secretTargetOf({ source, target }: SecretReference): string {
   const path = target || source;
   return path.startsWith('/') ? path : `/run/secrets/${path}`;
 }

@@ -31,6 +31,8 @@ export function releasesFeature(
     dockerConfig: config.docker.config,
     socket: config.docker.socket,
     secrets: files,
+    variables: files.variables,
+    driver: config.driver.name,
     joinNetwork: tenants.join,
   });
   const releases: ReleaseDeps = {

@@ -10,8 +10,9 @@ import {
   secretsHandler,
   setSecretHandler,
 } from './secret-handlers.ts';
+import { type AppVariables, createAppVariables } from './variable-versions.ts';
 
-export type SecretsFeature = Feature & Pick<NodeSecrets, 'vault' | 'files'>;
+export type SecretsFeature = Feature & Pick<NodeSecrets, 'vault' | 'files'> & { variables: AppVariables };
 
 /** Stores the secrets of apps encrypted in Consul, and provides them to containers in memory. */
 export function secretsFeature({
@@ -42,6 +43,7 @@ export function secretsFeature({
   return {
     vault,
     files,
+    variables: createAppVariables({ kv, vault }),
     rules: SECRET_ACCESS_RULES,
     handlers: {
       Cluster: {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { chmod, chown, mkdir, readdir, rename, rm, statfs, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
@@ -7,14 +7,22 @@ import { projectOf } from '../../app/identity.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { SecretFile, SecretFiles } from '../../docker/compose/secret-files.ts';
 import { formatEnvFileLine } from '../../docker/compose/secret-variables.ts';
+import type { ValueFile, VariableHolder, VariableStore } from '../../docker/compose/settings/value-files.ts';
 import type { HostProbe } from '../../engine/actions/host-ready.ts';
 import { type Check, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { hasCode, writeIfChanged } from '../../lib/files.ts';
+import { hasCode, ifExists, writeIfChanged } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
+import {
+  isVariableVersion,
+  missingVersionError,
+  parseVariableSet,
+  secretNameOfVersion,
+} from './variable-versions.ts';
 import type { SecretHolder } from './vault/cipher.ts';
-import type { StoredSecret } from './vault/stored-secret.ts';
+import { SECRET_NAME, type StoredSecret } from './vault/stored-secret.ts';
 import type { Vault } from './vault/vault.ts';
 
 /** The kernel's magic numbers of `tmpfs` and `ramfs`. */
@@ -36,9 +44,16 @@ const cacheSchema = z.record(
   }),
 );
 
+/** An undo may return to the previous variables without a start, so several versions are cached. */
+const CACHED_VERSIONS = 3;
+
+/** The value files of earlier starts that stay, because their containers may still restart. */
+const RETAINED_VALUE_FILES = 64;
+
 type WriteSecret = (file: SecretFile, value: Buffer) => Promise<void>;
 
 export interface NodeSecretFiles extends SecretFiles {
+  variables: VariableStore;
   /**
    * Returns the names of the secrets that are not set. Throws if the others could not be provided
    * on this node.
@@ -82,6 +97,7 @@ export function createSecretFiles(deps: {
   const cacheFileOf = (project: string) => join(cacheDir, `${project}.json`);
   /** The number of concurrent starts of each project. */
   const starting = new Map<string, number>();
+  const cacheLock = createKeyedLock();
   let sweeping: Promise<void> = Promise.resolve();
 
   async function ensureDirectory(): Promise<void> {
@@ -113,10 +129,30 @@ export function createSecretFiles(deps: {
     }
   }
 
+  async function readCache(project: string): Promise<z.output<typeof cacheSchema>> {
+    const loss = logStateLoss(logger, 'the app cannot start until Consul responds');
+    return (await loadState(cacheFileOf(project), { schema: cacheSchema, loss })) ?? {};
+  }
+
+  /** Replaces the cached secrets, or adds a version of the variables, and retains the other part. */
+  function updateCache(
+    project: string,
+    change: { secrets?: ReadonlyMap<string, StoredSecret>; version?: readonly [string, StoredSecret] },
+  ): Promise<unknown> {
+    return cacheLock(project, async () => {
+      const cached = Object.entries(await readCache(project));
+      const secrets = change.secrets ?? cached.filter(([name]) => !isVariableVersion(name));
+      const others = cached.filter(([name]) => isVariableVersion(name) && name !== change.version?.[0]);
+      const versions = [...others, ...(change.version ? [change.version] : [])].slice(-CACHED_VERSIONS);
+      const text = `${JSON.stringify(Object.fromEntries([...secrets, ...versions]), null, 2)}\n`;
+      return writeIfChanged(cacheFileOf(project), text);
+    });
+  }
+
   /** Reads the encrypted secrets from Consul, or from the cache if Consul does not respond. */
   async function find(
     holder: SecretHolder,
-    files: readonly SecretFile[],
+    files: readonly Pick<SecretFile, 'name' | 'optional'>[],
     signal: AbortSignal,
   ): Promise<Map<string, StoredSecret>> {
     const { app } = holder;
@@ -134,14 +170,13 @@ export function createSecretFiles(deps: {
       const { code, message } = asCoveyError(thrown);
       // Without a leader, Consul blocks the request for longer than the timeout.
       if (!timeout.aborted && code !== 'unavailable' && code !== 'timeout') throw thrown;
-      const loss = logStateLoss(logger, 'the app cannot start until Consul responds');
-      const cached = (await loadState(cacheFileOf(project), { schema: cacheSchema, loss })) ?? {};
+      const cached = await readCache(project);
       if (!files.every(({ name, optional }) => optional || name in cached)) throw thrown;
       logger.warn(
         { app },
         `Starting the app with its cached secrets because Consul is unreachable: ${message}`,
       );
-      return new Map(Object.entries(cached));
+      return new Map(Object.entries(cached).filter(([name]) => files.some((file) => file.name === name)));
     }
   }
 
@@ -154,20 +189,53 @@ export function createSecretFiles(deps: {
     const { app } = holder;
     const found = await find(holder, files, signal);
     const missing = files.find(({ name, optional }) => !optional && !found.has(name));
-    if (missing)
-      throw new CoveyError('not-found', `${app} needs the secret ${missing.name}, which is not set.`, {
-        hint: `Run \`covey secret set ${app} ${missing.name}\`.`,
-        reason: 'missing-secret',
-      });
+    if (missing) throw missingSecretError(app, missing.name);
     // Delete the files of optional secrets that have been removed.
     for (const { name, path } of files) if (!found.has(name)) await rm(path, { force: true });
     for (const [name, stored] of found) {
       const value = await vault.open({ ...holder, name }, stored, signal);
       for (const file of files) if (file.name === name) await put(file, value);
     }
-    const text = `${JSON.stringify(Object.fromEntries(found), null, 2)}\n`;
-    await writeIfChanged(cacheFileOf(projectOf(app)), text);
+    await updateCache(projectOf(app), { secrets: found });
   }
+
+  /** Versions never change, so the cache is also valid if Consul has lost one. */
+  async function readVersion({ app, owner, version }: VariableHolder, signal: AbortSignal) {
+    if (version === undefined) return undefined;
+    const name = secretNameOfVersion(version);
+    const found = await find({ app, owner }, [{ name, optional: false }], signal);
+    const stored = found.get(name) ?? (await readCache(projectOf(app)))[name];
+    if (stored === undefined) throw missingVersionError(app);
+    const set = parseVariableSet(app, await vault.open({ app, owner, name }, stored, signal));
+    return { set, entry: [name, stored] as const };
+  }
+
+  async function writeValueFiles(files: readonly ValueFile[]): Promise<void> {
+    await ensureDirectory();
+    for (const file of files) await writeSecretFile(file, Buffer.from(file.content));
+    for (const parent of new Set(files.map(({ path }) => dirname(path)))) {
+      const paths = (await readdir(parent)).map((name) => join(parent, name));
+      const earlier = paths.filter((path) => !files.some((file) => file.path === path));
+      const dated = earlier.map(async (path) => ({ path, at: (await ifExists(stat(path)))?.mtimeMs ?? 0 }));
+      const newestFirst = (await Promise.all(dated)).sort((one, other) => other.at - one.at);
+      for (const { path } of newestFirst.slice(RETAINED_VALUE_FILES)) await rm(path, { force: true });
+    }
+  }
+
+  const variables: VariableStore = {
+    read: async (holder, signal = new AbortController().signal) => (await readVersion(holder, signal))?.set,
+    readSecret: async ({ app, owner }, name, signal = new AbortController().signal) => {
+      const stored = SECRET_NAME.test(name) ? await vault.find({ app, owner, name }, signal) : undefined;
+      if (stored === undefined) throw missingSecretError(app, name);
+      return vault.open({ app, owner, name }, stored, signal);
+    },
+    whileStarting: (holder, work, signal = new AbortController().signal) =>
+      whileStarting(projectOf(holder.app), async () => {
+        const found = await readVersion(holder, signal);
+        if (found) await updateCache(projectOf(holder.app), { version: found.entry });
+        return work(found?.set, writeValueFiles);
+      }),
+  };
 
   async function sweep(): Promise<void> {
     const current = view();
@@ -205,6 +273,7 @@ export function createSecretFiles(deps: {
 
   return {
     folder: directory,
+    variables,
     check: {
       name: 'secrets',
       hint: `Run \`ls -ld ${directory}\` to check the directory.`,
@@ -262,6 +331,12 @@ export function createSecretFiles(deps: {
   };
 }
 
+const missingSecretError = (app: string, name: string): CoveyError =>
+  new CoveyError('not-found', `${app} needs the secret ${name}, which is not set.`, {
+    hint: `Run \`covey secret set ${app} ${name}\`.`,
+    reason: 'missing-secret',
+  });
+
 /**
  * Formats a secret as a line of an env file.
  * @throws CoveyError `invalid` if the value is not valid UTF-8 or contains a NUL byte
@@ -283,7 +358,10 @@ const put: WriteSecret = (file, value) =>
   writeSecretFile(file, file.isVariable ? envFileLineOf(file.name, value) : value);
 
 /** Replaces the file atomically. Running containers keep the old content until they restart. */
-async function writeSecretFile({ path, uid, gid, mode }: SecretFile, value: Buffer): Promise<void> {
+async function writeSecretFile(
+  { path, uid, gid, mode }: Omit<ValueFile, 'content'>,
+  value: Buffer,
+): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const temporary = join(dirname(path), `.${randomUUID()}`);
   try {

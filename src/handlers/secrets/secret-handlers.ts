@@ -10,6 +10,7 @@ import {
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
+import { isVariableVersion } from './variable-versions.ts';
 import type { SecretHolder } from './vault/cipher.ts';
 import { SECRET_NAME } from './vault/stored-secret.ts';
 import { MAX_SECRET_BYTES, type Vault } from './vault/vault.ts';
@@ -27,7 +28,10 @@ export function secretsHandler(deps: SecretHandlerDeps): RpcHandlers['Cluster'][
   return async (request, call) => {
     const { app, owner, record } = await resolveApp(deps, request, call);
     const stored = await deps.vault.list({ app, owner }, call.signal);
-    const names = new Set([...stored.keys(), ...(record?.secrets ?? []).map(({ name }) => name)]);
+    const names = new Set([
+      ...[...stored.keys()].filter((name) => !isVariableVersion(name)),
+      ...(record?.secrets ?? []).map(({ name }) => name),
+    ]);
     return {
       app,
       secrets: [...names].sort().map((name) => {

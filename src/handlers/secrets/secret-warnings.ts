@@ -4,6 +4,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { isVariableVersion } from './variable-versions.ts';
 import type { SecretHolder } from './vault/cipher.ts';
 import type { Vault } from './vault/vault.ts';
 
@@ -30,7 +31,9 @@ export async function secretWarnings(
   }
   const files = host.external.filter(({ kind }) => kind === 'secret');
   const requested = new Set([GIT_SERVER_TOKEN_SECRET, ...[...files, ...variables].map(({ name }) => name)]);
-  const unreceived = [...stored.keys()].filter((name) => !requested.has(name)).sort();
+  const unreceived = [...stored.keys()]
+    .filter((name) => !requested.has(name) && !isVariableVersion(name))
+    .sort();
   const unset = variables
     .filter(({ name }) => !stored.has(name))
     .map(({ name, services }) =>

@@ -1,0 +1,249 @@
+import { randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { applySettings } from '../../../app/settings/apply.ts';
+import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
+import type { ReleaseSettings } from '../../../app/settings/settings.ts';
+import { appSummarySchema, SUMMARY_KEY } from '../../../app/settings/summary.ts';
+import {
+  type AppVariable,
+  INTERNAL_VARIABLE_PREFIX,
+  variablesOfFile,
+} from '../../../app/settings/variables.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { joinSentences } from '../../../lib/output-block.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import { loadComposeModel } from '../load-model.ts';
+import { escapeText, mapModelStrings } from '../model.ts';
+import { ENV_FILE } from '../release-files.ts';
+import {
+  type DockerCall,
+  formatInterpolationFile,
+  harmlessNameOf,
+  homeDirectoryOf,
+  runComposeConfig,
+} from './config-command.ts';
+import { type ComposedEnvFile, composeEnvFile, formatEnvFile, isPlainValue } from './env-texts.ts';
+import { fillSources } from './fill-sources.ts';
+import { renameVariables } from './interpolation.ts';
+import { parseEnvText, readEnvText } from './parse-env.ts';
+import { createValueRedactor } from './redact.ts';
+import { type ProjectScan, scanProject } from './scan.ts';
+import { withScratchDirectory } from './scratch.ts';
+import { collectMountFacts, missingFileProblems } from './source-facts.ts';
+import { type LoadFindings, standInValues, variableFindings } from './variable-findings.ts';
+import { createSourceView } from './view.ts';
+
+export interface SettingsSource {
+  root: string;
+  project: string;
+  driver: string;
+  release: ReleaseSettings;
+  variables: readonly AppVariable[];
+  /** The source is the user's directory, which still contains the env files of `variables`. */
+  isLocal: boolean;
+  call: DockerCall;
+}
+
+/** A source whose files have been read, and that can be loaded with any profiles. */
+export interface OpenedProject {
+  scan: ProjectScan;
+  envFiles: ReadonlyMap<string, ComposedEnvFile>;
+  /**
+   * Returns the model with the settings applied, and with `$` escaped. The services that run have
+   * no `profiles`. Runs compose once. Errors: as `Compose`.
+   * @param otherProfiles further profiles to load, whose services keep their `profiles`
+   */
+  load(otherProfiles?: readonly string[]): Promise<ProjectModel>;
+}
+
+/** Reads a source with settings, without writing to it. Errors: as `scanProject`. */
+export async function openProject(source: SettingsSource): Promise<OpenedProject> {
+  const { root, release, variables, isLocal, call } = source;
+  const { settings } = release;
+  const overrides = variablesOfFile(variables, '');
+  const storedFiles = [...new Set(variables.flatMap(({ file }) => file || []))];
+  const committedText = async (file: string) =>
+    isLocal && storedFiles.includes(file) ? '' : await readEnvText(root, file);
+  const valuesOf = async (file: string) => {
+    const stored = variablesOfFile(variables, file);
+    const text = (await committedText(file)) ?? '';
+    return new Map([
+      ...(await parseEnvText({ file, text }, new Map([...stored, ...overrides]), call)),
+      ...stored,
+    ]);
+  };
+  const isTenant = release.owner !== undefined;
+  const scan = await scanProject({ root, settings, isTenant, overrides, valuesOf, call });
+  const envFiles = new Map<string, ComposedEnvFile>();
+  const absent = new Set<string>();
+  for (const file of new Set([...scan.envFiles.map((each) => each.file), ...storedFiles])) {
+    const committed = await committedText(file);
+    if (committed === undefined) absent.add(file);
+    const composed = composeEnvFile(
+      { file, committed: committed ?? '' },
+      { variables, projectPath: settings.path },
+    );
+    envFiles.set(file, composed);
+  }
+
+  async function load(otherProfiles: readonly string[] = []): Promise<ProjectModel> {
+    const profiles = [...scan.profiles, ...otherProfiles];
+    const { declared, mounts, fileProblems } = await loadThroughView(
+      source,
+      { scan, envFiles, storedFiles },
+      profiles,
+    );
+    const model = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
+    const findings = [
+      variableFindings(model, { app: release.app, uses: scan.uses, variables }),
+      envFileFindings(model, source, { scan, envFiles, absent }),
+      { problems: fileProblems, warnings: [] },
+    ];
+    const { project, driver } = source;
+    const context = {
+      ...release,
+      settings: { ...settings, profiles: scan.profiles },
+      project,
+      root,
+      driver,
+      mounts,
+    };
+    return withFindings(projectModelSchema.parse(applySettings(model, context)), findings);
+  }
+
+  return { scan, envFiles, load };
+}
+
+const MISSING_PREFIX = `${INTERNAL_VARIABLE_PREFIX}MISSING_`;
+
+async function loadThroughView(
+  { root, project, release, variables, call }: SettingsSource,
+  files: Pick<OpenedProject, 'scan' | 'envFiles'> & { storedFiles: readonly string[] },
+  profiles: readonly string[],
+) {
+  const { scan, envFiles, storedFiles } = files;
+  const standIns = standInValues(scan.uses);
+  const tokens = createValueTokens();
+  const replaced = new Map([
+    ...[...envFiles].map(([file, composed]) => [file, formatEnvFile(tokens.hide(composed))] as const),
+    ...[...scan.texts].map(([file, text]) => [file, withLoadableNames(file, text, scan)] as const),
+  ]);
+  return withScratchDirectory(async (scratch) => {
+    const home = homeDirectoryOf(call);
+    const view = await createSourceView(scratch, { root, project: release.settings.path, home, replaced });
+    const envFile = posix.join(scratch, 'interpolation.env');
+    const missing = [...standIns].map(([name, value]) => [`${MISSING_PREFIX}${name}`, value] as const);
+    await writeFile(envFile, formatInterpolationFile([...scan.values, ...missing]));
+    const flags = [
+      ...['--project-name', project, '--env-file', envFile],
+      ...['--project-directory', posix.join(view.root, scan.directory)],
+      ...scan.composeFiles.map((file) => `--file=${posix.join(view.root, file)}`),
+      ...profiles.map((name) => `--profile=${name}`),
+    ];
+    const redactValues = createValueRedactor(variables);
+    const redact = (text: string) => redactValues(view.toSource(text.replaceAll(`${view.root}/`, '')));
+    const pwd = posix.resolve(view.root, release.settings.path);
+    const config = () => runComposeConfig(call, { flags, home: view.home, pwd }, { redact });
+    const printed = await loadComposeModel({ dir: root, file: scan.composeFiles.join(', '), config }).catch(
+      (thrown) => Promise.reject(withMissingNames(thrown, [...standIns.keys()])),
+    );
+    const viewed = mapModelStrings(printed, tokens.reveal);
+    const viewedSource = { root, view, storedFiles };
+    return {
+      declared: withoutReservedKeys(projectModelSchema.parse(mapModelStrings(viewed, view.toSource))),
+      mounts: await collectMountFacts(viewed, viewedSource),
+      fileProblems: await missingFileProblems(viewed, viewedSource),
+    };
+  });
+}
+
+/** Points a compose file's references at the stand-ins and at the renamed reserved variables. */
+function withLoadableNames(file: string, text: string, { uses, values }: ProjectScan): string {
+  const missing = new Set(uses.flatMap((use) => (use.isMissing && use.file === file ? [use.name] : [])));
+  return renameVariables(text, (name, hasFallback) => {
+    if (missing.has(name) && !hasFallback) return `${MISSING_PREFIX}${name}`;
+    return values.has(name) ? harmlessNameOf(name) : name;
+  });
+}
+
+/** No quoting works for both formats of env files, so compose reads tokens in place of such values. */
+function createValueTokens() {
+  const prefix = `covey-${randomBytes(8).toString('hex')}-`;
+  const pattern = new RegExp(`${prefix}(\\d+)-`, 'g');
+  const hidden: string[] = [];
+  const tokenOf = (value: string) => (isPlainValue(value) ? value : `${prefix}${hidden.push(value) - 1}-`);
+  return {
+    hide: ({ committed, values }: ComposedEnvFile): ComposedEnvFile => ({
+      committed,
+      values: new Map([...values].map(([name, value]) => [name, tokenOf(value)])),
+    }),
+    reveal: (text: string): string =>
+      text.replace(pattern, (_, index) => escapeText(hidden[Number(index)] ?? '')),
+  };
+}
+
+/** A stand-in may be the reason why compose rejects the project. */
+function withMissingNames(thrown: unknown, names: readonly string[]): unknown {
+  const { code, message } = asCoveyError(thrown);
+  if (code !== 'invalid' || names.length === 0) return thrown;
+  const missing = `These variables have no value and no default: ${names.sort().join(', ')}.`;
+  return new CoveyError('invalid', joinSentences([missing, message]), {
+    cause: thrown,
+    hint: 'Set them in .env, with `--env NAME=VALUE` or `--generate NAME`, or with `covey env set`.',
+  });
+}
+
+/** Removes the extensions that covey writes into models, so that a source cannot forge them. */
+function withoutReservedKeys(model: ProjectModel): ProjectModel {
+  const entries = Object.entries(model).filter(([key]) => !key.startsWith('x-covey-'));
+  return projectModelSchema.parse(Object.fromEntries(entries));
+}
+
+/** The settings select the profiles, so no later command has to name them. */
+function withoutActiveProfiles(model: ProjectModel, active: readonly string[]): ProjectModel {
+  const services = Object.entries(model.services).map(([name, service]) => {
+    const { profiles, ...rest } = service;
+    const isActive = active.includes('*') || profiles?.some((each) => active.includes(each));
+    return [name, isActive ? rest : service];
+  });
+  return { ...model, services: Object.fromEntries(services) };
+}
+
+/** Reports the required env files that set nothing. An upload contains none, even if it is empty. */
+function envFileFindings(
+  model: ProjectModel,
+  { release, isLocal }: SettingsSource,
+  { scan, envFiles, absent }: Pick<OpenedProject, 'scan' | 'envFiles'> & { absent: ReadonlySet<string> },
+): LoadFindings {
+  const required = scan.envFiles.filter(
+    ({ isRequired, service }) => isRequired && (service === undefined || service in model.services),
+  );
+  const empty = [...new Set(required.map(({ file }) => file))].filter(
+    (file) => envFiles.get(file)?.values.size === 0 && envFiles.get(file)?.committed === '',
+  );
+  const isComplete = isLocal || release.settings.source?.kind !== 'upload';
+  const isMissing = (file: string) => isComplete && absent.has(file) && posix.basename(file) !== ENV_FILE;
+  return {
+    problems: empty
+      .filter(isMissing)
+      .map((file) => `The env file ${file} does not exist. Create it, or mark it with \`required: false\`.`),
+    warnings: empty
+      .filter((file) => !isMissing(file))
+      .map((file) =>
+        createWarning('env-file-empty', {
+          subject: file,
+          message: `The env file ${file} is missing or empty, so it sets no variables.`,
+        }),
+      ),
+  };
+}
+
+function withFindings(model: ProjectModel, findings: readonly LoadFindings[]): ProjectModel {
+  const summary = appSummarySchema.parse(model[SUMMARY_KEY]);
+  const escaped = (key: keyof LoadFindings) =>
+    findings.flatMap((each): unknown[] => each[key]).map((each) => mapModelStrings(each, escapeText));
+  const problems = [...escaped('problems'), ...summary.problems];
+  const warnings = [...escaped('warnings'), ...(summary.warnings ?? [])];
+  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings } };
+}

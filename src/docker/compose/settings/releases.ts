@@ -1,0 +1,257 @@
+import { createHash } from 'node:crypto';
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
+import type { ReleaseSettings } from '../../../app/settings/settings.ts';
+import { SUMMARY_KEY } from '../../../app/settings/summary.ts';
+import type { AppVariable, VariableSet } from '../../../app/settings/variables.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { pathExists } from '../../../lib/files.ts';
+import { escapesDirectory } from '../checkout.ts';
+import { serializeModel } from '../model.ts';
+import { readPreviewHosts, toPreviewModel } from '../preview.ts';
+import {
+  ENV_FILE,
+  isPinnedRelease,
+  MOUNT_POINTS_KEY,
+  readPinnedModel,
+  VALUES_LINK,
+  writePinnedModel,
+} from '../release-files.ts';
+import { withBuildSecretFiles } from './build-secrets.ts';
+import { concealValues, keyOfVariables, type RevealedRelease, revealValues } from './concealed.ts';
+import type { DockerCall } from './config-command.ts';
+import { formatEnvFile } from './env-texts.ts';
+import { type OpenedProject, openProject } from './load.ts';
+import { createValueRedactor } from './redact.ts';
+import { withScratchDirectory } from './scratch.ts';
+import {
+  type ValueFileContext,
+  type VariableStore,
+  valueDirectoryOf,
+  type WriteValueFiles,
+  withValueFileNames,
+  withValueFiles,
+} from './value-files.ts';
+
+/** A user's directory, which is loaded as a node would load its upload. */
+export interface LocalSource {
+  release: ReleaseSettings;
+  variables: readonly AppVariable[];
+}
+
+export interface ReleaseWithSettingsInput {
+  dir: string;
+  project: string;
+  driver: string;
+  release: ReleaseSettings;
+  /** Set for a user's directory. */
+  localVariables?: readonly AppVariable[] | undefined;
+  store: VariableStore | undefined;
+  /** The in-memory directory of all secret files. Undefined if there is none. */
+  secretsFolder: string | undefined;
+  call: DockerCall;
+}
+
+/** A model for compose's standard input, and the filter for compose's output. */
+export interface RunnableModel {
+  model: unknown;
+  redact: (text: string) => string;
+}
+
+/** The models of a release of an app with settings. In all of them, `$` is escaped. */
+export interface ReleaseWithSettings {
+  /** Returns the model before pinning. `allProfiles` adds the services of inactive profiles. */
+  declared(options?: { allProfiles?: boolean }): Promise<RunnableModel>;
+  /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
+  structure(): Promise<unknown>;
+  /**
+   * Writes the pinned file.
+   * @param pinModel converts the model with all profiles
+   * @returns the model that a start will use
+   */
+  pin(pinModel: (model: unknown) => Promise<unknown>): Promise<RunnableModel>;
+  /** Runs `work` with the model for builds, whose secrets are files in memory. */
+  whileBuilding<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
+  /** Runs `work` with the model that starts the containers, after writing its files to memory. */
+  whileStarting<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
+}
+
+export function openReleaseWithSettings(input: ReleaseWithSettingsInput): ReleaseWithSettings {
+  const { dir, project, driver, release, localVariables, store, secretsFolder, call } = input;
+  const holder = { app: release.app, owner: release.owner, version: release.settings.variables?.version };
+  const isLocal = localVariables !== undefined;
+  const directory = valueDirectoryOf(secretsFolder ?? '/run/covey-secrets', project);
+  /** The complete model, for a manual `docker compose` and for the release's scripts. */
+  const modelPath = `${directory}/${createHash('sha256').update(dir).digest('hex').slice(0, 32)}.yml`;
+  const isPinned = async () => !isLocal && (await isPinnedRelease(dir));
+
+  function requireStore(): VariableStore {
+    if (store) return store;
+    throw new CoveyError(
+      'internal',
+      `Cannot provide the variables of ${release.app} without a secret store.`,
+    );
+  }
+
+  async function readVariables(): Promise<VariableSet | undefined> {
+    if (localVariables)
+      return { key: keyOfVariables(undefined).toString('base64'), variables: localVariables };
+    return holder.version === undefined ? undefined : requireStore().read(holder, call.signal);
+  }
+
+  const runnable = (model: unknown, set: VariableSet | undefined): RunnableModel => ({
+    model,
+    redact: createValueRedactor(set?.variables ?? []),
+  });
+
+  async function loadSource(set: VariableSet | undefined) {
+    const variables = set?.variables ?? [];
+    const opened = await openProject({ root: dir, project, driver, release, variables, isLocal, call });
+    const hosts = isLocal ? undefined : await readPreviewHosts(dir);
+    const fileContext = valueFileContext(opened, set);
+    const load = async (otherProfiles?: readonly string[]): Promise<ProjectModel> => {
+      const model = await opened.load(otherProfiles);
+      const isolated = hosts && toPreviewModel(model, { hosts, project, dir });
+      const summarized = isolated && { [SUMMARY_KEY]: model[SUMMARY_KEY], ...Object(isolated) };
+      return withValueFileNames(projectModelSchema.parse(summarized ?? model), fileContext);
+    };
+    const active = await load();
+    return { opened, fileContext, active, all: () => withInactiveServices(active, opened, load) };
+  }
+
+  function valueFileContext({ envFiles }: OpenedProject, set: VariableSet | undefined): ValueFileContext {
+    const withValues = [...envFiles].filter(([, { values }]) => values.size > 0);
+    const stored = new Set(set?.variables.map(({ file }) => file));
+    const dotEnv = posix.join(release.settings.path, ENV_FILE);
+    // Variables that are set by name do not create a `.env` in a mounted directory.
+    const listed = withValues.filter(
+      ([file, { committed }]) => stored.has(file) || committed || file !== dotEnv,
+    );
+    return {
+      root: dir,
+      directory,
+      key: keyOfVariables(set),
+      envTexts: new Map(withValues.map(([file, composed]) => [file, formatEnvFile(composed)])),
+      listed: listed.map(([file]) => file),
+      isReadOnly: release.owner !== undefined,
+    };
+  }
+
+  async function reveal(set: VariableSet | undefined): Promise<RevealedRelease> {
+    if (await isPinned()) return revealValues(await readPinnedModel(dir), set);
+    const { active, fileContext } = await loadSource(set);
+    const { model, files } = withValueFiles(active, fileContext);
+    return { model: withoutSummary(model), files, declared: active };
+  }
+
+  const declared: ReleaseWithSettings['declared'] = async ({ allProfiles = false } = {}) => {
+    const set = await readVariables();
+    if (await isPinned()) {
+      const revealed = await reveal(set);
+      return runnable(
+        allProfiles ? { ...Object(revealed.declared), ...Object(revealed.model) } : revealed.declared,
+        set,
+      );
+    }
+    const { active, all } = await loadSource(set);
+    return runnable(allProfiles ? await all() : active, set);
+  };
+
+  return {
+    declared,
+
+    async structure() {
+      if (!(await isPinned())) return (await declared()).model;
+      const pinned = projectModelSchema.parse(await readPinnedModel(dir));
+      const running = Object.entries(pinned.services).filter(([, { profiles }]) => !profiles?.length);
+      return { ...pinned, services: Object.fromEntries(running) };
+    },
+
+    async pin(pinModel) {
+      const set = await readVariables();
+      const { opened, fileContext, active, all } = await loadSource(set);
+      const mounted = withValueFiles(await all(), fileContext);
+      const model = withoutSummary(await pinModel(mounted.model));
+      const concealed = concealValues(
+        { model, files: mounted.files, declared: active },
+        set,
+        opened.scan.literals,
+      );
+      const created = await createMountPoints(dir, mounted.mountPoints);
+      await rm(posix.join(dir, VALUES_LINK), { force: true });
+      if (set !== undefined) await symlink(modelPath, posix.join(dir, VALUES_LINK));
+      await writePinnedModel(dir, project, {
+        ...concealed,
+        ...(created.length > 0 && { [MOUNT_POINTS_KEY]: created }),
+      });
+      return runnable(model, set);
+    },
+
+    async whileBuilding(work) {
+      const { model, redact } = await declared();
+      const readSecret = (name: string) => requireStore().readSecret(holder, name, call.signal);
+      return withScratchDirectory(async (scratch) =>
+        work({ model: await withBuildSecretFiles(withoutSummary(model), scratch, readSecret), redact }),
+      );
+    },
+
+    async whileStarting<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T> {
+      const start = async (set: VariableSet | undefined, write: WriteValueFiles): Promise<T> => {
+        const { model, files } = await reveal(set);
+        const modelFile = { path: modelPath, content: serializeModel(model), uid: 0, gid: 0, mode: 0o600 };
+        const all = set === undefined ? files : [...files, modelFile];
+        if (all.length > 0) await write(all);
+        return work(runnable(model, set));
+      };
+      // Without a store, a release can start only if it needs neither variables nor files.
+      if (store === undefined) return start(await readVariables(), async () => void requireStore());
+      return store.whileStarting(holder, start, call.signal);
+    },
+  };
+}
+
+/** The summary is not compose's business, and its sentences may contain `$`. */
+export function withoutSummary(model: unknown): unknown {
+  const { [SUMMARY_KEY]: _, ...rest } = Object(model);
+  return rest;
+}
+
+/**
+ * Adds the services of inactive profiles, which a script of the release may run. They never change
+ * the services that run. A profile that cannot be loaded is omitted, as compose never loads it.
+ */
+async function withInactiveServices(
+  active: ProjectModel,
+  { scan }: OpenedProject,
+  load: (otherProfiles: readonly string[]) => Promise<ProjectModel>,
+): Promise<ProjectModel> {
+  const inactive = [...scan.declaredProfiles].filter((name) => !scan.profiles.includes(name));
+  if (inactive.length === 0 || scan.profiles.includes('*')) return active;
+  const loadIfValid = (profiles: readonly string[]) =>
+    load(profiles).then(
+      (model) => [model],
+      (thrown) => (asCoveyError(thrown).code === 'invalid' ? [] : Promise.reject(thrown)),
+    );
+  const models = await loadIfValid(inactive);
+  if (models.length === 0 && inactive.length > 1)
+    for (const name of inactive) models.push(...(await loadIfValid([name])));
+  const merged = { ...active };
+  for (const model of models)
+    for (const section of ['services', 'networks', 'volumes', 'secrets', 'configs'])
+      if (model[section]) merged[section] = { ...Object(model[section]), ...Object(merged[section]) };
+  return merged;
+}
+
+/** Creates an empty file for each that is missing. Docker cannot, if the directory is read-only. */
+async function createMountPoints(dir: string, files: readonly string[]): Promise<string[]> {
+  const created: string[] = [];
+  for (const file of files) {
+    const path = posix.join(dir, file);
+    if ((await escapesDirectory(dir, file)) || (await pathExists(path)) || file === ENV_FILE) continue;
+    await mkdir(posix.dirname(path), { recursive: true });
+    await writeFile(path, '');
+    created.push(file);
+  }
+  return created;
+}

@@ -1,0 +1,141 @@
+import { readdir, stat } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { z } from 'zod';
+import type { MountFacts } from '../../../app/settings/context.ts';
+import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
+import { hasCode, ignoreMissing } from '../../../lib/files.ts';
+import { escapesDirectory } from '../checkout.ts';
+import { unescapeText } from '../model.ts';
+import { ENV_FILE } from '../release-files.ts';
+import type { SourceView } from './view.ts';
+
+/** A source, and the view through which compose has loaded its model. */
+export interface ViewedSource {
+  root: string;
+  view: SourceView;
+  /** The env files whose variables are stored. A node does not have them on disk. */
+  storedFiles: readonly string[];
+}
+
+const MAX_ENTRIES = 200;
+
+/** These names differ between a user's directory and a release. */
+const UNLISTED_NAMES = ['.git', ENV_FILE, UPLOAD_MANIFEST_FILE];
+
+const text = z.string().nullish();
+const fileSources = z.record(z.string(), z.object({ file: text }).nullable()).nullish();
+const build = z.object({
+  context: text,
+  dockerfile: text,
+  dockerfile_inline: text,
+  additional_contexts: z.record(z.string(), z.string()).nullish(),
+});
+const pathsSchema = z.object({
+  services: z
+    .record(
+      z.string(),
+      z.object({
+        build: build.nullish(),
+        volumes: z.array(z.object({ type: text, source: text })).nullish(),
+      }),
+    )
+    .default({}),
+  volumes: z
+    .record(
+      z.string(),
+      z.object({ driver_opts: z.object({ device: z.unknown() }).partial().nullish() }).nullable(),
+    )
+    .nullish(),
+  secrets: fileSources,
+  configs: fileSources,
+});
+
+/**
+ * Returns the facts about each mounted path, by its path in the source's model.
+ * @param model the model with the paths of the view
+ */
+export async function collectMountFacts(
+  model: unknown,
+  source: ViewedSource,
+): Promise<Map<string, MountFacts>> {
+  const { services, volumes } = pathsSchema.parse(model);
+  const binds = Object.values(services).flatMap((service) =>
+    (service.volumes ?? []).flatMap((mount) => (mount.type === 'bind' ? [mount.source] : [])),
+  );
+  const devices = Object.values(volumes ?? {}).map((volume) => volume?.driver_opts?.device);
+  const facts = new Map<string, MountFacts>();
+  for (const path of new Set([...binds, ...devices]))
+    if (typeof path === 'string' && path.startsWith('/'))
+      facts.set(source.view.toSource(path), await factsOf(unescapeText(path), source));
+  return facts;
+}
+
+async function factsOf(viewPath: string, { root, view, storedFiles }: ViewedSource): Promise<MountFacts> {
+  const path = view.spell(viewPath);
+  const file = view.inSource(viewPath);
+  if (file !== undefined && storedFiles.includes(file)) return { path, kind: 'file', entries: [] };
+  try {
+    if (file === undefined || (await escapesDirectory(root, file)))
+      return { path, kind: 'unknown', entries: [] };
+    const stats = await stat(posix.join(root, file)).catch(ignoreMissing);
+    if (stats && !stats.isDirectory()) return { path, kind: 'file', entries: [] };
+    const stored = storedFiles
+      .map((each) => posix.relative(`/${file}`, `/${each}`).split('/', 1)[0] ?? '')
+      .filter((name) => name !== '..');
+    if (!stats && stored.length === 0) return { path, kind: 'missing', entries: [] };
+    const names = stats ? await readdir(posix.join(root, file)) : [];
+    const listed = names.filter((name) => file !== '.' || !UNLISTED_NAMES.includes(name));
+    return {
+      path,
+      kind: 'directory',
+      entries: [...new Set([...listed, ...stored])].sort().slice(0, MAX_ENTRIES),
+    };
+  } catch (thrown) {
+    // A database's directory often belongs to another user. The upload reports that.
+    if (hasCode(thrown, 'EACCES')) return { path, kind: 'directory', entries: [] };
+    throw thrown;
+  }
+}
+
+/**
+ * Returns a sentence for each build context, Dockerfile, secret and config that the source does not
+ * contain. An absolute path is the node's to provide, unless a build needs it.
+ * @param model the model with the paths of the view
+ */
+export async function missingFileProblems(model: unknown, source: ViewedSource): Promise<string[]> {
+  const { services, secrets, configs } = pathsSchema.parse(model);
+  const problems: string[] = [];
+  const check = async (subject: string, modelPath: string): Promise<boolean> => {
+    const { path, kind } = await factsOf(unescapeText(modelPath), source);
+    if (kind === 'missing') problems.push(`${subject} is ${path}, which does not exist in the app's source.`);
+    if (kind === 'unknown')
+      problems.push(
+        `${subject} is ${path}, which is outside the app's source. ` +
+          'Deploy a parent directory, and select the project with `--path`.',
+      );
+    return kind === 'file' || kind === 'directory';
+  };
+  for (const [name, { build: declared }] of Object.entries(services)) {
+    // Other contexts are URLs, images or services.
+    for (const context of Object.values(declared?.additional_contexts ?? {}))
+      if (context.startsWith('/')) await check(`An additional build context of service ${name}`, context);
+    if (!declared?.context?.startsWith('/')) continue;
+    const { context, dockerfile, dockerfile_inline: inline } = declared;
+    if ((await check(`The build context of service ${name}`, context)) && !inline)
+      await checkDockerfile(name, posix.resolve(context, dockerfile || 'Dockerfile'));
+  }
+  for (const [kind, all] of [
+    ['secret', secrets],
+    ['config', configs],
+  ] as const)
+    for (const [name, each] of Object.entries(all ?? {}))
+      if (each?.file && source.view.spell(each.file).startsWith('.'))
+        await check(`The file of the ${kind} ${name}`, each.file);
+  return problems;
+
+  /** BuildKit also accepts the default name in lower case. */
+  async function checkDockerfile(service: string, path: string): Promise<void> {
+    const lowerCase = await factsOf(unescapeText(path.replace(/\/Dockerfile$/, '/dockerfile')), source);
+    if (lowerCase.kind !== 'file') await check(`The Dockerfile of service ${service}`, path);
+  }
+}

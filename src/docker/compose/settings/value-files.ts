@@ -1,0 +1,173 @@
+import { createHmac } from 'node:crypto';
+import { posix } from 'node:path';
+import { z } from 'zod';
+import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
+import type { VariableSet } from '../../../app/settings/variables.ts';
+import { unescapeText } from '../model.ts';
+import { secretOwnership, secretReference, secretTargetOf } from '../secret-files.ts';
+import { SECRET_VALUE_KEY } from './variable-findings.ts';
+
+/** A file in memory that contains values of variables. */
+export const valueFileSchema = z.object({
+  path: z.string(),
+  content: z.string(),
+  uid: z.int(),
+  gid: z.int(),
+  mode: z.int(),
+});
+export type ValueFile = z.output<typeof valueFileSchema>;
+
+/** The directory of a project's value files, below the directory of all secrets. */
+export const valueDirectoryOf = (folder: string, project: string): string => `${folder}/${project}/values`;
+
+/** A release's variables. `version` is undefined if it has none. */
+export interface VariableHolder {
+  app: string;
+  owner: string | undefined;
+  version: string | undefined;
+}
+
+export type WriteValueFiles = (files: readonly ValueFile[]) => Promise<void>;
+
+/** A node's access to the stored variables. Errors: `not-found`, `unavailable`, `invalid`. */
+export interface VariableStore {
+  read(holder: VariableHolder, signal: AbortSignal | undefined): Promise<VariableSet | undefined>;
+  /** Returns the value of a secret that `covey secret` has stored. */
+  readSecret(holder: VariableHolder, name: string, signal: AbortSignal | undefined): Promise<Buffer>;
+  /**
+   * Runs `work`, which starts containers. The variables are cached for a start without Consul, and
+   * the files that `write` creates stay until the app leaves the node.
+   */
+  whileStarting<T>(
+    holder: VariableHolder,
+    work: (set: VariableSet | undefined, write: WriteValueFiles) => Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T>;
+}
+
+export interface ValueFileContext {
+  root: string;
+  /** The result of `valueDirectoryOf`. */
+  directory: string;
+  /** Names the files, so that a name changes with the content and does not reveal it. */
+  key: Buffer;
+  /** The text of each env file with stored variables, by its path relative to the root. */
+  envTexts: ReadonlyMap<string, string>;
+  /** The env files that a mounted directory shows. The others must be mounted themselves. */
+  listed: readonly string[];
+  /** A tenant must not fill the node's memory through a mount. */
+  isReadOnly: boolean;
+}
+
+const fileSources = z.record(
+  z.string(),
+  z.looseObject({ file: z.string().nullish(), [SECRET_VALUE_KEY]: z.string().optional() }),
+);
+
+const READABLE = { uid: 0, gid: 0, mode: 0o644 };
+
+/**
+ * Mounts files from memory in place of stored env files and of secrets that have `environment`.
+ * Docker does not start a container while such a file is missing.
+ * @returns `mountPoints` are the env files that must exist inside mounted directories
+ */
+export function withValueFiles(
+  model: unknown,
+  { root, directory, key, envTexts, listed, isReadOnly }: ValueFileContext,
+): { model: ProjectModel; files: ValueFile[]; mountPoints: string[] } {
+  const declared = projectModelSchema.parse(model);
+  const files = new Map<string, ValueFile>();
+  const mountPoints = new Set<string>();
+  const pathFor = (content: string, { uid, gid, mode } = READABLE): string => {
+    const name = createHmac('sha256', key).update(`${uid} ${gid} ${mode} ${content}`).digest('hex');
+    const path = `${directory}/${name.slice(0, 32)}`;
+    files.set(path, { path, content, uid, gid, mode });
+    return path;
+  };
+  const bind = (source: string, target: string, readOnly: boolean) => ({
+    type: 'bind',
+    source,
+    target,
+    read_only: readOnly,
+    bind: { create_host_path: false },
+  });
+  const inRoot = (path: string) => posix.relative(root, unescapeText(path));
+  const secrets = fileSources.parse(declared.secrets ?? {});
+
+  const services = Object.entries(declared.services).map(([name, service]) => {
+    const mounts = service.volumes ?? [];
+    const volumes = mounts.flatMap((mount) => {
+      const { type, source, target } = mount;
+      if (type !== 'bind' || !source || !target) return [mount];
+      const readOnly = isReadOnly || mount.read_only === true;
+      const text = envTexts.get(inRoot(source));
+      if (text !== undefined) return [bind(pathFor(text), target, readOnly)];
+      const inside = listed.flatMap((file) => {
+        const relative = posix.relative(unescapeText(source), posix.join(root, file));
+        const to = posix.join(target, relative);
+        // The service sees another mount at this path.
+        const isCovered = mounts.some(
+          (other) =>
+            `${to}/`.startsWith(posix.join(other.target ?? '', '/')) &&
+            `${other.target}`.length > target.length,
+        );
+        if (inRoot(source).startsWith('..') || relative.startsWith('../') || isCovered) return [];
+        mountPoints.add(file);
+        return [bind(pathFor(envTexts.get(file) ?? ''), to, readOnly)];
+      });
+      return [mount, ...inside];
+    });
+    const references = z.array(secretReference).parse(service.secrets ?? []);
+    const remaining = references.filter((reference) => {
+      const value = secrets[reference.source]?.[SECRET_VALUE_KEY];
+      if (value === undefined) return true;
+      volumes.push(
+        bind(pathFor(unescapeText(value), secretOwnership(reference)), secretTargetOf(reference), true),
+      );
+      return false;
+    });
+    const { secrets: _, ...rest } = service;
+    return [
+      name,
+      {
+        ...rest,
+        ...(volumes.length > 0 && { volumes }),
+        ...(remaining.length > 0 && { secrets: remaining }),
+      },
+    ];
+  });
+
+  const withEnvFiles = (sources: unknown) =>
+    Object.fromEntries(
+      Object.entries(fileSources.parse(sources)).map(([name, source]) => {
+        const text = source.file ? envTexts.get(inRoot(source.file)) : undefined;
+        return [name, text === undefined ? source : { ...source, file: pathFor(text) }];
+      }),
+    );
+  const changed: ProjectModel = { ...declared, services: Object.fromEntries(services) };
+  for (const section of ['secrets', 'configs'])
+    if (declared[section]) changed[section] = withEnvFiles(declared[section]);
+  return { model: changed, files: [...files.values()], mountPoints: [...mountPoints] };
+}
+
+/** The service key that makes a comparison of two models notice a changed value file. */
+const DIGEST_KEY = 'x-covey-files';
+
+/** Marks each service that would get value files with the names of these files. */
+export function withValueFileNames(model: ProjectModel, context: ValueFileContext): ProjectModel {
+  const changed = withValueFiles(model, context).model;
+  const prefix = `${context.directory}/`;
+  const services = Object.entries(model.services).map(([name, service]) => {
+    const used = ['secrets', 'configs'].flatMap((section) => {
+      const sources = fileSources.parse(changed[section] ?? {});
+      return z
+        .array(secretReference)
+        .parse(service[section] ?? [])
+        .map(({ source }) => sources[source]?.file);
+    });
+    const paths = [...used, ...(changed.services[name]?.volumes ?? []).map(({ source }) => source)];
+    const names = paths.flatMap((path) => (path?.startsWith(prefix) ? [path.slice(prefix.length)] : []));
+    return [name, names.length === 0 ? service : { ...service, [DIGEST_KEY]: names }];
+  });
+  return { ...model, services: Object.fromEntries(services) };
+}

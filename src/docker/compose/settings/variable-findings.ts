@@ -1,0 +1,100 @@
+import type { ProjectModel } from '../../../app/settings/model.ts';
+import type { AppVariable } from '../../../app/settings/variables.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { LocatedVariableUse } from './scan.ts';
+
+/** The faults that the loader adds to the summary. */
+export interface LoadFindings {
+  problems: string[];
+  warnings: Problem[];
+}
+
+/** Values with which compose loads a setting that must not be empty, by the keys that lead to it. */
+const STAND_INS: readonly (readonly [keys: RegExp, value: (name: string) => string])[] = [
+  [/ (ports|expose)( target| published)?$/, () => '65535'],
+  [/ (\w*mem\w*|shm_size|size)$/, () => '1g'],
+  [/ (interval|timeout|\w+_period|start_interval|delay|window)$/, () => '1s'],
+  [/ (cpus|cpu_\w+|pids\w*|replicas|scale|retries|count|soft|hard|ulimits \w+)$/, () => '1'],
+  [
+    / (privileged|read_only|init|tty|stdin_open|external|internal|disable|required|enable_\w+)$/,
+    () => 'false',
+  ],
+  [/^services \S+ (volumes|devices)( source| target)?$| (file|context|build|device)$/, (name) => `./${name}`],
+  [/^services \S+ (image|container_name|networks|extra_hosts)$| name$/, () => 'unset'],
+];
+
+/** Returns a value for each missing variable, so that compose can load the rest of the project. */
+export function standInValues(uses: readonly LocatedVariableUse[]): Map<string, string> {
+  const missing = Map.groupBy(
+    uses.filter(({ isMissing }) => isMissing),
+    ({ name }) => name,
+  );
+  return new Map(
+    [...missing].map(([name, all]) => {
+      const typed = all.filter(({ keys }) => !['environment', 'labels'].includes(keys[2] ?? ''));
+      const found = STAND_INS.find(([pattern]) => typed.some(({ keys }) => pattern.test(keys.join(' '))));
+      // `${NAME:?}` rejects an empty value.
+      return [name, found?.[1](name) ?? 'unset'];
+    }),
+  );
+}
+
+export const missingVariableProblem = (name: string, app: string): string =>
+  `The variable ${name} has no value and no default. Set it in .env, with \`--env ${name}=VALUE\` or ` +
+  `\`--generate ${name}\`, or run \`covey env set ${app} ${name}=VALUE\`.`;
+
+/** The variables of a service that the app's record contains. */
+const RECORDED_VARIABLES = ['CADDYFILE', 'HAPROXY', 'CONSUL_CHECK_URLS'];
+
+/** Reports the variables that are missing, and those whose values would reach the app's record. */
+export function variableFindings(
+  model: ProjectModel,
+  input: { app: string; uses: readonly LocatedVariableUse[]; variables: readonly AppVariable[] },
+): LoadFindings {
+  const { app, variables } = input;
+  const uses = input.uses.filter((use) => takesEffect(model, use));
+  const namesOf = (all: readonly { name: string }[]) => [...new Set(all.map(({ name }) => name))].sort();
+  const missing = [...uses.filter(({ isMissing }) => isMissing), ...unfilledSources(model)];
+  const stored = uses.filter(({ name }) => variables.some((each) => each.name === name && each.value !== ''));
+  const inCommands = stored.filter(({ keys }) => keys[0] === 'x-covey' && keys.includes('command'));
+  const inRoutes = [
+    ...stored.filter(({ keys }) => keys[2] === 'environment' && RECORDED_VARIABLES.includes(keys[3] ?? '')),
+    ...variables.filter(({ name }) => RECORDED_VARIABLES.includes(name)),
+  ];
+  return {
+    problems: [
+      ...namesOf(missing).map((name) => missingVariableProblem(name, app)),
+      ...namesOf(inCommands).map(
+        (name) =>
+          `A command under x-covey uses the variable ${name}, whose value would be stored unencrypted in the app's record. ` +
+          `Pass the variable to the service, and write \`$$${name}\` in a shell command, so that the container fills it in.`,
+      ),
+    ],
+    warnings: namesOf(inRoutes).map((name) =>
+      createWarning('variable-visible', {
+        subject: name,
+        message: `The value of the variable ${name} is part of the app's routes or checks, which are stored unencrypted.`,
+        fix: `Use no passwords in ${RECORDED_VARIABLES.join(', ')}.`,
+      }),
+    ),
+  };
+}
+
+/** Whether the model has the part of the file that uses a variable. Inactive profiles are absent. */
+function takesEffect(model: ProjectModel, { keys }: LocatedVariableUse): boolean {
+  const [section = '', name = ''] = keys;
+  if (section === 'x-covey' || section === 'include') return true;
+  // An anchor in an extension counts where an alias uses it. covey replaces the project's name.
+  return !keys.slice(0, 3).some((key) => key.startsWith('x-')) && name in Object(model[section]);
+}
+
+/** The key under which `fillSources` stores the value of a secret that has `environment`. */
+export const SECRET_VALUE_KEY = 'x-covey-value';
+
+function unfilledSources(model: ProjectModel): { name: string }[] {
+  const sources = [model.secrets, model.configs].flatMap((all) => Object.values(Object(all)).map(Object));
+  return sources.flatMap((each) =>
+    typeof each.environment === 'string' && !(SECRET_VALUE_KEY in each) ? [{ name: each.environment }] : [],
+  );
+}

@@ -1,0 +1,123 @@
+import { randomBytes, randomInt } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { APP_PREFIX, JOURNAL_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
+import type { VariablesReference } from '../../app/settings/settings.ts';
+import {
+  changeVariables,
+  type RequestedVariableChanges,
+  type VariableSet,
+} from '../../app/settings/variables.ts';
+import type { Kv } from '../../consul/kv.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
+import type { SecretHolder } from './vault/cipher.ts';
+import type { Vault } from './vault/vault.ts';
+
+/**
+ * A version of an app's variables is one secret in the vault, so key rotation and backups cover it.
+ * No user can name it, because the name of a secret cannot start with a dot.
+ */
+const VERSION_PREFIX = '.variables-';
+
+export const secretNameOfVersion = (version: string): string => `${VERSION_PREFIX}${version}`;
+
+export const isVariableVersion = (secretName: string): boolean => secretName.startsWith(VERSION_PREFIX);
+
+const storedSetSchema = z.object({
+  format: z.literal(1),
+  key: z.base64(),
+  variables: z.array(z.object({ name: z.string(), value: z.string(), file: z.string() })),
+});
+
+/** Parses the decrypted value of a version. Errors: `invalid`, which quotes nothing. */
+export function parseVariableSet(app: string, value: Buffer): VariableSet {
+  const set = readJson(value.toString(), storedSetSchema);
+  if (set) return set;
+  throw new CoveyError('invalid', `The stored variables of ${app} have an unknown format.`, {
+    hint: 'Upgrade this node to the version of the other nodes.',
+  });
+}
+
+export const missingVersionError = (app: string): CoveyError =>
+  new CoveyError('not-found', `The stored variables of this release of ${app} are missing in Consul.`, {
+    hint: 'Restore them with `covey restore --consul`, or roll back to another release.',
+  });
+
+export interface AppVariables {
+  /**
+   * Stores the changed variables as a new version, and removes the versions that nothing needs.
+   * Returns `current` if nothing changes, and undefined if no variables remain.
+   * Errors: as `changeVariables`, and `not-found` if the current version is missing.
+   */
+  change(
+    holder: SecretHolder,
+    current: VariablesReference | undefined,
+    changes: RequestedVariableChanges | null | undefined,
+    by: string,
+    signal: AbortSignal,
+  ): Promise<VariablesReference | undefined>;
+}
+
+/**
+ * An operation uses a version before its journal names it: while it fetches and plans, or restores
+ * a backup. Unreferenced versions therefore stay for a while, but only the newest few.
+ */
+const UNREFERENCED_GRACE_MS = 60 * MINUTE_MS;
+const MAX_UNREFERENCED_VERSIONS = 8;
+
+const GENERATED_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
+const GENERATED_LENGTH = 32;
+
+const randomValue = (): string =>
+  Array.from(
+    { length: GENERATED_LENGTH },
+    () => GENERATED_ALPHABET[randomInt(GENERATED_ALPHABET.length)],
+  ).join('');
+
+export function createAppVariables(deps: {
+  kv: Pick<Kv, 'get'>;
+  vault: Pick<Vault, 'list' | 'find' | 'open' | 'set' | 'remove'>;
+}): AppVariables {
+  const { kv, vault } = deps;
+
+  async function read(holder: SecretHolder, version: string, signal: AbortSignal): Promise<VariableSet> {
+    const id = { ...holder, name: secretNameOfVersion(version) };
+    const stored = await vault.find(id, signal);
+    if (stored === undefined) throw missingVersionError(holder.app);
+    return parseVariableSet(holder.app, await vault.open(id, stored, signal));
+  }
+
+  async function removeUnreferenced(holder: SecretHolder, current: string | undefined, signal: AbortSignal) {
+    const versions = [...(await vault.list(holder, signal))].filter(([name]) => isVariableVersion(name));
+    if (versions.length === 0) return;
+    // The journal is read first, because a commit moves a version from there into the others. The
+    // texts are searched, so that a value that this peer cannot parse still protects its versions.
+    const texts = [current ?? ''];
+    for (const prefix of [JOURNAL_PREFIX, APP_PREFIX, RELEASES_PREFIX, LAST_KNOWN_PREFIX])
+      texts.push((await kv.get(`${prefix}${holder.app}`, { signal, consistent: true }))?.value ?? '');
+    const unreferenced = versions
+      .filter(([name]) => !texts.some((text) => text.includes(name.slice(VERSION_PREFIX.length))))
+      .sort(([, one], [, other]) => other.changed - one.changed);
+    for (const [index, [name, { changed }]] of unreferenced.entries())
+      if (index >= MAX_UNREFERENCED_VERSIONS || Date.now() - changed > UNREFERENCED_GRACE_MS)
+        await vault.remove({ ...holder, name }, signal);
+  }
+
+  return {
+    async change(holder, current, changes, by, signal) {
+      const before = current && changes ? await read(holder, current.version, signal) : undefined;
+      const variables = changes && changeVariables(before?.variables ?? [], changes, randomValue);
+      await removeUnreferenced(holder, current?.version, signal);
+      if (!variables || isDeepStrictEqual(variables, before?.variables)) return current;
+      if (variables.length === 0) return undefined;
+      const version = randomBytes(12).toString('hex');
+      // With the same key, an unchanged file keeps its name, and its container keeps running.
+      const key = before?.key ?? randomBytes(32).toString('base64');
+      const value = Buffer.from(JSON.stringify({ format: 1, key, variables }));
+      await vault.set({ ...holder, name: secretNameOfVersion(version) }, value, by, signal);
+      return { version, names: variables.map(({ name, file }) => ({ name, file })) };
+    },
+  };
+}
