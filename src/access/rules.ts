@@ -47,8 +47,6 @@ export interface TenantAccessRule<Request, Answer> {
    * tenant receives the full response.
    */
   filterResponse?(answer: Answer, view: TenantView, request: Request): Answer | undefined;
-  /** True if the response cannot mention another owner's app, so nothing in it is redacted. */
-  readonly isVerbatim?: boolean;
 }
 
 /** An app, by name or by repository and branch. Omitted fields default to the preceding app's. */

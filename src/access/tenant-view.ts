@@ -15,6 +15,8 @@ export interface TenantViewApp {
   readonly volumes: readonly string[];
   /** The name of each service's container, by service. */
   readonly containers?: Readonly<Record<string, string>>;
+  /** The app's settings. Like a request, they are text that the owner has supplied. */
+  readonly settings?: unknown;
 }
 
 export interface TenantViewSource {
@@ -33,7 +35,8 @@ export interface TenantView {
   redact(text: string): string;
   /**
    * Like `redact`, for a field of a message. A value that only happens to equal the name of
-   * another owner's app, such as the state "live" or the service "web", is left unchanged.
+   * another owner's app, such as the state "live" or the service "web", is left unchanged. So is
+   * such a word in the summary of a plan, which describes only the tenant's own compose project.
    */
   redactField(text: string, path: readonly string[]): string;
 }
@@ -85,24 +88,28 @@ export function createTenantView(
     if (found !== word) return found.startsWith(`${word}_`) || foreignContainers.includes(found);
     return !ownTerms.has(word) && !/([./_-]|service )$/i.test(before) && !/^[./:][\w/]/.test(after);
   };
-  const sent = `${requestText}\n${withoutUrlCredentials(requestText)}`;
-  const redact = (text: string): string =>
+  const supplied = [requestText, ...own.map(({ settings }) => messageStrings(settings))].join('\n');
+  const sent = `${supplied}\n${withoutUrlCredentials(supplied)}`;
+  const redactWords = (text: string, keepsPlainWords: boolean): string =>
     text.replace(pattern, (found: string, word: string, at: number) => {
       const replacement = words.get(word);
       if (replacement === undefined || sent.includes(found)) return found;
       const end = at + found.length;
       const isOtherUse =
         plainWords.has(word) &&
-        !isMention(found, word, text.slice(Math.max(0, at - 8), at), text.slice(end, end + 2));
+        (keepsPlainWords ||
+          !isMention(found, word, text.slice(Math.max(0, at - 8), at), text.slice(end, end + 2)));
       return isOtherUse ? found : replacement;
     });
   return {
     apps: own,
     owns: (app) => app !== undefined && names.has(app),
     isForeign: (app) => others.some(({ name }) => name === app),
-    redact,
-    redactField: (text, path) =>
-      plainWords.has(text) && !APP_NAME_FIELDS.includes(path.at(-1) ?? '') ? text : redact(text),
+    redact: (text) => redactWords(text, false),
+    redactField: (text, path) => {
+      const isValue = plainWords.has(text) && !APP_NAME_FIELDS.includes(path.at(-1) ?? '');
+      return redactWords(text, isValue || (path[0] === 'plan' && path[1] === 'summary'));
+    },
   };
 }
 
@@ -139,4 +146,14 @@ export function mapMessageStrings<T>(
     return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, walk(each, [...path, key])]));
   };
   return walk(message, []) as T;
+}
+
+/** Returns all strings of a message, joined by newlines. Byte fields are skipped. */
+export function messageStrings(message: unknown): string {
+  const texts: string[] = [];
+  mapMessageStrings(message, (text) => {
+    texts.push(text);
+    return text;
+  });
+  return texts.join('\n');
 }

@@ -21,6 +21,7 @@ export function toTenantViewApp(app: ViewedApp): TenantViewApp {
     slave: slave ?? undefined,
     volumes,
     containers: ct,
+    settings,
   };
 }
 

@@ -70,7 +70,10 @@ export function changeSettings(current: AppSettings | undefined, change: Setting
 }
 
 /** The fields of `SettingsReply` that describe stored settings. */
-interface SettingsFields extends Pick<SettingsChange, 'source' | 'project' | 'paths'> {
+interface SettingsFields extends Pick<SettingsChange, 'source' | 'project'> {
+  paths?:
+    | readonly { path?: string | undefined; use?: string | undefined; inferred?: boolean | undefined }[]
+    | undefined;
   domains?: readonly string[] | undefined;
   defaultDomain?: string | undefined;
   unpublished?: readonly number[] | undefined;
@@ -91,7 +94,7 @@ export function settingsOfReply(reply: SettingsFields): AppSettings {
     profiles: project?.profiles,
     domains: [...(defaultDomain === '' ? [] : [optionalDomain(defaultDomain)]), ...chosen],
     unpublished: reply.unpublished,
-    paths: reply.paths,
+    paths: reply.paths?.map(({ path, use, inferred }) => ({ path, use, ...(inferred && { inferred }) })),
     image_volumes: reply.imageVolumes,
     ...(variablesVersion && { variables: { version: variablesVersion, names: variables } }),
     ...(reply.adopted && { adopted: true }),

@@ -8,7 +8,12 @@ import {
   type TenantAccessRule,
   type TenantCaller,
 } from '../../access/rules.ts';
-import { createTenantView, mapMessageStrings, type TenantView } from '../../access/tenant-view.ts';
+import {
+  createTenantView,
+  mapMessageStrings,
+  messageStrings,
+  type TenantView,
+} from '../../access/tenant-view.ts';
 import { identify, nameInAddress } from '../../app/identity.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import {
@@ -166,7 +171,7 @@ async function admitTenant(
   const isRead = staff.some((role) => role === 'viewer');
   const tenantCaller = await loadTenantApps(rule.targetApps(request), { tenant, isRead, signal }, deps);
   rule.within?.(request, tenantCaller);
-  const currentView = trackTenantView(tenant.name, requestStrings(request), deps);
+  const currentView = trackTenantView(tenant.name, messageStrings(request), deps);
   return {
     request: rule.rewriteRequest?.(request) ?? request,
     filterMessage: (message) => {
@@ -174,7 +179,7 @@ async function admitTenant(
       const foreign = tenantCaller.found.find((app) => tenantView.isForeign(app.name));
       if (foreign) throw appNotFoundError(foreign.name);
       const visible = rule.filterResponse ? rule.filterResponse(message, tenantView, request) : message;
-      return visible === undefined || rule.isVerbatim ? visible : redactForTenant(visible, tenantView);
+      return visible === undefined ? undefined : redactForTenant(visible, tenantView);
     },
     filterError: (thrown) => redactError(thrown, currentView().redact),
   };
@@ -253,16 +258,6 @@ function assertBranchNotDeployed({ readable }: AppRecords, source: { repo: strin
   throw new CoveyError('conflict', `${source.repo} (${source.branch}) is already deployed by another user.`, {
     hint: 'Deploy another branch, or ask an operator of the cluster.',
   });
-}
-
-/** Returns all strings of a request, joined by newlines. Byte fields are skipped. */
-function requestStrings(request: unknown): string {
-  const texts: string[] = [];
-  mapMessageStrings(request, (text) => {
-    texts.push(text);
-    return text;
-  });
-  return texts.join('\n');
 }
 
 /**

@@ -9,12 +9,10 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
 
 /**
  * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
- * app's volume named `backup` would corrupt the reason `backup-late`. The summary of a plan is also
- * left unchanged, because it describes only the tenant's own compose project.
+ * app's volume named `backup` would corrupt the reason `backup-late`.
  */
 export function redactForTenant<T>(reply: T, tenantView: TenantView): T {
-  return mapMessageStrings(reply, (text, path) => {
-    const isSummary = path[0] === 'plan' && path[1] === 'summary';
-    return isSummary || PROBLEM_CONSTANTS.has(text) ? text : tenantView.redactField(text, path);
-  });
+  return mapMessageStrings(reply, (text, path) =>
+    PROBLEM_CONSTANTS.has(text) ? text : tenantView.redactField(text, path),
+  );
 }

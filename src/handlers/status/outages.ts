@@ -135,26 +135,37 @@ function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   if (!isAlive(health, slave))
     return `Start ${master}. A failover is not possible, because the slave ${slave} is not alive either.`;
   if (health.hasLeader === false) return `Start ${master}. A failover needs a Consul majority.`;
-  return `Start ${master}, or make sure that it is off and fail over with \`${deployCommand(app)} --master ${slave} --from-replica\`.`;
+  const command = app.record.settings?.source
+    ? moveCommand(app, slave)
+    : `${deployCommand(app)} --master ${slave}`;
+  return `Start ${master}, or make sure that it is off and fail over with \`${command} --from-replica\`.`;
 }
 
 /** Returns a problem for each app that a failover has left without the slave that it had. */
 export function lostSlaveProblems(apps: readonly ExistingRecord[]): Problem[] {
   return apps
     .filter(({ record }) => hasLostSlave(record))
-    .map((app) => {
-      const deploy = `${deployCommand(app)} --same-commit`;
-      const addSlave = app.record.settings
-        ? 'The next `covey up` chooses a slave. To add one now, run'
-        : 'Add a slave with';
-      return statusProblem('slave-lost', {
+    .map((app) =>
+      statusProblem('slave-lost', {
         app: app.name,
         message: `${app.name} has had no replica since its failover.`,
-        fix:
-          `${addSlave} \`${deploy} --slave NODE\`. ` +
-          `To continue without one, run \`${deploy} --master ${app.record.master}\`.`,
-      });
-    });
+        fix: lostSlaveFix(app),
+      }),
+    );
+}
+
+function lostSlaveFix(app: ExistingRecord): string {
+  const { master, settings } = app.record;
+  if (settings?.source)
+    return (
+      `The next \`covey up\` chooses a slave. To add one now, run \`${moveCommand(app, master)} --slave NODE\`. ` +
+      'To continue without one, run `covey up --no-slave`.'
+    );
+  const deploy = `${deployCommand(app)} --same-commit`;
+  return (
+    `Add a slave with \`${deploy} --slave NODE\`. ` +
+    `To continue without one, run \`${deploy} --master ${master}\`.`
+  );
 }
 
 /** An older peer that gives the app a slave leaves `slave_lost` as it is. */
@@ -164,6 +175,10 @@ export const hasLostSlave = (record: ExistingRecord['record']): boolean =>
 /** Problems are also sent to webhooks, so the command has no credentials. */
 const deployCommand = ({ record }: ExistingRecord): string =>
   `covey deploy ${shellQuote(redactText(record.repo_url))} ${shellQuote(record.branch)}`;
+
+/** For an app whose settings have a source. Its repository and branch only identify it. */
+const moveCommand = ({ name }: ExistingRecord, to: string): string =>
+  `covey move ${shellQuote(name)} --to ${to}`;
 
 /**
  * Returns a problem for each app whose master or slave is unreachable. A tenant sees only the

@@ -2,6 +2,7 @@ import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { probeHostOf } from '../../render/wildcards.ts';
 
 /**
  * Returns the addresses of a host: none if DNS has no record, or undefined if DNS did not respond.
@@ -11,9 +12,6 @@ export type ResolveHost = (host: string) => Promise<string[] | undefined>;
 
 const DNS_TIMEOUT_MS = 1_500;
 const NO_RECORD_CODES: readonly unknown[] = ['ENOTFOUND', 'ENODATA'];
-
-/** Stands in for `*` in a wildcard host. */
-const PROBE_LABEL = 'covey-dns-check';
 
 /** Names that public DNS never resolves, and that clients resolve by other means. */
 const LOCAL_HOST = /(^|\.)(localhost|local)$/;
@@ -46,7 +44,7 @@ export async function domainDnsWarnings(
   const names = new Set(hosts.map((host) => host.replace(/:\d+$/, '')));
   const checked = [...names].filter((host) => host.includes('.') && !isIP(host) && !LOCAL_HOST.test(host));
   const warnings = checked.map(async (host) => {
-    const addresses = await resolve(host.replace(/^\*/, PROBE_LABEL));
+    const addresses = await resolve(probeHostOf(host));
     if (addresses === undefined || addresses.some((address) => nodeAddresses.includes(address))) return [];
     return [addresses.length === 0 ? noRecordWarning(host) : otherAddressWarning(host, addresses)];
   });

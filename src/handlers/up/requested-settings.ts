@@ -16,7 +16,7 @@ export function requestedRelease(
 ): { settings: AppSettings; commit: string } {
   if (request.adopt) assertAdoptable(request.app, existing);
   else assertChangeable(request, existing);
-  const changed = changeSettings(existing?.record.settings ?? undefined, request);
+  const { data_only: _, ...changed } = changeSettings(existing?.record.settings ?? undefined, request);
   const settings = request.adopt ? { ...changed, adopted: true } : changed;
   const { source } = settings;
   if (!request.source || !source) return { settings, commit: existing?.record.commit ?? '' };
@@ -32,7 +32,7 @@ function assertChangeable({ app, source }: UpRequest, existing: ExistingRecord |
     return;
   }
   const { settings, trial } = existing.record;
-  if (!settings)
+  if (!settings || settings.data_only)
     throw new CoveyError('refused', `${app} has no settings, because \`covey up\` did not create it.`, {
       hint: `Run \`covey adopt ${app}\` to convert it with its data, or choose another name with \`--name\`.`,
     });
@@ -47,7 +47,7 @@ function assertAdoptable(app: string, existing: ExistingRecord | undefined): voi
   const { settings, trial, commit } = existing.record;
   const refuse = (reason: string, hint: string) =>
     new CoveyError('refused', `Cannot adopt ${app}: ${reason}.`, { hint });
-  if (settings)
+  if (settings && !settings.data_only)
     throw refuse('it already has settings', 'Change them with `covey up`, `covey domain` or `covey env`.');
   if (trial) throw refuse('it is a preview', `Adopt the original app, ${trial.of}.`);
   if (commit === undefined)

@@ -25,7 +25,7 @@ export const upRule = {
 
 export const UP_ACCESS_RULES: AccessRules = {
   Up: { does: 'deploy apps', staff: WRITERS, tenant: upRule },
-  Settings: { does: 'read the settings of apps', staff: READERS, tenant: { ...ownApp, isVerbatim: true } },
+  Settings: { does: 'read the settings of apps', staff: READERS, tenant: ownApp },
   // The handler allows changes only for admins.
-  BaseDomain: { does: 'read the base domain', staff: READERS, tenant: { ...noApps, isVerbatim: true } },
+  BaseDomain: { does: 'read the base domain', staff: READERS, tenant: noApps },
 };

@@ -25,7 +25,8 @@ export function settingsHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers
 /** The inverse of `settingsOfReply`. */
 function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
   const { settings } = record;
-  if (!settings) return { app, hasSettings: false };
+  // After the rollback of `covey adopt`, the remaining settings only locate the app's data.
+  if (!settings || settings.data_only) return { app, hasSettings: false };
   const { source, path, files, profiles, domains, variables } = settings;
   const isServed = ({ host, optional }: DomainSetting) =>
     !optional || record.domains.some((domain) => domain.replace(/:\d+$/, '') === host);
@@ -36,7 +37,11 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
     project: { path, files, profiles },
     domains: domains.filter(isServed).map(formatDomain),
     defaultDomain: domains.find(({ optional }) => optional)?.host ?? '',
-    paths: settings.paths.map((each) => ({ path: each.path, use: each.use })),
+    paths: settings.paths.map((each) => ({
+      path: each.path,
+      use: each.use,
+      inferred: each.inferred ?? false,
+    })),
     unpublished: settings.unpublished,
     variables: variables?.names.map(({ name, file }) => ({ name, file })) ?? [],
     variablesVersion: variables?.version ?? '',

@@ -25,6 +25,7 @@ const app = {
   trial: null,
   quorum: [],
   even: false,
+  source: '',
 };
 const origin = { repo: app.repo, branch: app.branch };
 const initialCall = (action: UiAction) => buildActionCall(action, initialFields(action));

@@ -23,6 +23,7 @@ const app = (overrides: Partial<App>): App => ({
   balanced: [],
   quorum: [],
   even: false,
+  source: '',
   unreplicated: [],
   owner: '',
   cpus: 0,

@@ -27,14 +27,14 @@ function setUp(error?: CoveyError) {
       if (error) throw error;
       yield { plan: expectedPlan };
     };
-  const names = ['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback'] as const;
+  const names = ['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback', 'Up'] as const;
   const operations = Object.fromEntries(names.map((name) => [name, operation(name)]));
   const handler = planHandler(operations as unknown as Parameters<typeof planHandler>[0]);
   return { asked, ask: (request: object) => handler(request as PlanRequest__Output, call) };
 }
 
 describe('the Plan call', () => {
-  it.each(['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback'])(
+  it.each(['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback', 'Up'])(
     'returns the plan and the warnings of a dry run of %s',
     async (method) => {
       const { asked, ask } = setUp();
@@ -58,7 +58,7 @@ describe('the Plan call', () => {
     await expect(ask({})).rejects.toMatchObject({
       code: 'invalid',
       message: 'The request does not specify an operation to plan.',
-      hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate` or `rollback`.',
+      hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate`, `rollback` or `up`.',
     });
     expect(asked).toEqual([]);
   });

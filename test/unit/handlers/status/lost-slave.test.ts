@@ -59,3 +59,18 @@ it.each<[string, Deploy[]]>([
 ])('there is no problem if %s', async (_, deploys) => {
   expect(await problemsAfter(...deploys)).toEqual([]);
 });
+
+it('the fix for an app with a source in its settings names the app instead of its address', async () => {
+  const settings = { source: { kind: 'upload', commit: 'c' } };
+  const record = {
+    repo_url: 'covey://apps/shop',
+    branch: 'covey-up',
+    master: 'n2',
+    slave_lost: true,
+    settings,
+  };
+  const containers = [{ app: 'shop', service: 'web', state: 'running' }];
+  const nodes = [{ name: 'n2', reachable: true, containers }];
+  const { problems } = await statusFrom(fakeMemory({ nodes, records: { shop: JSON.stringify(record) } }));
+  expect(problems).toEqual([expect.stringContaining('`covey move shop --to n2 --slave NODE`')]);
+});

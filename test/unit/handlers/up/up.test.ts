@@ -1,0 +1,328 @@
+import { describe, expect, test } from 'vitest';
+import { limitsSchema } from '../../../../src/access/people.ts';
+import { describeRelease } from '../../../../src/app/definition/describe.ts';
+import { BASE_DOMAIN_KEY } from '../../../../src/app/keys.ts';
+import { changeSettings, settingsOfReply, withDefaultDomain } from '../../../../src/app/settings/change.ts';
+import { joinObservers } from '../../../../src/engine/operations/log.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
+import type { DeployRequest__Output as DeployRequest } from '../../../../src/generated/covey/v1/DeployRequest.ts';
+import type { UpRequest__Output as UpRequest } from '../../../../src/generated/covey/v1/UpRequest.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { baseDomainHandler, defaultHostFor } from '../../../../src/handlers/up/base-domain.ts';
+import { settingsHandler } from '../../../../src/handlers/up/settings-handler.ts';
+import { type UpDeps, upHandler } from '../../../../src/handlers/up/up-handler.ts';
+import { GIB } from '../../../../src/lib/bytes.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeContext } from '../../../support/context.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
+import { fakePeers } from '../../../support/peers.ts';
+
+const { signal } = new AbortController();
+const call = { signal, caller: { name: 'anna', role: 'admin' } } as const;
+const [RUNNING, UPLOADED] = ['a'.repeat(40), 'b'.repeat(40)];
+const git = { upload: '', repo: 'https://git.example.com/shop', branch: 'main' };
+const upload = { upload: UPLOADED, repo: '', branch: '' };
+const variables = { version: 'v1', names: [{ name: 'PASSWORD', file: '.env' }] };
+const placed = { master: 'n2', slave: 'n3', commit: RUNNING, deploy_id: 'first' };
+const shop = {
+  ...placed,
+  repo_url: 'covey://apps/shop',
+  branch: 'covey-up',
+  settings: { ...changeSettings(undefined, { source: git, addDomains: ['shop.example.com'] }), variables },
+};
+const BLOG = 'blog_main.12345';
+const blog = { ...placed, repo_url: 'https://git.example.com/blog', branch: 'main' };
+
+interface ClusterOptions {
+  /** Nodes that run an older peer, whose report is missing, and that are down. */
+  older?: string[];
+  unknown?: string[];
+  down?: string[];
+}
+
+/** Returns three fake nodes with the given records, and the steps that ran on them. */
+function createCluster(records: Record<string, object>, options: ClusterOptions = {}) {
+  const { older = [], unknown = [], down = [] } = options;
+  const kv = fakeKv();
+  for (const [name, record] of Object.entries(records)) kv.write(`app/${name}`, JSON.stringify(record));
+  const names = ['n1', 'n2', 'n3'];
+  const steps: { node: string; action: Action }[] = [];
+  const locked: string[] = [];
+  const logger = createLogger({ level: 'silent' });
+  const run = async (step: { node: string; action: Action }) => {
+    steps.push(step);
+    const { action } = step;
+    if (action.kind === 'fetch') return { commit: action.commit || UPLOADED, hasSettings: true };
+    if (action.kind === 'survey')
+      return {
+        volumes: [],
+        images: {},
+        running: true,
+        containers: [],
+        holds: false,
+        creates: false,
+        replicas: {},
+      };
+    if (action.kind !== 'inspect') return undefined;
+    const { project, commit } = action;
+    const config = { services: { web: { image: 'web' } } };
+    const source = {
+      config,
+      project,
+      commit,
+      driver: 'ours',
+      hasUpdateScript: false,
+      isOld: false,
+      nodes: [],
+    };
+    return { ...describeRelease(source), domains: ['new.example.com'] };
+  };
+  const load = { memoryAvailableBytes: GIB, storeFreeBytes: 10 * GIB };
+  const context = fakeContext({
+    node: 'n1',
+    kv,
+    deployRoot: '/deploy',
+    observer: joinObservers([], logger),
+    vault: { list: async () => new Map() },
+    acquire: async (key: string) => {
+      locked.push(key);
+      return { signal, fence: 1, guard: {}, release: async () => undefined };
+    },
+    members: async () =>
+      names.map((name) => ({ name, address: '10.0.0.1', state: down.includes(name) ? 'failed' : 'alive' })),
+    memory: { nodes: () => names.map((name) => ({ name, reachable: !down.includes(name), load })) },
+    performerFor: () => ({ run, undo: async () => undefined }),
+    peer: fakePeers({}),
+    faults: { reach: async () => undefined },
+    timeouts: { undo: 1_000, observe: 1_000 },
+  });
+  const stateOf = (name: string) => {
+    const capabilities = older.includes(name) ? undefined : ['app-settings'];
+    return { entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }] };
+  };
+  const states = new Map(
+    names.filter((name) => !unknown.includes(name)).map((name) => [name, stateOf(name)]),
+  );
+  const deps = {
+    ...context,
+    gossip: { states: () => states, contacts: () => new Map() },
+    variables: { change: async () => ({ ...variables, version: 'v2' }) },
+    resolveHost: async () => [],
+  } as unknown as UpDeps;
+  const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '' };
+  return {
+    kv,
+    deps,
+    locked,
+    fetched: () =>
+      steps.flatMap(({ node, action }) => (action.kind === 'fetch' ? { node, ...action } : []))[0],
+    up: (request: Partial<UpRequest>) =>
+      Array.fromAsync(upHandler(deps)({ ...flags, app: 'shop', ...request } as UpRequest, call)),
+    deploy: (request: Partial<DeployRequest>) =>
+      Array.fromAsync(deployHandler(deps)({ ...flags, ...request } as DeployRequest, call)),
+  };
+}
+
+describe('Up', () => {
+  test('plans a new app from an upload, with the base domain and a DNS warning', async () => {
+    const cluster = createCluster({});
+    cluster.kv.write(BASE_DOMAIN_KEY, 'apps.example.com');
+    const messages = await cluster.up({ source: upload, acceptDefaults: true });
+    expect(cluster.fetched()).toMatchObject({
+      node: 'n1',
+      repo: 'covey://apps/shop',
+      branch: 'covey-up',
+      commit: UPLOADED,
+      settings: {
+        acceptDefaults: true,
+        settings: { domains: [{ host: 'shop.apps.example.com', optional: true }] },
+      },
+    });
+    const plan = messages.find((message) => message.plan)?.plan;
+    expect(plan?.warningDetails).toContainEqual(expect.objectContaining({ reason: 'domain-not-pointed' }));
+    expect(plan?.steps?.map(({ node }) => node)).toContain('n2');
+  });
+
+  test.each<[string, Partial<UpRequest>, object]>([
+    ['the running commit without a source', {}, { node: 'n2', repo: git.repo, commit: RUNNING }],
+    ['the newest commit of a git source', { source: git }, { repo: git.repo, branch: 'main', commit: '' }],
+    ['the stored variables', {}, { settings: { settings: { variables } } }],
+    [
+      'changed variables',
+      { variables: { files: [], set: [], unset: [], generate: ['KEY'] } },
+      { settings: { settings: { variables: { version: 'v2' } } } },
+    ],
+    [
+      'the running commit of an app to adopt',
+      { app: BLOG, adopt: true },
+      { node: 'n2', repo: blog.repo_url, commit: RUNNING, settings: { settings: { adopted: true } } },
+    ],
+  ])('deploys %s', async (_, request, fetch) => {
+    const cluster = createCluster({ shop, [BLOG]: blog });
+    await cluster.up(request);
+    expect(cluster.fetched()).toMatchObject(fetch);
+  });
+
+  test.each<[Partial<UpRequest>, string]>([
+    [{ app: 'wiki' }, 'There is no app wiki'],
+    [{ app: 'My App', source: upload }, 'not a valid app name'],
+    [{ app: 'sh-op', source: upload }, 'too similar to shop'],
+    [{ app: BLOG, source: upload }, 'has no settings'],
+    [{ adopt: true }, 'already has settings'],
+    [{ app: 'legacy', adopt: true }, 'running commit is unknown'],
+    [{ app: 'preview', adopt: true }, 'it is a preview'],
+    [{ source: { ...git, repo: 'ext::sh' } }, 'Invalid repository URL'],
+    [{ source: { ...git, branch: '--all' } }, 'Invalid branch name'],
+    [{ removeDomains: ['blog.example.com'] }, 'do not have the domain'],
+    [{ master: 'n9' }, 'no such node'],
+  ])('rejects %j before it locks the app', async (request, message) => {
+    const legacy = { ...blog, branch: 'old', commit: undefined };
+    const preview = { ...blog, branch: 'cart', trial: { of: BLOG, label: 'cart', hosts: {}, until: 0 } };
+    const cluster = createCluster({ shop, [BLOG]: blog, legacy, preview });
+    await expect(cluster.up(request)).rejects.toThrow(message);
+    expect(cluster.locked).toEqual([]);
+  });
+
+  test('adopts an app again after a rollback, and keeps its data in the volumes', async () => {
+    const paths = [{ path: './data', use: 'data' }];
+    const cluster = createCluster({
+      [BLOG]: { ...blog, settings: { paths, adopted: true, data_only: true } },
+    });
+    await expect(cluster.up({ app: BLOG })).rejects.toThrow('has no settings');
+    await cluster.up({ app: BLOG, adopt: true });
+    expect(cluster.fetched()?.settings?.settings).toEqual({
+      ...changeSettings(undefined, { paths }),
+      adopted: true,
+    });
+  });
+
+  test('returns the outcome of a repeated request that would now be invalid', async () => {
+    const cluster = createCluster({ shop });
+    const request = { requestId: 'first', planOnly: false, removeDomains: ['removed.example.com'] };
+    expect(await cluster.up(request)).toMatchObject([{ outcome: { app: 'shop', deployId: 'first' } }]);
+    expect(cluster.fetched()).toBeUndefined();
+  });
+
+  test.each<[ClusterOptions, Record<string, object>, string]>([
+    [{ older: ['n2', 'n3'] }, {}, 'newer version of covey on n2, n3'],
+    [{ older: ['n1'], down: ['n1'] }, { shop }, 'newer version of covey on n1'],
+    [{ unknown: ['n3'], down: ['n3'] }, {}, 'version of covey on n3 is unknown'],
+    [{ unknown: ['n1'] }, { shop }, 'version of covey on n1 is unknown'],
+  ])('is refused in a cluster with the nodes %j', async (options, records, message) => {
+    await expect(createCluster(records, options).up({ source: upload })).rejects.toThrow(message);
+  });
+
+  test.each<[ClusterOptions, Record<string, object>]>([
+    [{ down: ['n1'] }, {}],
+    [{ unknown: ['n1'], down: ['n1'] }, { shop }],
+  ])('works while a node that is known to be new is down (%j)', async (options, records) => {
+    const cluster = createCluster(records, options);
+    await cluster.up({ source: upload });
+    expect(cluster.fetched()?.node).toBe('n2');
+  });
+});
+
+describe('Deploy', () => {
+  const preview = {
+    repo: shop.repo_url,
+    branch: 'cart',
+    master: 'n3',
+    trial: { of: 'shop', label: '', until: 0 },
+  };
+
+  test.each([
+    ['covey://apps/wiki', 'covey-up'],
+    [shop.repo_url, 'cart'],
+  ])('does not create an app from %s (%s)', async (repo, branch) => {
+    await expect(createCluster({ shop }).deploy({ repo, branch, master: 'n1' })).rejects.toThrow(
+      'is not a git repository',
+    );
+  });
+
+  test("gives a preview its original's settings with the other branch, without the variables", async () => {
+    const cluster = createCluster({ shop });
+    const messages = await cluster.deploy(preview);
+    const { variables: _, ...settings } = shop.settings;
+    expect(cluster.fetched()).toMatchObject({ repo: git.repo, branch: 'cart' });
+    expect(cluster.fetched()?.settings?.settings).toEqual({
+      ...settings,
+      source: { kind: 'git', repo: git.repo, branch: 'cart' },
+    });
+    expect(messages).toContainEqual(
+      expect.objectContaining({ warning: expect.stringContaining('PASSWORD') }),
+    );
+  });
+
+  test("rejects a preview of an upload, and of the original's own branch", async () => {
+    const uploaded = { ...shop, settings: changeSettings(undefined, { source: upload }) };
+    await expect(createCluster({ shop: uploaded }).deploy(preview)).rejects.toThrow('has no branches');
+    await expect(createCluster({ shop }).deploy({ ...preview, branch: 'main' })).rejects.toThrow(
+      'is not another branch',
+    );
+  });
+});
+
+describe('Settings', () => {
+  const settings = {
+    ...changeSettings(withDefaultDomain(changeSettings(undefined, {}), 'shop.apps.example.com'), {
+      source: upload,
+      project: { path: 'deploy', files: ['a.yml'], profiles: ['full'] },
+      addDomains: ['shop.example.com/api=api:3000'],
+      unpublish: [5432],
+    }),
+    paths: [
+      { path: './data', use: 'data' },
+      { path: './db', use: 'data', inferred: true },
+    ],
+    image_volumes: [{ service: 'db', target: '/data' }],
+    variables,
+    adopted: true,
+  };
+
+  test.each([
+    [[], ['shop.example.com/api=api:3000']],
+    [['shop.apps.example.com'], ['shop.apps.example.com', 'shop.example.com/api=api:3000']],
+  ])('describes all settings of an app that serves %j', async (domains, listed) => {
+    const { deps } = createCluster({ shop: { ...shop, settings, domains } });
+    const reply = await settingsHandler(deps)({ app: 'shop' }, call);
+    expect(reply.domains).toEqual(listed);
+    expect(settingsOfReply(reply)).toEqual(settings);
+  });
+
+  test('distinguishes an app without settings from a missing app', async () => {
+    const handler = settingsHandler(createCluster({ [BLOG]: blog }).deps);
+    expect(await handler({ app: BLOG }, call)).toEqual({ app: BLOG, hasSettings: false });
+    await expect(handler({ app: 'shop' }, call)).rejects.toMatchObject({ code: 'not-found' });
+  });
+});
+
+describe('BaseDomain', () => {
+  const read = { set: '', remove: false };
+
+  test('is set and removed by an admin, and only read by an operator', async () => {
+    const handler = baseDomainHandler(createCluster({}).deps);
+    const operator = { signal, caller: { name: 'bob', role: 'operator' } } as const;
+    await handler({ ...read, set: '*.Apps.example.com' }, call);
+    for (const change of [{ remove: true }, { set: 'b.example.com' }])
+      await expect(handler({ ...read, ...change }, operator)).rejects.toMatchObject({ code: 'denied' });
+    expect(await handler(read, operator)).toEqual({ domain: 'apps.example.com' });
+    await handler({ ...read, remove: true }, call);
+    expect(await handler(read, call)).toEqual({ domain: '' });
+  });
+
+  test.each(['example.com/apps', 'example.com=web', 'apps', 'a b.example.com'])('rejects %s', async (set) => {
+    const handler = baseDomainHandler(createCluster({}).deps);
+    await expect(handler({ ...read, set }, call)).rejects.toMatchObject({ code: 'invalid' });
+  });
+
+  test.each([
+    [['*.apps.example.com'], 'shop.apps.example.com'],
+    [['*.agency.example'], undefined],
+  ])('gives the app of a tenant with the domains %j the host %s', async (domains, host) => {
+    const { kv } = createCluster({});
+    kv.write(BASE_DOMAIN_KEY, 'apps.example.com');
+    const owner = { name: 'agency', limits: limitsSchema.parse({ domains }) };
+    const records = { readable: [], unreadable: [] };
+    expect(await defaultHostFor(kv, { app: 'shop', owner, records }, signal)).toBe(host);
+  });
+});
