@@ -1,4 +1,6 @@
 // The import rules. docs/design/overview.md describes the purpose of each directory.
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import biome from './biome.json' with { type: 'json' };
 
 /**
@@ -17,8 +19,8 @@ const layers = {
   drill: [],
   rpc: ['generated', 'access'],
   consul: [],
-  git: [],
-  docker: ['access', 'git'],
+  git: ['app'],
+  docker: ['access', 'app', 'git'],
   volumes: [],
   lease: ['app', 'consul', 'docker'],
   cluster: [
@@ -59,29 +61,29 @@ layers.peer = Object.keys(layers);
 layers.cli = ['config', 'generated', 'access', 'drill', 'rpc', 'workflows', 'ui'];
 
 /**
- * The features that other features import. Each may import only those before it, which rules out
- * cycles between features. A feature that no other feature imports is not listed.
+ * `covey check` and `covey up` validate an app without a peer, so they import the code with which
+ * nodes do that. The CLI loads these files on demand.
  */
-const USED_FEATURES = [
-  'access',
-  'operations',
-  'certificates',
-  'tenants',
-  'secrets',
-  'volumes',
-  'push',
-  'follow',
-  'releases',
-  'images',
-  'doctor',
-  'apps',
-  'backups',
-  'status',
-  'metrics',
-];
+const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/)';
 
-/** `covey check` runs without a peer, so it imports the code with which nodes validate an app. */
-const CHECK_COMMAND = '^src/cli/apps/check-directory[.]ts$';
+const HANDLERS = join(import.meta.dirname, 'src/handlers');
+
+/** The features that each feature imports. A cycle of features need not be a cycle of files. */
+const featureImports = new Map();
+for (const file of readdirSync(HANDLERS, { recursive: true }).filter((path) => /\/.*[.]ts$/.test(path))) {
+  const [name] = file.split('/');
+  const paths = readFileSync(join(HANDLERS, file), 'utf8').matchAll(/(?:from |import[ (])'([.][^']+)'/g);
+  const imported = [...paths].map(([, path]) => join(dirname(file), path).split('/')[0]);
+  featureImports.set(name, new Set([...(featureImports.get(name) ?? []), ...imported]));
+}
+
+/** Returns the other features that import a feature, directly or through others. */
+function dependentsOf(name) {
+  const found = new Set([name]);
+  for (const each of found)
+    for (const [other, imported] of featureImports) if (imported.has(each)) found.add(other);
+  return [...found].slice(1);
+}
 
 const directory = (name) => `^src/${name}/`;
 const feature = (name) => directory(`handlers/${name}`);
@@ -106,13 +108,14 @@ const importsDownwards = (name, from, allowed) => ({
 
 const forbidden = [
   ...Object.entries(layers).map(([name, lower]) =>
-    importsDownwards(name, { path: directory(name), pathNot: CHECK_COMMAND }, [name, ...lower]),
+    importsDownwards(name, { path: directory(name), pathNot: LOCAL_VALIDATION }, [name, ...lower]),
   ),
-  importsDownwards('check', { path: CHECK_COMMAND }, [
+  importsDownwards('local-validation', { path: LOCAL_VALIDATION }, [
     'cli',
     ...layers.cli,
     'app',
     'render',
+    'git',
     'docker',
     'consul',
   ]),
@@ -123,18 +126,14 @@ const forbidden = [
     to: {},
   },
   { name: 'no-cycles', from: {}, to: { circular: true } },
-  ...USED_FEATURES.map((name, index) => ({
-    name: `${name}-imports-only-earlier-features`,
-    comment: 'Move the shared code to the earlier feature or to a lower layer, or reorder USED_FEATURES.',
-    from: { path: feature(name) },
-    to: { path: feature('[^/]+'), pathNot: USED_FEATURES.slice(0, index + 1).map(feature) },
-  })),
-  {
-    name: 'features-import-only-listed-features',
-    comment: 'Add the imported feature to USED_FEATURES.',
-    from: { path: feature('([^/]+)') },
-    to: { path: feature('[^/]+'), pathNot: ['$1', ...USED_FEATURES].map(feature) },
-  },
+  ...[...featureImports.keys()]
+    .filter((name) => dependentsOf(name).length > 0)
+    .map((name) => ({
+      name: `${name}-imports-no-feature-that-uses-it`,
+      comment: 'Move the shared code to one of the features in the cycle, or to a lower layer.',
+      from: { path: feature(name) },
+      to: { path: dependentsOf(name).map(feature) },
+    })),
   {
     name: 'only-the-peer-creates-features',
     comment: 'Take the other feature as an argument, and import only its type.',
