@@ -23,6 +23,7 @@ import {
   resolveAppVolumes,
   resolveReplaceableVolumes,
 } from './app-volumes.ts';
+import { periodicSetVolumesOf } from './sets/members.ts';
 
 /**
  * Restores an app's volumes from snapshots on its master. With `to`, restores one snapshot into
@@ -83,7 +84,8 @@ function chooseSnapshots(
   if (snapshots.length === 0) {
     const selected = (to === '' ? resolveReplaceableVolumes : resolveAppVolumes)(existing, volumes);
     const missing = selected.filter((volume) => !survey.volumes.includes(volume));
-    const usable = existing.record.settings ? upToCompleteSet(available, selected, until) : available;
+    const inSet = periodicSetVolumesOf(existing.record).filter((volume) => selected.includes(volume));
+    const usable = inSet.length > 1 ? upToCompleteSet(available, inSet, until) : available;
     return chooseNewestSnapshots(selected, usable, until, missing);
   }
   if (volumes.length > 0 || until !== null) {

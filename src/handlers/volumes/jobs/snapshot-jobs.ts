@@ -5,7 +5,7 @@ import { isReplicationSnapshot } from '../../../volumes/sets.ts';
 import { newestSnapshotOf } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import type { JobKind } from '../../job.ts';
-import { replicatedSetVolumesOf, setVolumesOf } from '../sets/members.ts';
+import { periodicSetVolumesOf } from '../sets/members.ts';
 import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 
 /** A volume that this node snapshots periodically. */
@@ -108,11 +108,10 @@ export function volumesToSnapshot(node: string, view: ClusterView): VolumeToSnap
     const scheduled = volumesWrittenOn(node, record)
       .map((volume) => ({ app: name, index, volume, every: snapshotIntervalMs(record, volume) }))
       .filter(({ every }) => every > 0);
-    const inSet = scheduled.filter(({ volume }) => setVolumesOf(record).includes(volume));
+    const set = periodicSetVolumesOf(record);
+    const inSet = scheduled.filter(({ volume }) => set.includes(volume));
     const [mostFrequent] = inSet.toSorted((a, b) => a.every - b.every);
     if (mostFrequent === undefined) return scheduled;
-    // A set includes the replicated volumes even if they have no schedule, or it would be incomplete.
-    const set = [...new Set([...inSet.map(({ volume }) => volume), ...replicatedSetVolumesOf(record)])];
     return [{ ...mostFrequent, set }, ...scheduled.filter((each) => !inSet.includes(each))];
   });
 }

@@ -1,14 +1,20 @@
-import { replicationIntervalMs, retentionOn } from '../../../app/definition/schedules.ts';
+import { replicationIntervalMs, retentionOn, snapshotIntervalMs } from '../../../app/definition/schedules.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { ClusterView } from '../../../cluster/view.ts';
 import type { SetRetention } from '../../../volumes/set-retention.ts';
 
 /** Returns the volumes that are snapshotted together. Only an app with settings has any. */
-export const setVolumesOf = (record: AppRecord): readonly string[] => (record.settings ? record.volumes : []);
+const setVolumesOf = (record: AppRecord): readonly string[] => (record.settings ? record.volumes : []);
 
 /** Returns the volumes that are replicated together. */
 export const replicatedSetVolumesOf = (record: AppRecord): string[] =>
   setVolumesOf(record).filter((volume) => replicationIntervalMs(record, volume) > 0);
+
+/** Returns the volumes that periodic sets contain. The others are only in those of operations. */
+export const periodicSetVolumesOf = (record: AppRecord): string[] =>
+  setVolumesOf(record).filter(
+    (volume) => replicationIntervalMs(record, volume) > 0 || snapshotIntervalMs(record, volume) > 0,
+  );
 
 /** Returns the record of an app whose volumes are snapshotted together, or undefined. */
 export function setRecordIn(view: ClusterView | undefined, app: string): AppRecord | undefined {
@@ -30,7 +36,7 @@ export function setRetentionOn(node: string, record: AppRecord, volume: string):
   const replicated = replicatedSetVolumesOf(record);
   return {
     sets: {
-      replicated: replicated.length > 0 ? replicated : volumes,
+      replicated: replicated.length > 0 ? replicated : periodicSetVolumesOf(record),
       alike: volumes.filter((each) => patternOf(each) === patternOf(volume)),
     },
   };

@@ -44,8 +44,13 @@ beforeAll(async () => {
     ...['--health-cmd', 'true', '--health-interval', '2s', '--health-retries', '1'],
     ...['--volume', `${VOLUMES[0]}:/a`, '--volume', `${VOLUMES[1]}:/b`, TINY_IMAGE, 'sh', '-c', WRITER],
   );
-  await expect.poll(async () => (await engine.container(APP))?.health, { timeout: 30_000 }).toBe('healthy');
-  writer = (await engine.container(APP)) as Container;
+  await vi.waitFor(
+    async () => {
+      writer = (await engine.container(APP)) as Container;
+      expect(writer.health).toBe('healthy');
+    },
+    { timeout: 30_000, interval: 250 },
+  );
 });
 
 afterAll(async () => {
@@ -154,7 +159,7 @@ describe('a frozen container', () => {
 
   it('runs a command that was requested during the freeze', async () => {
     const work = async () => {
-      const running = engine.exec(writer.id, ['echo', 'ran']);
+      const running = engine.exec(writer.id, ['sh', '-c', 'echo ran']);
       await engine.container(APP);
       return { running };
     };
