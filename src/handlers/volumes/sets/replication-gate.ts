@@ -14,6 +14,7 @@ const PREPARATORY_STEPS: ReadonlySet<Action['kind']> = new Set([
   'create',
   'expect',
   'fetch',
+  'image-volumes',
   'inspect',
   'keep',
   'retain',
