@@ -1,8 +1,18 @@
-import { relative } from 'node:path';
+import { dirname, relative } from 'node:path';
 import { z } from 'zod';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { type ComposeConfig, composeSchema, serviceReplicas } from './definition/compose.ts';
+import {
+  type ComposeConfig,
+  type ComposeService,
+  composeSchema,
+  isCacheVolume,
+  serviceReplicas,
+} from './definition/compose.ts';
+import { unmountedDataDirectory } from './settings/data/known-images.ts';
+import { type SummaryPath, summaryOf } from './settings/summary.ts';
+
+const DEFAULT_DRIVER = 'anybox/buttervolume:latest';
 
 const names = z.array(z.string()).default([]);
 
@@ -10,6 +20,8 @@ const names = z.array(z.string()).default([]);
 export const outsideSchema = z.looseObject({
   /** The full names of the app's own volumes that are not replicated. */
   volumes: names,
+  /** Those of `volumes` that are caches. Absent if there are none. */
+  caches: z.array(z.string()).optional(),
   /**
    * External volumes by full name. The app writes to each alone, writes with others, or only reads.
    */
@@ -25,8 +37,14 @@ export const outsideSchema = z.looseObject({
 export type OutsideResources = z.output<typeof outsideSchema>;
 
 /** Returns the volumes and directories whose data stays on the node if the app moves. */
-export function unreplicatedLocations({ volumes, external, folders }: OutsideResources): string[] {
-  return [...volumes, ...external.filter(({ use }) => use !== 'read').map(({ name }) => name), ...folders];
+export function unreplicatedLocations({
+  volumes,
+  caches = [],
+  external,
+  folders,
+}: OutsideResources): string[] {
+  const written = external.filter(({ use }) => use !== 'read').map(({ name }) => name);
+  return [...volumes.filter((name) => !caches.includes(name)), ...written, ...folders];
 }
 
 /** Returns a warning for each of those locations. `driver` is the driver of replicated volumes. */
@@ -39,10 +57,7 @@ export function unreplicatedDataWarnings(outside: OutsideResources, driver: stri
 }
 
 /** The same for anonymous volumes, each given as `service:/path`. */
-export function anonymousVolumeWarnings(
-  mounts: readonly string[],
-  driver = 'anybox/buttervolume:latest',
-): Problem[] {
+export function anonymousVolumeWarnings(mounts: readonly string[], driver = DEFAULT_DRIVER): Problem[] {
   return mounts.map((subject) => notReplicated(`The anonymous volume at ${subject}`, { subject }, driver));
 }
 
@@ -50,7 +65,7 @@ function notReplicated(what: string, object: Pick<Problem, 'volume' | 'subject'>
   return createWarning('data-not-replicated', {
     ...object,
     message: `${what} is not replicated: its data stays behind when the app moves.`,
-    fix: `If the data matters, mount a new volume with \`driver: ${driver}\` there, and copy the data into it.`,
+    fix: `Deploy with \`covey up\`, which replicates an app's data, or convert an existing app with \`covey adopt APP\`. Alternatively, mount a new volume with \`driver: ${driver}\` there, and copy any data into it.`,
   });
 }
 
@@ -67,7 +82,7 @@ const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|tmp)(\/|$)/;
 export function findOutsideResources(
   config: ComposeConfig,
   options: {
-    volumes: readonly { full: string; replicated: boolean }[];
+    volumes: readonly { full: string; replicated: boolean; labels?: Readonly<Record<string, string>> }[];
     shared: readonly string[];
     folder: string | undefined;
     files: ReadonlySet<string>;
@@ -83,18 +98,25 @@ export function findOutsideResources(
   const useOf = (short: string) => (shared.includes(short) ? 'shared' : isWritten(short) ? 'alone' : 'read');
   const isInRelease = (path: string) =>
     folder !== undefined && (path === folder || path.startsWith(`${folder}/`));
+  // A local checkout may itself be in /tmp, and so may the directories next to it.
+  const parent = dirname(folder ?? '/');
+  const isSystem = (path: string) =>
+    SYSTEM_PATH.test(path) && !(parent.startsWith('/tmp/') && path.startsWith(`${parent}/`));
   const folders = written.flatMap(({ type, source }) =>
-    type === 'bind' && source && !isInRelease(source) && !SYSTEM_PATH.test(source) && !files.has(source)
+    type === 'bind' && source && !isInRelease(source) && !isSystem(source) && !files.has(source)
       ? [source]
       : [],
   );
   const networks = Object.values(config.networks ?? {}).flatMap((network) =>
     network?.name && !network.external && network.name !== common ? [network.name] : [],
   );
+  const unreplicated = volumes.filter(({ replicated }) => !replicated);
+  const caches = unreplicated.filter(({ labels }) => isCacheVolume(labels)).map(({ full }) => full);
   const invalidShared = shared.filter((short) => !external.some(([key]) => key === short));
   return {
     outside: {
-      volumes: volumes.filter(({ replicated }) => !replicated).map(({ full }) => full),
+      volumes: unreplicated.map(({ full }) => full),
+      ...(caches.length > 0 && { caches }),
       external: external.map(([short, volume]) => ({ name: volume?.name ?? short, use: useOf(short) })),
       networks,
       folders: [...new Set(folders)],
@@ -132,7 +154,7 @@ export function writableReleaseWarnings(
           return createWarning('release-directory-writable', {
             subject: `${name}:${target}`,
             message: `Service ${name} can write to ${location}, mounted at ${target}. The next release starts without those changes.`,
-            fix: `To keep the data, mount a volume ${at}. If the service only reads the files, add \`:ro\`.`,
+            fix: `To keep the data, deploy with \`covey up\`, convert an existing app with \`covey adopt APP\`, or mount a replicated volume ${at}. If the service only reads the files, add \`:ro\`.`,
           });
         }),
   );
@@ -143,4 +165,67 @@ export function mountedPaths(config: unknown): string[] {
   const { data } = composeSchema.safeParse(config);
   const mounts = Object.values(data?.services ?? {}).flatMap(({ volumes }) => volumes ?? []);
   return mounts.flatMap(({ type, source }) => (type === 'bind' && source ? [source] : []));
+}
+
+/** The fields of a release that show which of its mounts lose their data. */
+interface ReleaseStorage {
+  volumes: readonly { short: string; replicated: boolean; ofEach?: boolean | undefined }[];
+  outside?: OutsideResources | null | undefined;
+  warningDetails?: readonly Problem[] | undefined;
+}
+
+type UnprotectedMount = Pick<SummaryPath, 'path' | 'protection' | 'volume'>;
+
+/**
+ * Returns the data that a deploy, a move or a failover would leave behind. Without settings, that
+ * is the data of all volumes and writable directories that are not replicated.
+ * @param release undefined if the compose file has problems. Mounted files are then listed too.
+ */
+export function unprotectedPathsOf(config: unknown, release: ReleaseStorage | undefined): SummaryPath[] {
+  const summary = summaryOf(config);
+  if (summary) return summary.paths.filter(({ unprotected }) => unprotected);
+  const { data: model } = composeSchema.safeParse(config);
+  if (model === undefined) return [];
+  const running = Object.entries(model.services).filter(([, service]) => serviceReplicas(service) > 0);
+  const found = running.flatMap(([name, service]) => {
+    const mounts = service.volumes ?? [];
+    const declared = mounts.flatMap((mount) => {
+      const at = `${name}:${mount.target}`;
+      const unprotected = mount.read_only ? undefined : unprotectedMount(mount, at, { model, release });
+      return unprotected ? [{ ...unprotected, at }] : [];
+    });
+    const targets = [...mounts.map(({ target }) => target ?? ''), ...[service.tmpfs ?? []].flat()];
+    const directory = unmountedDataDirectory(service.image ?? '', targets);
+    if (directory === undefined || service.volumes_from?.length) return declared;
+    const at = `${name}:${directory}`;
+    return [...declared, { path: at, protection: 'host' as const, at }];
+  });
+  return [...Map.groupBy(found, ({ path }) => path).values()].flatMap((same) =>
+    same
+      .slice(0, 1)
+      .map(({ at: _, ...path }) => ({ ...path, mounts: same.map(({ at }) => at), unprotected: true })),
+  );
+}
+
+/** @param at the mount as `SERVICE:/PATH` */
+function unprotectedMount(
+  { type, source }: NonNullable<ComposeService['volumes']>[number],
+  at: string,
+  { model, release }: { model: ComposeConfig; release: ReleaseStorage | undefined },
+): UnprotectedMount | undefined {
+  if (type === 'bind' && source) {
+    const isInRelease = release?.warningDetails?.some(
+      ({ reason, subject }) => reason === 'release-directory-writable' && subject === at,
+    );
+    if (isInRelease) return { path: source, protection: 'release' };
+    const isOnHost = release?.outside ? release.outside.folders.includes(source) : !SYSTEM_PATH.test(source);
+    return isOnHost ? { path: source, protection: 'host' } : undefined;
+  }
+  if (type !== 'volume') return undefined;
+  if (!source) return { path: at, protection: 'host' };
+  const { name, external, driver, driver_opts: options, labels } = model.volumes?.[source] ?? {};
+  const described = release?.volumes.find(({ short }) => short === source);
+  const isProtected = described ? described.replicated || described.ofEach : driver === DEFAULT_DRIVER;
+  if ((isProtected && !external) || isCacheVolume(labels) || options?.type === 'tmpfs') return undefined;
+  return { path: source, protection: external ? 'external' : 'host', ...(name && { volume: name }) };
 }

@@ -20,10 +20,21 @@ export const serviceNamesSchema = z.looseObject({
 type Service = z.output<typeof serviceNamesSchema>;
 type Services = Readonly<Record<string, Service>>;
 
-export const scopedName = (project: string, name: string) => `${name.toLowerCase()}.${project}`;
+/**
+ * Returns the suffix of a project's scoped names. A project without a hash, such as `shop` or `com`,
+ * may be a top-level domain, and its aliases would then shadow real hosts. It gets a private domain.
+ */
+const scopeOf = (project: string): string =>
+  /[\da-f]{5}$/.test(project) ? `.${project}` : `.${project}.covey.internal`;
+
+export const scopedName = (project: string, name: string) => `${name.toLowerCase()}${scopeOf(project)}`;
+
+/** Earlier versions used the bare project as the suffix of every scoped name. */
+const suffixesOf = (project: string): string[] => [scopeOf(project), `.${project}`];
 
 /** Whether an alias, or the part of a link before the colon, is a scoped name of the project. */
-const isScoped = (project: string, text: string) => text.split(':', 1)[0]?.endsWith(`.${project}`) ?? false;
+const isScoped = (project: string, text: string) =>
+  suffixesOf(project).some((suffix) => text.split(':', 1)[0]?.endsWith(suffix));
 
 /** Returns the names that a service has on every network, and its aliases on one network. */
 function namesOf(service: string, { container_name: container }: Service, aliases: readonly string[] = []) {
@@ -155,8 +166,9 @@ export function findAmbiguousServiceNames(
   // A one-off container has the links of its service, but none of its aliases.
   const services = containers.filter(({ oneOff }) => !oneOff);
   return services.flatMap(({ project, service, workingDir, aliases }) => {
+    const scoped = suffixesOf(project).map((suffix) => `${service.toLowerCase()}${suffix}`);
     const networks = Object.keys(aliases).filter(
-      (network) => project !== '' && !aliases[network]?.includes(scopedName(project, service)),
+      (network) => project !== '' && !aliases[network]?.some((alias) => scoped.includes(alias)),
     );
     const names = [...(servicesByProject.get(project) ?? [])].flatMap(([name, owner]) =>
       owner === service ? [] : [name],

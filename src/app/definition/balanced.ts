@@ -5,6 +5,7 @@ import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { isHaproxyIdentifier } from '../../render/haproxy/line.ts';
 import type { ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import { type ComposeConfig, type ComposeService, containerName } from './compose.ts';
+import { routesOf } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
 
 /** The label that runs a service on several nodes: `all`, or comma-separated node names. */
@@ -164,9 +165,7 @@ export function parseBalanceSpec(
   };
   const mounted = names.flatMap((name) => mountedBy(config.services[name] ?? {}, context.volumes));
   if (mounted.length > 0) balanced.volumes = [...new Set(mounted.map(({ full }) => full))];
-  const ports = names.filter(
-    (name) => isReachedByPort(config.services[name] ?? {}) && context.ports.has(name),
-  );
+  const ports = names.filter((name) => isReachedByPort(config, name) && context.ports.has(name));
   if (ports.length > 0) balanced.ports = ports;
   if (deciding.length > 0) balanced.quorum = deciding;
   return { balanced, problems };
@@ -191,8 +190,8 @@ function findQuorumServices({ services }: ComposeConfig, balancedServices: reado
 }
 
 /** Whether a service runs on several nodes and has no site, so that clients reach it by port. */
-export const isReachedByPort = ({ labels, environment }: ComposeService): boolean =>
-  labels?.[NODES_LABEL] != null && !environment?.CADDYFILE?.trim();
+export const isReachedByPort = (config: ComposeConfig, name: string): boolean =>
+  config.services[name]?.labels?.[NODES_LABEL] != null && routesOf(config, name, 'CADDYFILE').length === 0;
 
 const mountedBy = (service: ComposeService, volumes: readonly Volume[]): Volume[] =>
   volumes.filter(({ short }) => service.volumes?.some(({ source }) => source === short));
@@ -237,7 +236,7 @@ function serviceFaults(
       ({ short }) =>
         `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE_LABEL}: "off"\``,
     ),
-    ...(isReachedByPort(service) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
+    ...(isReachedByPort(config, name) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
     ...(caddyfile !== '' && (upstreams.length === 0 || upstreams.some(({ http }) => !http))
       ? ['requires a site that sends requests to the container of this service over plain HTTP']
       : []),

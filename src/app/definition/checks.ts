@@ -17,12 +17,14 @@ export interface AppChecks {
  */
 export function appChecksOf(record: Pick<AppRecord, 'urls' | 'check_urls' | 'service_json'>): AppChecks {
   return {
-    urls: [...new Set([...siteUrls(record).filter(isAllowed), ...(record.check_urls ?? [])])],
+    urls: [...new Set([...siteUrls(record).filter(isCheckable), ...(record.check_urls ?? [])])],
     definition: record.service_json ?? '',
   };
 }
 
-const isAllowed = (url: string): boolean => !/^https?:/i.test(url) || checkTargetProblem(url) === undefined;
+/** A wildcard is not a host that Consul could request. */
+const isCheckable = (url: string): boolean =>
+  !url.includes('://*.') && (!/^https?:/i.test(url) || checkTargetProblem(url) === undefined);
 
 /**
  * Parses CONSUL_CHECK_URLS: a YAML or JSON list of URLs, or a single URL.

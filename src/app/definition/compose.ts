@@ -1,10 +1,12 @@
 import { z } from 'zod';
+import { modelRoutesSchema, ROUTES_KEY } from './service-routes.ts';
 
 /** The fields that covey reads from the output of `docker compose config --format json`. */
 export const composeSchema = z.object({
   services: z.record(
     z.string(),
     z.object({
+      image: z.string().nullish(),
       container_name: z.string().optional(),
       environment: z.record(z.string(), z.string().nullable()).nullish(),
       networks: z.record(z.string(), z.unknown()).nullish(),
@@ -30,6 +32,7 @@ export const composeSchema = z.object({
           }),
         )
         .nullish(),
+      tmpfs: z.union([z.string(), z.array(z.string())]).nullish(),
       secrets: z.array(z.object({ source: z.string() })).nullish(),
       volumes_from: z.array(z.string()).nullish(),
       network_mode: z.string().nullish(),
@@ -72,6 +75,7 @@ export const composeSchema = z.object({
     .record(z.string(), z.object({ name: z.string().nullish(), external: z.boolean().nullish() }))
     .nullish(),
   'x-covey': z.unknown().optional(),
+  [ROUTES_KEY]: modelRoutesSchema,
 });
 
 export type ComposeConfig = z.output<typeof composeSchema>;
@@ -117,3 +121,7 @@ export function volumeNames({ volumes }: ComposeConfig, project: string): string
     .filter(([, volume]) => !volume?.external)
     .map(([short, volume]) => volumeName(project, short, volume ?? null));
 }
+
+/** Whether a volume with these labels is a cache, whose data may be lost. */
+export const isCacheVolume = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
+  labels?.['covey.cache'] === 'true';

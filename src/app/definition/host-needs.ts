@@ -89,17 +89,25 @@ export function hostNeedsForServices(
   };
 }
 
-/** Returns one line for each port that cannot be published on any node. */
+/** Returns the problems with ports that cannot be published on any node. */
 export function portProblems(ports: readonly PublishedPort[]): string[] {
-  const reserved = Object.values(haproxyDefaults.ports);
   const single = ports.filter(({ from, to }) => from === to);
+  const isReserved = ({ from, protocol }: PublishedPort) =>
+    protocol === 'tcp' && Object.values(haproxyDefaults.ports).includes(from);
+  const reserved = [...Map.groupBy(single.filter(isReserved), ({ service }) => service)].map(
+    ([service, own]) => {
+      const numbers = [...new Set(own.map(({ from }) => `port ${from}`))];
+      const [verb, pronoun] = numbers.length === 1 ? ['is', 'it'] : ['are', 'them'];
+      return `service ${service}: ${numbers.join(' and ')} ${verb} reserved on every node for covey's HAProxy, which serves all sites: deploy with \`covey up --domain HOST\`, or remove ${pronoun} from \`ports\` and give the service a CADDYFILE`;
+    },
+  );
+  return [...reserved, ...duplicatePortProblems(single.filter((port) => !isReserved(port)))];
+}
+
+function duplicatePortProblems(single: readonly PublishedPort[]): string[] {
   return single.flatMap((each, index) => {
-    const { service, from, protocol } = each;
+    const { service, from } = each;
     const where = `service ${service}: port ${from}`;
-    if (protocol === 'tcp' && reserved.includes(from))
-      return [
-        `${where} is reserved on every node for covey's HAProxy, which serves all sites: remove it from \`ports\`, and give the service a CADDYFILE`,
-      ];
     const other = single.slice(0, index).find((before) => isSamePort(before, each));
     if (other === undefined) return [];
     return [

@@ -5,6 +5,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { type Balanced, perNodeVolumesOn } from './balanced.ts';
+import { isCacheVolume } from './compose.ts';
 import { refineWith } from './refine.ts';
 import { failoverLimits } from './takeover.ts';
 
@@ -160,7 +161,8 @@ export function failoverWarnings(
     fix: 'Deploy with `--slave NODE`.',
   });
   const slaveWarnings = slave === null ? [needsSlave] : [];
-  const volumeWarnings = volumes.flatMap(({ full: volume, replicated }) => {
+  const volumeWarnings = volumes.flatMap(({ full: volume, replicated, labels }) => {
+    if (isCacheVolume(labels)) return [];
     if (!replicated) {
       const message = `Volume ${volume} is not replicated, so it starts empty after an automatic failover.`;
       return createWarning('failover-volume-empty', { volume, message });

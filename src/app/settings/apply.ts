@@ -1,8 +1,14 @@
+import { isJsonObject } from '../../lib/json.ts';
+import { ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
+import { fromModelText, toModelText } from './data/mount-paths.ts';
 import { withProtectedData } from './data/protect.ts';
-import { projectModelSchema, type SettingsStageResult } from './model.ts';
+import { projectModelSchema } from './model.ts';
 import { withRoutes } from './routes/routes.ts';
 import { type AppSummary, appSummarySchema, SUMMARY_KEY } from './summary.ts';
+
+/** The top-level keys that `applySettings` adds. It overwrites those of the compose file. */
+export const APPLIED_SETTINGS_KEYS: readonly string[] = [ROUTES_KEY, SUMMARY_KEY];
 
 /**
  * Turns the model of an app's source into the model that runs. `covey check`, the plan and the
@@ -12,12 +18,28 @@ import { type AppSummary, appSummarySchema, SUMMARY_KEY } from './summary.ts';
 export function applySettings(model: unknown, context: SettingsContext): unknown {
   const routes = withRoutes(projectModelSchema.parse(model), context);
   const data = withProtectedData(routes.model, context);
-  return { ...data.model, [SUMMARY_KEY]: mergeSummaries([routes, data]) };
+  // The summary of the routes quotes the model, while that of the data has plain text.
+  const routesSummary = appSummarySchema.parse(mapTexts(routes.summary, fromModelText));
+  const summary = mergeSummaries([routesSummary, data.summary]);
+  return { ...data.model, [SUMMARY_KEY]: mapTexts(summary, toModelText) };
 }
 
-function mergeSummaries(stages: readonly SettingsStageResult[]): AppSummary {
+/** Returns the model of an app without settings, minus any keys that imitate applied settings. */
+export function withoutAppliedSettings(model: unknown): unknown {
+  if (!isJsonObject(model)) return model;
+  return Object.fromEntries(Object.entries(model).filter(([key]) => !APPLIED_SETTINGS_KEYS.includes(key)));
+}
+
+function mergeSummaries(summaries: readonly Partial<AppSummary>[]): AppSummary {
   const lists = appSummarySchema
     .keyof()
-    .options.map((key) => [key, stages.flatMap(({ summary }): unknown[] => summary[key] ?? [])]);
+    .options.map((key) => [key, [...new Set(summaries.flatMap((summary): unknown[] => summary[key] ?? []))]]);
   return appSummarySchema.parse(Object.fromEntries(lists));
+}
+
+function mapTexts(value: unknown, change: (text: string) => string): unknown {
+  if (typeof value === 'string') return change(value);
+  if (Array.isArray(value)) return value.map((item) => mapTexts(item, change));
+  if (!isJsonObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, change)]));
 }

@@ -42,18 +42,25 @@ const ADD_FILE_HINT = 'Add the file to the repository, and use its relative path
 /**
  * Returns the compose files that compose would read, and the settings in them or in `.env` that
  * would expose or use anything outside the repository. Compose must not run if there are any.
- * @param starts the file names that compose searches for
+ * @param starts the files that compose starts with, relative to `directory`
+ * @param directory the project's directory, relative to the repository's root
  */
 export async function scanComposeFiles(
   checkout: CheckoutReader,
-  { starts, known: supported }: { starts: readonly string[]; known: SupportedKeys },
+  {
+    starts,
+    directory = '.',
+    known: supported,
+  }: { starts: readonly string[]; directory?: string; known: SupportedKeys },
 ): Promise<{ sources: ComposeSourceFile[]; refusals: PolicyViolation[] }> {
   const sources: ComposeSourceFile[] = [];
   const refusals: PolicyViolation[] = [];
   const seen = new Set<string>();
   let referenceCount = 0;
-  const queue: QueuedFile[] = starts.map((file) => ({ file, base: '.' }));
-  refusals.push(...(await dotEnvViolations(checkout)));
+  const queue: QueuedFile[] = starts.map((file) => ({ file: posix.join(directory, file), base: directory }));
+  // The pinned release runs from the root, so compose also reads the `.env` there.
+  for (const file of new Set(['.env', posix.join(directory, '.env')]))
+    refusals.push(...(await dotEnvViolations(checkout, file)));
   for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
     const { file, base, from } = next;
     if (seen.has(`${base}\0${file}`)) continue;
@@ -227,8 +234,7 @@ const RESERVED_VARIABLE = new RegExp(
 /** These only select services, or set the project name, which covey overrides. */
 const HARMLESS_VARIABLES = ['COMPOSE_PROFILES', 'COMPOSE_PROJECT_NAME'];
 
-async function dotEnvViolations(checkout: CheckoutReader): Promise<PolicyViolation[]> {
-  const file = '.env';
+async function dotEnvViolations(checkout: CheckoutReader, file: string): Promise<PolicyViolation[]> {
   if (await checkout.leaves(file))
     return [{ file, what: `${file} links to a path outside the repository`, instead: ADD_FILE_HINT }];
   const text = (await checkout.read(file)) ?? '';

@@ -16,8 +16,17 @@ type NameFault = Omit<PolicyFault, 'path'> | undefined;
 const RESERVED_NAME =
   /^(covey|caddy|haproxy|consul|localhost|buttervolume|docker)$|^covey[-_.]|[.](docker|consul)[.]internal$|[.](consul|localhost|internal)$/;
 
-/** A name such as `PROJECT-web-1`. A project ends with the five hex digits of its app's name. */
+/** A name such as `PROJECT-web-1`, if the project ends with the five hex digits of its app's name. */
 const APP_CONTAINER_NAME = /^[a-z0-9]*[0-9a-f]{5}[-_].+[-_]\d+$/;
+
+/**
+ * The same for any project, such as `shop-web-1`. Apps without settings may already have such names,
+ * so for them only the names of existing containers are rejected.
+ */
+const ANY_CONTAINER_NAME = /^[a-z0-9]+-.+-\d+$/;
+
+const withoutReplicaNumber = (name: string): string =>
+  ANY_CONTAINER_NAME.test(name) ? name.replace(/\d+$/, '') : name;
 
 /** A container ID, which Caddy may also use as an upstream. */
 const CONTAINER_ID = /^[0-9a-f]{12}$|^[0-9a-f]{64}$/;
@@ -32,23 +41,25 @@ const hasProjectPrefix = (name: string, project: string) =>
 export function tenantHostNameFault(
   written: string,
   service: string,
-  { project, taken, proxiedServices }: PolicyScope,
+  { project, taken, proxiedServices, hasSettings }: PolicyScope,
 ): NameFault {
   const name = written.toLowerCase();
   const instead = 'Choose another name.';
   if (name.length > MAX_NAME_CHARS) return { what: `${formatSettingValue(written)} is too long`, instead };
-  if (hasProjectPrefix(name, project)) return undefined;
+  const isProxied = proxiedServices.includes(service.toLowerCase());
+  const isTaken = taken.some(
+    (other) => withoutReplicaNumber(other.toLowerCase()) === withoutReplicaNumber(name),
+  );
+  // The name of an app with settings is any word, so other names may start with it by chance.
+  if (hasProjectPrefix(name, project) && !isTaken && !hasSettings) return undefined;
   if (RESERVED_NAME.test(name)) return { what: `${written} is reserved for the cluster`, instead };
-  if (
-    APP_CONTAINER_NAME.test(name) ||
-    CONTAINER_ID.test(name) ||
-    taken.some((other) => other.toLowerCase() === name)
-  )
+  const pattern = hasSettings && isProxied ? ANY_CONTAINER_NAME : APP_CONTAINER_NAME;
+  if (isTaken || CONTAINER_ID.test(name) || (pattern.test(name) && !hasProjectPrefix(name, project)))
     return { what: `${written} could be the name of another app's container`, instead };
   if (!/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/.test(name))
     return { what: `${written} is not a valid host name`, instead };
   // Caddy would reach this container instead of the public host with the same name.
-  if (name.includes('.') && proxiedServices.includes(service.toLowerCase()))
+  if (name.includes('.') && isProxied)
     return { what: `${written} could shadow an external host`, instead: 'Choose a name without a dot.' };
   return undefined;
 }
@@ -77,7 +88,7 @@ function imageFault(written: string, { project }: Pick<PolicyScope, 'project'>):
   const isLocal = !image.includes('/') || !(/[.:A-Z]/.test(first) || first === 'localhost');
   const registry = isLocal ? 'docker.io' : canonicalHost(first.replace(/:\d*$/, ''));
   if (/^(sha256:)?[0-9a-f]+$/.test(image)) return { what: `${image} could be an image ID`, instead };
-  if (hasProjectPrefix(image, project)) return undefined; // compose's name for a built image
+  if (hasProjectPrefix(image, project) && !image.includes('/')) return undefined; // a built image
   if (registry === undefined || isLocalOrMetadataHost(registry))
     return { what: `${image} refers to a registry on the node itself`, instead };
   if (isLocal && /^covey([-_/]|$)/.test(image))

@@ -1,6 +1,7 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { type ComposeService, serviceReplicas } from '../definition/compose.ts';
 import { maxRetainedSnapshots } from '../definition/schedules.ts';
+import { APPLIED_SETTINGS_KEYS } from '../settings/apply.ts';
 import { buildRule, filesOfBuild, inRepositoryRule } from './build-rules.ts';
 import type { ComposeSourceFile } from './compose-files.ts';
 import { projectNameRule, tenantHostNameFault } from './names.ts';
@@ -21,6 +22,7 @@ import {
   ruleForKeys,
 } from './rule.ts';
 import { labelsRule, tenantServiceRules } from './service-rules.ts';
+import { routeFaults } from './sites.ts';
 import type { PolicyViolation } from './violation.ts';
 import { type YamlNode, yamlContains, yamlPairsOf } from './yaml-nodes.ts';
 
@@ -129,7 +131,10 @@ const MAX_REPORTED_VIOLATIONS = 100;
  */
 export function checkTenantPolicy(
   config: unknown,
-  scope: Omit<PolicyScope, 'services' | 'proxiedServices' | 'upstreamServices' | 'fileSecrets'>,
+  scope: Omit<
+    PolicyScope,
+    'services' | 'proxiedServices' | 'proxiedNetworks' | 'upstreamServices' | 'fileSecrets'
+  >,
   sources: readonly ComposeSourceFile[],
 ): PolicyViolation[] {
   const {
@@ -145,17 +150,21 @@ export function checkTenantPolicy(
   const proxied = Object.entries(declared).filter(([, each]) =>
     Object.keys(each.networks ?? {}).some(isClusterNetwork),
   );
-  const faults = mappingRule(topRules)(config, [], {
+  const fullScope: PolicyScope = {
     ...scope,
     services: Object.keys(declared),
     fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) => (each?.file ? [name] : [])),
     proxiedServices: proxied.map(([name]) => name.toLowerCase()),
+    proxiedNetworks: [CLUSTER_NETWORK, ...Object.keys(networks ?? {})].filter(isClusterNetwork),
     upstreamServices: proxied.flatMap(([name, each]) =>
       serviceReplicas(each) > 0 && !each.profiles?.length ? [name] : [],
     ),
-  });
-  // These keys would make covey treat the release as one that it has already pinned.
-  const reserved = Object.keys(config ?? {}).filter((key) => /^x-covey-/.test(key));
+  };
+  const faults = [...mappingRule(topRules)(config, [], fullScope), ...routeFaults(config, fullScope)];
+  // These keys would make covey treat the release as pinned, or as having settings.
+  const reserved = Object.keys(config ?? {}).filter(
+    (key) => /^x-covey-/.test(key) && !(scope.hasSettings && APPLIED_SETTINGS_KEYS.includes(key)),
+  );
   faults.push(
     ...reserved.map((key) => ({
       path: [key],

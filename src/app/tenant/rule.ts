@@ -20,6 +20,10 @@ export interface PolicyScope {
   readonly fileSecrets: readonly string[];
   /** The container names of apps that do not belong to the tenant. */
   readonly taken: readonly string[];
+  /** True if `applySettings` produced the model. */
+  readonly hasSettings?: boolean;
+  /** The keys of the networks that Caddy joins. */
+  readonly proxiedNetworks?: readonly string[];
 }
 
 export interface PolicyFault {

@@ -15,7 +15,6 @@ import {
   ruleForKeys,
   stringRule,
 } from './rule.ts';
-import { environmentRule } from './sites.ts';
 
 const PRIVILEGES_HINT =
   'Remove it. The default privileges are enough for most programs. Contact a cluster admin if your app needs more.';
@@ -48,6 +47,7 @@ export const labelsRule: PolicyRule = (value, path) =>
 
 const ALLOWED_COVEY_LABELS = [
   'covey.beside',
+  'covey.cache',
   'covey.nodes',
   'covey.replicate',
   'covey.snapshot',
@@ -114,11 +114,12 @@ const mount: PolicyRule = (value, path, scope) => {
     { path, what, instead, needle: `${target}` },
   ];
   if (type === 'volume')
-    return mappingRule({ ...MOUNT, volume: mappingRule({ nocopy: allowAny, subpath: allowAny }) })(
-      value,
-      path,
-      scope,
-    );
+    return mappingRule({
+      ...MOUNT,
+      volume: mappingRule({ nocopy: allowAny, subpath: allowAny }),
+      // Compose prints `:z` and `:Z` as an option of bind mounts.
+      bind: mappingRule({ selinux: allowAny }),
+    })(value, path, scope);
   if (type === 'tmpfs')
     return mappingRule({ ...MOUNT, tmpfs: mappingRule({ size: allowAny, mode: allowAny }) })(
       value,
@@ -160,10 +161,13 @@ const tmpfs: PolicyRule = eachItemRule(
   }),
 );
 
-const port: PolicyRule = (value, path, { limits }) => {
+const port: PolicyRule = (value, path, { limits, hasSettings }) => {
   const { target, published } = value as Record<string, unknown>;
   const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
-  const instead = `${portRangeHint(limits.ports)} For a site, use \`CADDYFILE\` instead.`;
+  const alternative = hasSettings
+    ? `To close the port, add \`--unpublish ${from}\`.`
+    : 'For a site, use `CADDYFILE` instead.';
+  const instead = `${portRangeHint(limits.ports)} ${alternative}`;
   const needle = String(published ?? target);
   if (from === undefined || Number(from) === 0)
     return [
@@ -180,7 +184,13 @@ const port: PolicyRule = (value, path, { limits }) => {
 
 const network: PolicyRule = (value, path, scope) => {
   // Fixed addresses are forbidden: on a shared network, one could be another container's.
-  const allowed = { aliases: eachItemRule(aliasRule), priority: allowAny, gw_priority: allowAny };
+  // In an app with settings, each `container_name` is an alias on networks that Caddy does not join.
+  const isPrivate = scope.hasSettings && !scope.proxiedNetworks?.includes(path.at(-1) ?? '');
+  const allowed = {
+    aliases: isPrivate ? allowAny : eachItemRule(aliasRule),
+    priority: allowAny,
+    gw_priority: allowAny,
+  };
   return mappingRule(allowed)(value, path, scope);
 };
 
@@ -270,7 +280,8 @@ const file = eachItemRule(mappingRule(ruleForKeys('source target uid gid mode', 
  */
 export const tenantServiceRules = {
   ...ruleForKeys('attach cap_drop command depends_on develop entrypoint', allowAny),
-  environment: environmentRule,
+  // See `routeFaults`.
+  environment: allowAny,
   expose: allowAny,
   healthcheck: allowAny,
   init: allowAny,

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
@@ -5,9 +6,10 @@ import { parseHaproxy } from '../../render/haproxy/definition.ts';
 import { parseBindPorts } from '../../render/haproxy/line.ts';
 import { frontendBinds, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 import { parseCheckUrls } from '../definition/checks.ts';
+import { modelRoutesSchema, ROUTES_KEY, writtenRoutesOf } from '../definition/service-routes.ts';
 import { withOwnContainers } from '../replace-upstreams.ts';
 import { isHostAllowed, isPortAllowed, portRangeHint } from './hosts.ts';
-import { ignoreInvalid, type PolicyFault, type PolicyRule, type PolicyScope } from './rule.ts';
+import { ignoreInvalid, type PolicyFault, type PolicyScope } from './rule.ts';
 
 type SiteFault = Omit<PolicyFault, 'path'>;
 
@@ -121,10 +123,49 @@ const VARIABLES: Readonly<Record<string, (value: string, scope: PolicyScope) => 
   },
 };
 
-/** Checks the domains and ports that a service requests through its environment variables. */
-export const environmentRule: PolicyRule = (value, path, scope) =>
-  Object.entries(VARIABLES).flatMap(([name, faultsOf]) => {
-    const text = (value as Record<string, unknown> | null)?.[name];
-    if (typeof text !== 'string' || text.trim() === '') return [];
-    return faultsOf(text, scope).map((fault) => ({ ...fault, path: [...path, name] }));
+const routedModelSchema = z.object({
+  services: z
+    .record(
+      z.string(),
+      z.object({ environment: z.record(z.string(), z.string().nullable()).nullish().catch(null) }).catch({}),
+    )
+    .default({}),
+  [ROUTES_KEY]: modelRoutesSchema.catch(null),
+});
+
+/** Checks the domains and ports that the services request through their variables and settings. */
+export function routeFaults(config: unknown, scope: PolicyScope): PolicyFault[] {
+  const model = routedModelSchema.parse(config ?? {});
+  // Without settings, the compose file itself has this key, which is a violation of its own.
+  if (!scope.hasSettings) delete model[ROUTES_KEY];
+  return Object.entries(model.services).flatMap(([service, { environment }]) => {
+    const written = {
+      CADDYFILE: writtenRoutesOf(model, service, 'CADDYFILE'),
+      HAPROXY: writtenRoutesOf(model, service, 'HAPROXY'),
+      CONSUL_CHECK_URLS: environment?.CONSUL_CHECK_URLS,
+    };
+    const inVariables = Object.entries(written).flatMap(([name, text]) =>
+      faultsIn(name, text, scope).map((fault) => ({
+        ...fault,
+        path: ['services', service, 'environment', name],
+      })),
+    );
+    const { CADDYFILE: sites, HAPROXY: ports } = model[ROUTES_KEY]?.[service] ?? {};
+    // A generated entry has the same port in `bind` and in `peer_port`.
+    const portViolations = [
+      ...new Map(faultsIn('HAPROXY', ports, scope).map((fault) => [fault.what, fault])).values(),
+    ];
+    return [
+      ...inVariables,
+      ...faultsIn('CADDYFILE', sites, scope).map((fault) => ({ ...fault, path: ['services', service] })),
+      ...portViolations.map((fault) => ({
+        ...fault,
+        path: ['services', service, 'ports'],
+        instead: `${fault.instead} To close the port, add \`--unpublish ${fault.needle}\`.`,
+      })),
+    ];
   });
+}
+
+const faultsIn = (variable: string, text: string | null | undefined, scope: PolicyScope): SiteFault[] =>
+  text?.trim() ? (VARIABLES[variable]?.(text, scope) ?? []) : [];

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { TenantLimits } from '../../access/people.ts';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
+import { type AppSettings, releaseSettingsSchema } from '../settings/settings.ts';
 import { dockerfileFault } from './build-rules.ts';
 import { type CheckoutReader, scanComposeFiles } from './compose-files.ts';
 import { checkTenantPolicy, dockerfilesOf, referencedHostPaths, tenantComposeKeys } from './policy.ts';
@@ -24,6 +25,16 @@ export interface TenantReleaseContext {
   driver: string;
   /** The container names of apps that do not belong to the tenant. */
   taken: readonly string[];
+  /** The settings of a local directory. On a node, they are read from the release directory. */
+  settings?: Pick<AppSettings, 'path' | 'files'> | undefined;
+}
+
+/** The file in which the `fetch` step stores an app's settings. No commit can create it. */
+const SETTINGS_FILE = '.git/covey-settings.json';
+
+async function readStoredSettings(checkout: CheckoutReader): Promise<AppSettings | undefined> {
+  const text = await checkout.read(SETTINGS_FILE);
+  return text === undefined ? undefined : releaseSettingsSchema.parse(JSON.parse(text)).settings;
 }
 
 /**
@@ -35,18 +46,27 @@ export async function validateTenantRelease(
   context: TenantReleaseContext,
 ): Promise<{ refusals: PolicyViolation[]; isRead: boolean }> {
   const refusals: PolicyViolation[] = [];
-  if ((await checkout.leaves('service.json')) || (await checkout.read('service.json')) !== undefined)
+  const settings = context.settings ?? (await readStoredSettings(checkout));
+  const directory = posix.join('.', settings?.path ?? '');
+  for (const file of new Set(['service.json', posix.join(directory, 'service.json')])) {
+    if (!(await checkout.leaves(file)) && (await checkout.read(file)) === undefined) continue;
     refusals.push({
-      file: 'service.json',
+      file,
       what: 'this file is not allowed for tenants, because Consul runs its checks from the node, which has more network access than your app',
       instead: 'Remove the file, and list URLs of your sites in `CONSUL_CHECK_URLS`.',
     });
-  const read = await scanComposeFiles(checkout, { starts: checkout.starts, known: tenantComposeKeys });
+  }
+  const starts = settings?.files.length ? settings.files : checkout.starts;
+  const read = await scanComposeFiles(checkout, { starts, directory, known: tenantComposeKeys });
   refusals.push(...read.refusals);
   if (read.refusals.length > 0) return { refusals, isRead: false };
   const config = await checkout.config();
   const leaving = await checkout.leaving(referencedHostPaths(config));
-  const configViolations = checkTenantPolicy(config, { ...context, leaving }, read.sources);
+  const configViolations = checkTenantPolicy(
+    config,
+    { ...context, leaving, hasSettings: settings !== undefined },
+    read.sources,
+  );
   return {
     refusals: [
       ...refusals,

@@ -1,6 +1,8 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
+import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { PREVIEW_NOTES, type PreviewModel, type PreviewNotes, previewModelSchema } from '../preview/model.ts';
 import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
@@ -58,6 +60,10 @@ export function toPreviewModel(
     services: forEachValue(previewServiceRule(paths, rename)),
     networks: forEachValue(networkRule),
     volumes: forEachValue(volumeRule),
+    [ROUTES_KEY]: forEachValue(
+      allowList({ CADDYFILE: rename, HAPROXY: omitKey, ...forKeys('ignored alias', allowKey) }),
+    ),
+    [SUMMARY_KEY]: () => previewSummary(summaryOf(declared), replaceHosts),
   });
   const report = { warnings: [], refusals: [] };
   const isolated = previewModelSchema.parse(rule(model, { ...report, path: '' }));
@@ -81,6 +87,21 @@ export function toPreviewModel(
     ports: openPorts(declared),
   };
   return { ...isolated, 'x-covey': { backup: { every: 'off' } }, [PREVIEW_NOTES]: notes };
+}
+
+/** A preview has its own domains, and opens no ports. */
+function previewSummary(
+  summary: AppSummary | undefined,
+  replaceHosts: (text: string) => string,
+): AppSummary | undefined {
+  return (
+    summary && {
+      ...summary,
+      sites: summary.sites.map((site) => ({ ...site, url: replaceHosts(site.url) })),
+      ports: summary.ports.map((port) => (port.reach === 'site' ? port : { ...port, reach: 'closed' })),
+      warnings: summary.warnings?.filter(({ subject }) => !/:[\d-]+\/(tcp|udp|sctp)$/.test(subject ?? '')),
+    }
+  );
 }
 
 /** Every network becomes a plain bridge. Other drivers and options can join an existing network. */
@@ -119,10 +140,12 @@ function writtenPaths({ services, volumes }: PreviewModel): string[] {
 }
 
 /** Ports that containers can reach on the nodes: published ones, and those that HAPROXY binds. */
-function openPorts({ services }: PreviewModel): PreviewNotes['ports'] {
-  return Object.entries(services).flatMap(([service, { ports, environment }]) => {
+function openPorts(model: PreviewModel): PreviewNotes['ports'] {
+  return Object.entries(model.services).flatMap(([service, { ports }]) => {
     const published = (ports ?? []).filter(({ host_ip: address }) => !/^(127\.|::1$)/.test(address ?? ''));
-    const binds = (environment?.HAPROXY ?? '').matchAll(/:(\d+(?:-\d+)?)(?![\w.:])/g);
+    const binds = routesOf(model, service, 'HAPROXY')
+      .join('\n')
+      .matchAll(/:(\d+(?:-\d+)?)(?![\w.:])/g);
     const ranges = [...published.map((port) => `${port.published}`), ...[...binds].map(([, range]) => range)];
     return ranges.flatMap((range = '') => {
       const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];

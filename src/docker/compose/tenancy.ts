@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
 import { serviceLimitsOf } from '../../access/service-limits.ts';
+import { ROUTES_KEY } from '../../app/definition/service-routes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The tenant who owns a release, and the cluster's settings for that tenant's containers. */
@@ -114,7 +115,8 @@ export function withTenancy(
         : [`${mode} (service ${name})`],
     ),
   ]);
-  rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(rest.name, name, each, sharedKeys)));
+  const nameScope = { project: rest.name, sharedKeys, hasSettings: ROUTES_KEY in rest };
+  rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(name, each, nameScope)));
   const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
     if (sharedKeys.includes(key)) return [key, { ...each, name: tenantNetworkOf(tenant) }];
     const bridge = tenantBridgeName(each?.name ?? `${rest.name}_${key}`);
@@ -207,8 +209,14 @@ function rejectForeignNetworks(names: readonly string[]): void {
   throw new CoveyError('refused', message, { hint });
 }
 
-/** Matches compose's container names: `PROJECT-SERVICE-1`. A project ends in five hex digits. */
+/** Matches compose's container names: `PROJECT-SERVICE-1`, if the project ends in five hex digits. */
 const CONTAINER_NAME = /^([a-z\d]*[\da-f]{5})[-_].+[-_]\d+$/;
+
+/**
+ * The same for any project, such as `shop-web-1`. It applies only to apps with settings, because
+ * others may already have such a name. Their aliases are removed if a container gets that name.
+ */
+const ANY_CONTAINER_NAME = /^([a-z\d]+)-.+-\d+$/;
 
 /**
  * Returns the names of a service that resemble an external host or a container of another app.
@@ -216,10 +224,13 @@ const CONTAINER_NAME = /^([a-z\d]*[\da-f]{5})[-_].+[-_]\d+$/;
  * so such a name could divert Caddy's requests.
  */
 function shadowingNames(
-  project: string,
   name: string,
   service: Service,
-  sharedKeys: readonly string[],
+  {
+    project,
+    sharedKeys,
+    hasSettings,
+  }: { project: string; sharedKeys: readonly string[]; hasSettings: boolean },
 ): string[] {
   const { networks, hostname, container_name: container } = service;
   const joined = sharedKeys.filter((key) => key in (networks ?? {}));
@@ -227,7 +238,9 @@ function shadowingNames(
   const aliases = joined.flatMap((key) => networks?.[key]?.aliases ?? []);
   const names = [name, ...(hostname ? [hostname] : []), ...aliases];
   const shadowing = names.filter((each) => {
-    const [, owner] = CONTAINER_NAME.exec(each.toLowerCase()) ?? [];
+    const lower = each.toLowerCase();
+    const [, owner] =
+      CONTAINER_NAME.exec(lower) ?? (hasSettings ? ANY_CONTAINER_NAME.exec(lower) : null) ?? [];
     return each.includes('.') || (owner !== undefined && owner !== project);
   });
   return [...shadowing, ...(container ? [container] : [])].map((each) => `${each} (service ${name})`);

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { modelRoutesSchema, ROUTES_KEY } from '../../app/definition/service-routes.ts';
 import { warningSchema } from '../../lib/warning-schema.ts';
 
 const text = z.string().nullish();
@@ -57,6 +58,7 @@ export const previewModelSchema = z.looseObject({
   networks: z.record(z.string(), resource).nullish(),
   volumes: z.record(z.string(), resource).nullish(),
   configs: z.record(z.string(), z.looseObject({ content: text })).nullish(),
+  [ROUTES_KEY]: modelRoutesSchema,
 });
 
 export type PreviewModel = z.output<typeof previewModelSchema>;

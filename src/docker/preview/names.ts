@@ -1,4 +1,5 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { writtenRoutesOf } from '../../app/definition/service-routes.ts';
 import type { PreviewModel } from './model.ts';
 
 export const isClusterNetwork = ({ networks }: PreviewModel, key: string): boolean =>
@@ -53,8 +54,8 @@ export function withoutLiveNames(model: PreviewModel): {
     return [name, service] as const;
   });
   const toServices = hostReplacer(names);
-  for (const [, { environment }] of stripped) {
-    if (!environment?.CADDYFILE) continue;
+  for (const [name, { environment }] of stripped) {
+    if (!environment?.CADDYFILE || writtenRoutesOf(model, name, 'CADDYFILE') === undefined) continue;
     environment.CADDYFILE = environment.CADDYFILE.replace(
       UPSTREAM_LINE,
       (_, directive: string, list: string) =>

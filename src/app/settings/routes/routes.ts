@@ -1,6 +1,145 @@
+import type { Problem } from '../../../lib/problem.ts';
+import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
 import type { SettingsContext } from '../context.ts';
+import { domainAddress } from '../domain.ts';
+import { declaredSettings } from '../extension.ts';
 import type { ProjectModel, SettingsStageResult } from '../model.ts';
+import { generateCaddyfile } from './caddyfile.ts';
+import { ensureResolvableName, replaceContainerNames } from './container-names.ts';
+import { nodeNeedsOf } from './needs.ts';
+import { joinClusterNetwork, leaveNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
+import { generateHaproxy, type ProxiedPort, routePorts } from './ports.ts';
+import { enableProfiles, startedServices } from './services.ts';
+import { type ResolvedSite, resolveSites, suggestDomains } from './sites.ts';
+import { dropForbiddenTenantKeys } from './tenant-keys.ts';
+import { ownRouteVariables, writtenUpstreamServices } from './written-routes.ts';
 
-export function withRoutes(model: ProjectModel, _context: SettingsContext): SettingsStageResult {
-  return { model, summary: {} };
+type Routes = Record<string, ServiceRoutes>;
+
+/**
+ * Applies an app's profiles, domains and ports, and removes the names that would keep two instances
+ * from sharing a node. The steps change one copy of the model in place.
+ */
+export function withRoutes(source: ProjectModel, context: SettingsContext): SettingsStageResult {
+  const { project, settings } = context;
+  const model = structuredClone(source);
+  const declared = declaredSettings(model['x-covey']);
+  const isTenant = context.owner !== undefined;
+  enableProfiles(model, settings.profiles.length > 0 ? settings.profiles : declared.profiles);
+  replaceBridgeMode(model, project);
+  // Scripts and other apps may depend on the names that an adopted app has had.
+  const aliases = settings.adopted ? new Map<string, string>() : replaceContainerNames(model, isTenant);
+  if (!settings.adopted) privatizeNetworks(model, project);
+  const written = describeWrittenRoutes(model, aliases, context);
+
+  const domains = [...settings.domains, ...declared.domains];
+  const suggestedDomains = suggestDomains(model);
+  const resolution = resolveSites(model, domains);
+  const reachable = makeSitesReachable(model, resolution.sites, context);
+  const { sites } = reachable;
+  // The Caddyfile depends on the published ports, which `routePorts` removes.
+  const routes = withCaddyfiles(written.routes, model, sites);
+  const ports = routePorts(model, {
+    sites,
+    hasDomain: domains.length > 0 || written.hasSite,
+    unpublished: [...settings.unpublished, ...declared.unpublished],
+    isTenant,
+  });
+
+  const named = ports.proxied.filter(({ service }) => !nameProblemOf(model, service, context));
+  const upstreams = [
+    ...written.upstreams,
+    ...sites.map(({ via }) => via),
+    ...named.map(({ service }) => service),
+  ];
+  for (const [name, service] of Object.entries(model.services))
+    if (upstreams.includes(name) && !service.network_mode) joinClusterNetwork(model, service);
+  const tenantWarnings = isTenant ? dropForbiddenTenantKeys(model) : [];
+
+  return {
+    model: { ...model, [ROUTES_KEY]: withHaproxies(routes, project, named) },
+    summary: {
+      services: startedServices(model).map(([name, { image, build }]) => ({
+        name,
+        image: image ?? '',
+        built: Boolean(build),
+      })),
+      sites: sites.map((site) => ({
+        url: `https://${domainAddress(site)}`,
+        service: site.service,
+        port: site.port,
+      })),
+      ports: ports.ports,
+      suggestedDomains,
+      needs: nodeNeedsOf(model),
+      questions: resolution.questions,
+      problems: [
+        ...new Set([
+          ...resolution.problems,
+          ...reachable.problems,
+          ...ports.problems,
+          ...ports.proxied.flatMap(({ service }) => nameProblemOf(model, service, context) ?? []),
+        ]),
+      ],
+      warnings: [...resolution.warnings, ...reachable.warnings, ...ports.warnings, ...tenantWarnings],
+    },
+  };
+}
+
+const nameProblemOf = (model: ProjectModel, name: string, context: SettingsContext): string | undefined =>
+  ensureResolvableName(name, model.services[name] ?? {}, context);
+
+/** Finds the hand-written routes, and the services that they need on the network of the proxies. */
+function describeWrittenRoutes(
+  model: ProjectModel,
+  aliases: ReadonlyMap<string, string>,
+  { settings }: SettingsContext,
+): { routes: Routes; upstreams: string[]; hasSite: boolean } {
+  const entries = Object.entries(model.services).flatMap(([name, service]): [string, ServiceRoutes][] => {
+    const ignored = settings.adopted ? [] : ownRouteVariables(model, service);
+    const alias = aliases.get(name);
+    if (ignored.length === 0 && alias === undefined) return [];
+    return [[name, { ...(ignored.length > 0 && { ignored }), ...(alias && { alias }) }]];
+  });
+  const routes = Object.fromEntries(entries);
+  const caddyfiles = startedServices(model).flatMap(([name]) => {
+    const caddyfile = writtenRoutesOf({ ...model, [ROUTES_KEY]: routes }, name, 'CADDYFILE');
+    return caddyfile === undefined ? [] : [{ name, caddyfile, aliases }];
+  });
+  const upstreams = caddyfiles.flatMap((each) => writtenUpstreamServices(model, each));
+  return { routes, upstreams, hasSite: caddyfiles.length > 0 };
+}
+
+/** Prepares the containers of the sites for Caddy, and omits the sites that it cannot reach. */
+function makeSitesReachable(
+  model: ProjectModel,
+  sites: readonly ResolvedSite[],
+  context: SettingsContext,
+): { sites: ResolvedSite[]; problems: string[]; warnings: Problem[] } {
+  const problems = new Map<string, string>();
+  const warnings: Problem[] = [];
+  for (const name of new Set(sites.map(({ via }) => via))) {
+    const { problem = nameProblemOf(model, name, context), warning } = leaveNetworkMode(
+      model,
+      name,
+      context.project,
+    );
+    if (problem !== undefined) problems.set(name, problem);
+    if (warning !== undefined) warnings.push(warning);
+  }
+  return { sites: sites.filter(({ via }) => !problems.has(via)), problems: [...problems.values()], warnings };
+}
+
+function withCaddyfiles(routes: Routes, model: ProjectModel, sites: readonly ResolvedSite[]): Routes {
+  const changed = { ...routes };
+  for (const [name, own] of Map.groupBy(sites, ({ via }) => via))
+    changed[name] = { ...routes[name], CADDYFILE: generateCaddyfile(model, own) };
+  return changed;
+}
+
+function withHaproxies(routes: Routes, project: string, ports: readonly ProxiedPort[]): Routes {
+  const changed = { ...routes };
+  for (const [name, own] of Map.groupBy(ports, ({ service }) => service))
+    changed[name] = { ...routes[name], HAPROXY: generateHaproxy(project, own) };
+  return changed;
 }

@@ -5,7 +5,9 @@ import {
   parseBackupSettings,
   volumesBackedUp,
 } from '../../../../src/app/definition/backup.ts';
-import { declaredBackup, parseTakeover } from '../../../../src/app/definition/takeover.ts';
+import { parseCoveyExtension } from '../../../../src/app/settings/extension.ts';
+
+const declaredBackup = (xCovey: unknown) => parseCoveyExtension(xCovey).extension.backup ?? undefined;
 
 const volumes = [
   { short: 'db', full: 'shop_db', replicated: true },
@@ -59,7 +61,7 @@ it.each<[string, object, string]>([
   ],
   ['an unknown key', { evry: '1d' }, 'Unrecognized key: "evry"'],
 ])('rejects %s', (_, backup, problem) => {
-  expect(parseTakeover({ backup }).problems).toEqual([expect.stringContaining(problem)]);
+  expect(parseCoveyExtension({ backup }).problems).toEqual([expect.stringContaining(problem)]);
 });
 
 it.each<[string, object, string]>([

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { nextRun, parseCronJobs } from '../../../../src/app/definition/cron.ts';
-import { declaredAutomation, parseTakeover } from '../../../../src/app/definition/takeover.ts';
+import { parseCoveyExtension } from '../../../../src/app/settings/extension.ts';
+
+const declaredAutomation = (xCovey: unknown) => ({ cron: parseCoveyExtension(xCovey).extension.cron ?? {} });
 
 const job = { schedule: '*/15 * * * *', command: 'php cron.php' };
 
@@ -65,7 +67,7 @@ it.each<[string, object, string]>([
   ],
   ['an empty command', { command: [] }, 'cron.mail.command: must be a shell command'],
 ])('rejects %s', (_, more, problem) => {
-  const { problems } = parseTakeover({ cron: { mail: { ...job, ...more } } });
+  const { problems } = parseCoveyExtension({ cron: { mail: { ...job, ...more } } });
   expect(problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });
 

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
-import { declaredFollow } from '../../../../src/app/definition/following.ts';
-import { declaredAutomation, parseTakeover } from '../../../../src/app/definition/takeover.ts';
+import { declaredFollow, parseFollowOptions } from '../../../../src/app/definition/following.ts';
+import { parseCoveyExtension } from '../../../../src/app/settings/extension.ts';
+
+function declaredAutomation(xCovey: unknown) {
+  const { follow, update } = parseCoveyExtension(xCovey).extension;
+  return { follow: parseFollowOptions(follow), update };
+}
 
 const hours = { not_between: '08:00-18:00', zone: 'Europe/Paris', report: '', trials: '' };
 
@@ -15,7 +20,7 @@ it.each([
   [false, null],
   [undefined, null],
 ])('parses x-covey.follow: %j', (follow, expected) => {
-  expect(parseTakeover({ follow }).problems).toEqual([]);
+  expect(parseCoveyExtension({ follow }).problems).toEqual([]);
   expect(declaredAutomation({ follow }).follow).toEqual(expected);
 });
 
@@ -29,7 +34,7 @@ it.each<[object, string]>([
   [{ update: {} }, 'update.schedule: must be a cron expression, such as "*/15 * * * *"'],
   [{ update: { schedule: 'daily' } }, 'update.schedule: "daily" is not a valid cron expression'],
 ])('rejects %j', (xCovey, problem) => {
-  expect(parseTakeover(xCovey).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
+  expect(parseCoveyExtension(xCovey).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });
 
 it('parses the update schedule, with UTC as the default time zone', () => {

@@ -4,10 +4,16 @@ import { failoverWarnings, majorityWarnings } from '../../../../src/app/definiti
 import {
   failoverLimits,
   MIN_FAILOVER_DELAY_MS,
-  parseTakeover,
+  takeoverOf,
 } from '../../../../src/app/definition/takeover.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
+import { parseCoveyExtension } from '../../../../src/app/settings/extension.ts';
 import { aWarning } from '../../../support/warnings.ts';
+
+function parseTakeover(xCovey: unknown) {
+  const { extension, problems } = parseCoveyExtension(xCovey);
+  return { takeover: extension.takeover ? takeoverOf(extension.takeover) : null, problems };
+}
 
 describe('x-covey', () => {
   it.each<[string, unknown, object | null]>([

@@ -1,0 +1,52 @@
+import { z } from 'zod';
+
+/** The key under which `applySettings` stores the routes of an app's services in its model. */
+export const ROUTES_KEY = 'x-covey-routes';
+
+/** The environment variables in which a compose file can define routes. */
+export const ROUTE_VARIABLES = ['CADDYFILE', 'HAPROXY'] as const;
+export type RouteVariable = (typeof ROUTE_VARIABLES)[number];
+
+const serviceRoutesSchema = z.object({
+  /** The generated routes, in the syntax of the variables. Containers never receive them. */
+  CADDYFILE: z.string().optional(),
+  HAPROXY: z.string().optional(),
+  /** The variables of the service that are meant for the program in it, and not for covey. */
+  ignored: z.array(z.enum(ROUTE_VARIABLES)).optional(),
+  /** The `container_name` that became an alias. A hand-written CADDYFILE may refer to it. */
+  alias: z.string().optional(),
+});
+export type ServiceRoutes = z.output<typeof serviceRoutesSchema>;
+
+/** By service. Compose prints null for an empty mapping. */
+export const modelRoutesSchema = z.record(z.string(), serviceRoutesSchema).nullish();
+
+/** The parts of a compose model that define routes. */
+interface RoutedModel {
+  services: Readonly<
+    Record<string, { environment?: Readonly<Record<string, string | null>> | null | undefined }>
+  >;
+  [ROUTES_KEY]?: z.output<typeof modelRoutesSchema>;
+}
+
+/** Returns the value of a service's variable, or undefined if it is empty or not meant for covey. */
+export function writtenRoutesOf(
+  model: RoutedModel,
+  service: string,
+  variable: RouteVariable,
+): string | undefined {
+  const text = model.services[service]?.environment?.[variable];
+  return text?.trim() && !model[ROUTES_KEY]?.[service]?.ignored?.includes(variable) ? text : undefined;
+}
+
+/** Returns a service's routes of one kind: first the hand-written ones, then the generated ones. */
+export function routesOf(model: RoutedModel, service: string, variable: RouteVariable): string[] {
+  const texts = [writtenRoutesOf(model, service, variable), model[ROUTES_KEY]?.[service]?.[variable]];
+  return texts.filter((text) => text !== undefined);
+}
+
+/** Maps each `container_name` that became an alias to its service. */
+export function servicesByAlias(model: RoutedModel): Map<string, string> {
+  const routes = Object.entries(model[ROUTES_KEY] ?? {});
+  return new Map(routes.flatMap(([service, { alias }]) => (alias === undefined ? [] : [[alias, service]])));
+}

@@ -1,0 +1,73 @@
+import { z } from 'zod';
+import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import { isDockerSocket } from '../../definition/advice.ts';
+import type { ProjectModel, ProjectService } from '../model.ts';
+import { startedServices } from './services.ts';
+
+const resourcesSchema = z
+  .record(
+    z.string(),
+    z
+      .looseObject({
+        name: z.string().nullish(),
+        external: z.boolean().nullish(),
+        driver: z.string().nullish(),
+      })
+      .nullable(),
+  )
+  .catch({});
+
+const sourcesSchema = z
+  .array(z.union([z.string(), z.looseObject({ source: z.string() }).transform(({ source }) => source)]))
+  .catch([]);
+
+const gpuRequestSchema = z.object({
+  resources: z.object({ reservations: z.object({ devices: z.array(z.unknown()).min(1) }) }),
+});
+
+/** Returns everything that a node must provide for the started services, such as `a GPU`. */
+export function nodeNeedsOf(model: ProjectModel): string[] {
+  const needs = startedServices(model).flatMap(([, service]) => [
+    ...resourceNeeds(model, service),
+    ...hardwareNeeds(service),
+    ...containerNeeds(service),
+  ]);
+  return [...new Set(needs)];
+}
+
+function resourceNeeds(model: ProjectModel, { networks, volumes, secrets }: ProjectService): string[] {
+  const mounts = volumes ?? [];
+  const used = {
+    network: Object.keys(networks ?? {}),
+    volume: mounts.flatMap(({ type, source }) => (type === 'volume' && source ? [source] : [])),
+    secret: sourcesSchema.parse(secrets),
+  };
+  const external = Object.entries(used).flatMap(([kind, keys]) => {
+    const declared = resourcesSchema.parse(model[`${kind}s`]);
+    return keys.flatMap((key) => {
+      const { name, external: isExternal, driver } = declared[key] ?? {};
+      if (isExternal) return name === CLUSTER_NETWORK ? [] : [`the ${kind} ${name ?? key}`];
+      const isSpecial = kind === 'network' && driver && driver !== 'bridge';
+      return isSpecial ? [`support for the ${driver} network ${key}`] : [];
+    });
+  });
+  return [...external, ...(mounts.some(({ source }) => isDockerSocket(source)) ? ['the Docker socket'] : [])];
+}
+
+function hardwareNeeds({ devices, gpus, deploy, runtime, platform }: ProjectService): string[] {
+  return [
+    ...sourcesSchema.parse(devices).map((device) => `the device ${device.split(':')[0]}`),
+    ...(gpus || gpuRequestSchema.safeParse(deploy).success ? ['a GPU'] : []),
+    ...(runtime && runtime !== 'runc' ? [`the Docker runtime ${runtime}`] : []),
+    ...(platform ? [`the platform ${platform}`] : []),
+  ];
+}
+
+function containerNeeds(service: ProjectService): string[] {
+  const references = [service.network_mode, service.pid, service.ipc, ...(service.volumes_from ?? [])];
+  const names = [
+    ...references.flatMap((reference) => /^container:([^:]+)/.exec(String(reference))?.[1] ?? []),
+    ...(service.external_links ?? []).map((link) => link.split(':')[0]),
+  ];
+  return names.map((name) => `the container ${name}`);
+}

@@ -1,0 +1,105 @@
+import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel, ProjectService } from '../model.ts';
+import { joinedText, startedServices } from './services.ts';
+
+/** The usual names of the network that a host's reverse proxy shares with its apps. */
+const PROXY_NETWORK =
+  /^(traefik|caddy|nginx|npm|swag|dokploy|coolify|proxy|reverse[-_]?proxy|nginx[-_]?proxy([-_]?manager)?|web(proxy)?|ingress)([-_]?(default|net|network|proxy|public|tier|web))?$/i;
+
+const isClusterNetwork = ({ networks }: ProjectModel, key: string): boolean =>
+  (networks?.[key]?.name ?? key) === CLUSTER_NETWORK;
+
+export const isOnClusterNetwork = (model: ProjectModel, { networks }: ProjectService): boolean =>
+  Object.keys(networks ?? {}).some((key) => isClusterNetwork(model, key));
+
+/** Moves a service to the app's default network. */
+function joinDefaultNetwork(model: ProjectModel, service: ProjectService, project: string): void {
+  delete service.network_mode;
+  service.networks = { default: null };
+  model.networks = { default: { name: `${project}_default` }, ...model.networks };
+}
+
+/** Replaces Docker's default bridge, whose containers cannot join another network in compose. */
+export function replaceBridgeMode(model: ProjectModel, project: string): void {
+  for (const service of Object.values(model.services)) {
+    const { network_mode: mode, networks } = service;
+    const isImplicit = (mode === undefined || mode === null) && !networks;
+    if (mode === 'bridge' || mode === 'default' || isImplicit) joinDefaultNetwork(model, service, project);
+  }
+}
+
+/**
+ * Gives the app's networks names that no other instance has. The external network of another
+ * reverse proxy becomes one of them, unless a service links to a container outside the app.
+ */
+export function privatizeNetworks(model: ProjectModel, project: string): void {
+  const hasExternalLinks = Object.values(model.services).some(({ external_links: links }) => links?.length);
+  const networks = model.networks ?? {};
+  for (const [key, network] of Object.entries(networks)) {
+    const declaredName = network?.name ?? key;
+    const name = `${project}_${key}`;
+    if (declaredName === name) continue;
+    if (network?.name === CLUSTER_NETWORK) networks[key] = { name: CLUSTER_NETWORK, external: true };
+    else if (!network?.external) networks[key] = { ...network, name };
+    else if (PROXY_NETWORK.test(declaredName) && !hasExternalLinks) networks[key] = { name };
+    if (networks[key]?.name !== name) continue;
+    for (const service of Object.values(model.services)) renameProxyNetwork(service, declaredName, name);
+  }
+}
+
+/** Updates the settings in which a bundled Traefik or Caddy has the Docker name of a network. */
+function renameProxyNetwork(
+  { labels, environment, command }: ProjectService,
+  from: string,
+  to: string,
+): void {
+  for (const key of ['traefik.docker.network', 'caddy_ingress_network'])
+    if (labels?.[key] === from) labels[key] = to;
+  for (const key of ['TRAEFIK_PROVIDERS_DOCKER_NETWORK', 'CADDY_INGRESS_NETWORKS'])
+    if (environment?.[key] === from) environment[key] = to;
+  if (!Array.isArray(command)) return;
+  const index = command.indexOf(`--providers.docker.network=${from}`);
+  if (index >= 0) command[index] = `--providers.docker.network=${to}`;
+}
+
+/** Connects a service to the network of the proxies, in addition to its own networks. */
+export function joinClusterNetwork(model: ProjectModel, service: ProjectService): void {
+  if (isOnClusterNetwork(model, service)) return;
+  const declared = Object.keys(model.networks ?? {});
+  const key =
+    declared.find((each) => isClusterNetwork(model, each)) ??
+    (declared.includes(CLUSTER_NETWORK) ? `covey_${CLUSTER_NETWORK}` : CLUSTER_NETWORK);
+  model.networks = { ...model.networks, [key]: { name: CLUSTER_NETWORK, external: true } };
+  service.networks = { ...service.networks, [key]: null };
+  delete service.network_mode;
+}
+
+/**
+ * Prepares a service with a `network_mode` to receive requests from Caddy, which reaches only
+ * containers on its own network. Returns a problem if the service cannot leave that mode.
+ */
+export function leaveNetworkMode(
+  model: ProjectModel,
+  name: string,
+  project: string,
+): { problem?: string; warning?: Problem } {
+  const service = model.services[name];
+  if (!service?.network_mode) return {};
+  const hostServices = startedServices(model).filter(([, each]) => each.network_mode === 'host');
+  const usesLoopback = /\blocalhost\b|\b127\.0\.0\.1\b/.test(
+    joinedText([service.environment, service.command]),
+  );
+  if (service.network_mode !== 'host' || hostServices.length > 1 || usesLoopback)
+    return {
+      problem: `A domain cannot lead to service ${name}, because it has \`network_mode: ${service.network_mode}\`. Remove that key, and let the service reach the others by their service names.`,
+    };
+  joinDefaultNetwork(model, service, project);
+  const warning = createWarning('host-network', {
+    subject: name,
+    message: `Service ${name} runs without \`network_mode: host\`, because a domain leads to it. It cannot discover devices on the node's network, and only its \`ports\` are open.`,
+    fix: "If it needs the node's network, remove the domain.",
+  });
+  return { warning };
+}
