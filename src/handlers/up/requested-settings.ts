@@ -16,7 +16,9 @@ export function requestedRelease(
 ): { settings: AppSettings; commit: string } {
   if (request.adopt) assertAdoptable(request.app, existing);
   else assertChangeable(request, existing);
-  const { data_only: _, ...changed } = changeSettings(existing?.record.settings ?? undefined, request);
+  // The deploy adds the data paths that remain of an adoption that was rolled back.
+  const current = request.adopt ? undefined : existing?.record.settings;
+  const changed = changeSettings(current ?? undefined, request);
   const settings = request.adopt ? { ...changed, adopted: true } : changed;
   const { source } = settings;
   if (!request.source || !source) return { settings, commit: existing?.record.commit ?? '' };

@@ -8,6 +8,7 @@ import { generateCaddyfile } from './caddyfile.ts';
 import { ensureResolvableName, replaceContainerNames } from './container-names.ts';
 import { nodeNeedsOf } from './needs.ts';
 import { joinClusterNetwork, leaveNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
+import { servedDomains } from './optional-domains.ts';
 import { generateHaproxy, type ProxiedPort, routePorts } from './ports.ts';
 import { enableProfiles, startedServices } from './services.ts';
 import { type ResolvedSite, resolveSites, suggestDomains } from './sites.ts';
@@ -32,7 +33,8 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
   if (!settings.adopted) privatizeNetworks(model, project);
   const written = describeWrittenRoutes(model, aliases, context);
 
-  const domains = [...settings.domains, ...declared.domains];
+  const served = servedDomains(model, settings.domains, declared.domains.length > 0 || written.hasSite);
+  const domains = [...served.domains, ...declared.domains];
   const suggestedDomains = suggestDomains(model);
   const resolution = resolveSites(model, domains);
   const reachable = makeSitesReachable(model, resolution.sites, context);
@@ -81,7 +83,13 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
           ...ports.proxied.flatMap(({ service }) => nameProblemOf(model, service, context) ?? []),
         ]),
       ],
-      warnings: [...resolution.warnings, ...reachable.warnings, ...ports.warnings, ...tenantWarnings],
+      warnings: [
+        ...served.warnings,
+        ...resolution.warnings,
+        ...reachable.warnings,
+        ...ports.warnings,
+        ...tenantWarnings,
+      ],
     },
   };
 }

@@ -58,7 +58,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         volumes: [],
         images: {},
         running: true,
-        containers: [],
+        containers: [{ id: 'c', service: 'web', name: 'web', image: 'web' }],
         holds: false,
         creates: false,
         replicas: {},

@@ -1,0 +1,35 @@
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel } from '../model.ts';
+import type { DomainSetting } from '../settings.ts';
+import { guessUpstream } from './candidates.ts';
+import { networkOwnerOf } from './services.ts';
+
+/**
+ * Returns the stored domains that the app serves. Nobody has requested an optional domain, which
+ * comes from the cluster's base domain. It is therefore omitted if the compose file has sites of its
+ * own, or if serving it would need an answer or a change to a service's network mode.
+ */
+export function servedDomains(
+  model: ProjectModel,
+  stored: readonly DomainSetting[],
+  hasOwnSite: boolean,
+): { domains: DomainSetting[]; warnings: Problem[] } {
+  const requested = stored.filter(({ optional }) => !optional);
+  const host = stored.find(({ optional }) => optional)?.host;
+  if (host === undefined || hasOwnSite) return { domains: requested, warnings: [] };
+  const { candidates, isCertain } = guessUpstream(model, host);
+  const [best] = candidates;
+  if (best === undefined) return { domains: requested, warnings: [] };
+  const hasNetworkMode = Boolean(model.services[networkOwnerOf(model, best.service)]?.network_mode);
+  if (isCertain && !hasNetworkMode) return { domains: [...stored], warnings: [] };
+  const reason = isCertain
+    ? `service ${best.service} sets \`network_mode\``
+    : 'it could lead to several services or ports';
+  const warning = createWarning('setting-unused', {
+    subject: host,
+    message: `The default domain ${host} is not served, because ${reason}.`,
+    fix: `To serve it, choose its port, for example with \`--domain ${host}=${best.service}:${best.port}\`.`,
+  });
+  return { domains: requested, warnings: requested.length > 0 ? [] : [warning] };
+}
