@@ -58,7 +58,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         volumes: [],
         images: {},
         running: true,
-        containers: [{ id: 'c', service: 'web', name: 'web', image: 'web' }],
+        containers: [{ id: 'c', service: 'web', name: 'web', image: 'web', spare: false, lasting: true }],
         holds: false,
         creates: false,
         replicas: {},
