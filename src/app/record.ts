@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { releasePrefixOf } from '../lib/release-names.ts';
+import { releaseDirectoryName } from '../lib/release-names.ts';
 import { backupSchema } from './definition/backup.ts';
 import { balancedSchema } from './definition/balanced.ts';
 import { cronSchema, updateSchema } from './definition/cron.ts';
@@ -152,8 +152,8 @@ export function deployDirectory(
   name: string,
   record: Pick<AppRecord, 'deploy_id' | 'deploy_date'>,
 ): string {
-  const prefix = `${root}/${releasePrefixOf(name)}`;
-  return record.deploy_id ? `${prefix}-${record.deploy_id}` : `${prefix}@${record.deploy_date}`;
+  const { deploy_id: id, deploy_date: date } = record;
+  return id ? `${root}/${releaseDirectoryName(name, id)}` : `${root}/${name}@${date}`;
 }
 
 /**

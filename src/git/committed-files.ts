@@ -1,6 +1,7 @@
 import { lstat, mkdir, mkdtemp, realpath, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { isUploadCommit } from '../app/settings/upload-commit.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { hasCode, ignoreMissing, readIfExists } from '../lib/files.ts';
@@ -202,8 +203,11 @@ async function withCommit<T>(
     await mkdir(path.dirname(attributes), { recursive: true });
     await writeFile(attributes, RAW_ATTRIBUTES);
     await compare();
-    await rm(attributes);
-    await compare();
+    // The files of an upload were checked out without any conversion.
+    if (!isUploadCommit((await git(['cat-file', 'commit', commit])).stdout)) {
+      await rm(attributes);
+      await compare();
+    }
     return await use(git, commit);
   } finally {
     await rm(scratch, { recursive: true });

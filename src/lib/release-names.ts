@@ -1,24 +1,21 @@
 /**
- * A release directory is named after its app, followed by `-ID` or `@DATE`. An ID may contain `-`,
- * so `shop-staging-1` could be a release of `shop`. Names that `covey up` accepts therefore have `_`
- * in place of `-`. Every other name contains a dot, which no ID does.
+ * A release directory is named `APP-ID`. An ID may contain hyphens, so `shop-staging-1` could be a
+ * release of `shop`. A name that a user chose is therefore followed by `@` if it has a hyphen. A
+ * name that covey derived from a repository is never ambiguous: it has a dot, which no ID does.
  */
-const CHOSEN_NAME = /^[a-z0-9-]+$/;
+const separatorAfter = (app: string): string => (/^[a-z0-9]+-[a-z0-9-]+$/.test(app) ? '@' : '-');
 
-/** Returns the start of the names of an app's release directories. */
-export const releasePrefixOf = (app: string): string =>
-  CHOSEN_NAME.test(app) ? app.replaceAll('-', '_') : app;
+export const releaseDirectoryName = (app: string, id: string): string => `${app}${separatorAfter(app)}${id}`;
 
-/** Whether a directory name is that of a release of the app. */
+/** Whether a directory is a release of the app. `APP@DATE` is the original implementation's name. */
 export function isReleaseOf(app: string, directory: string): boolean {
-  const prefix = releasePrefixOf(app);
-  return (
-    directory.startsWith(prefix) && /^(-[A-Za-z0-9_-]+|@[0-9T:.-]+)$/.test(directory.slice(prefix.length))
-  );
+  if (!directory.startsWith(app)) return false;
+  const suffix = directory.slice(app.length);
+  return /^@[0-9T:.-]+$/.test(suffix) || (suffix.startsWith(separatorAfter(app)) && /^.[\w-]+$/.test(suffix));
 }
 
 /** Returns the app of a release directory's name, or undefined if it is not such a name. */
 export function appOfReleaseName(directory: string): string | undefined {
-  const derived = /^.+\.[0-9a-f]{5}(?=[-@])/.exec(directory)?.[0];
-  return derived ?? /^[a-z0-9_]+(?=[-@])/.exec(directory)?.[0].replaceAll('_', '-');
+  const patterns = [/^.+\.[0-9a-f]{5}(?=[-@])/, /^[a-z0-9-]+(?=@)/, /^[a-z0-9]+(?=-)/];
+  return patterns.map((pattern) => pattern.exec(directory)?.[0]).find((app) => app !== undefined);
 }

@@ -2,6 +2,7 @@ import { chmod, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
+import { namedAppSource } from '../../app/identity.ts';
 import { releaseSettingsSchema } from '../../app/settings/settings.ts';
 import { markAsPreview } from '../../docker/compose/preview.ts';
 import { isPinnedRelease, unpinRelease } from '../../docker/compose/release-files.ts';
@@ -73,7 +74,7 @@ export const fetchStep = defineNodeStep({
   schema,
   beforePlan: true,
   run: async (deps: FetchDeps, action, options): Promise<FetchResult> => {
-    const fetched = await fetchRelease(deps, action, options);
+    const fetched = await fetchRelease(deps, withUploadAddress(action), options);
     if (action.hosts) await markAsPreview(action.folder, action.hosts);
     if (action.settings) await writeReleaseSettings(action.folder, action.settings);
     return {
@@ -94,6 +95,12 @@ export const fetchStep = defineNodeStep({
     ];
   },
 });
+
+/** An adopted app keeps the repository in its record, but its uploads have their own address. */
+function withUploadAddress(action: FetchAction): FetchAction {
+  const { settings: release } = action;
+  return release?.settings.source?.kind === 'upload' ? { ...action, ...namedAppSource(release.app) } : action;
+}
 
 async function fetchRelease(
   deps: FetchDeps,

@@ -10,7 +10,7 @@ import { parsePushed } from '../../../../src/app/pushed.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import { type ClusterView, readApps } from '../../../../src/cluster/view.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
-import { createGit } from '../../../../src/git/git.ts';
+import { createGit, type Git } from '../../../../src/git/git.ts';
 import { createPushedRepositories } from '../../../../src/git/pushed-repositories.ts';
 import { pushedHandler, pushHandler } from '../../../../src/handlers/push/push.ts';
 import { createPushedCommits } from '../../../../src/handlers/push/pushed-commits.ts';
@@ -18,6 +18,7 @@ import { runCommand } from '../../../../src/lib/command.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { runScheduler } from '../../../../src/peer/scheduler.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
+import { connectToPeer } from '../../../../src/rpc/connection.ts';
 import type { RpcHandlers } from '../../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { kv, useConsul } from '../../../support/consul-fixture.ts';
@@ -55,7 +56,7 @@ export function usePushing(): void {
   useConsul();
   beforeAll(async () => {
     certificates = await createCertificates();
-    await certificates.of('alice', 'operator');
+    keys.set('alice', await certificates.of('alice', 'operator'));
     for (const name of NODES) keys.set(name, await certificates.of(name, 'peer', [addresses[name] ?? '']));
   });
   beforeEach(async () => {
@@ -86,6 +87,9 @@ export async function commit(text: string, name = 'file'): Promise<string> {
 }
 
 interface PushNode {
+  /** The directory of the node's releases, and its git client. */
+  root: string;
+  git: Git;
   /** Checks out the pushed branch into a new directory, as a deploy on this node would. */
   checkout(): Promise<{ commit: string; dir: string }>;
   stop(): Promise<void>;
@@ -158,6 +162,8 @@ export async function startPushCluster() {
     cleanup.add(stop);
     const pushedGit = pushed.wrapGit(createGit());
     nodes.set(name, {
+      root,
+      git: pushedGit,
       stop,
       checkout: async () => {
         checkouts += 1;
@@ -176,6 +182,16 @@ export async function startPushCluster() {
       const record = { repo_url: 'covey:shop', branch: 'master', master, slave };
       await kv.put(`app/${app}`, formatRecord(recordSchema.parse(record)));
       await refreshView();
+    },
+    /** Writes the record of any app. */
+    writeRecord: async (name: string, record: object) => {
+      await kv.put(`app/${name}`, formatRecord(recordSchema.parse(record)));
+      await refreshView();
+    },
+    connect: (node: NodeName) => {
+      const connection = connectToPeer({ host: addresses[node] ?? '', port }, { tls: keys.get('alice') });
+      cleanup.add(() => connection.close());
+      return connection;
     },
     kept: async () => {
       const entry = await kv.get(`${PUSHED_PREFIX}${app}`);

@@ -75,3 +75,10 @@ it('the shortest name of an app always resolves to that app alone', () => {
     }),
   );
 });
+
+it('prefers the exact name of an app to the short names and prefixes of other apps', () => {
+  const apps = [{ name: 'shop' }, { name: 'shop-staging' }, { name: 'shop_master.ddb14' }];
+  expect(matchName('shop', apps)).toEqual(['shop']);
+  expect(shortestNames(apps).get('shop_master.ddb14')).toBe('shop_master');
+  expect(matchPrefix('shop', [{ name: 'shop-staging' }], 'word')).toEqual([]);
+});
