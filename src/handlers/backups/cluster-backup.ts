@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseToken, parseUser } from '../../access/people.ts';
 import { type Follow, formatFollow, parseFollow } from '../../app/follow.ts';
@@ -5,6 +6,7 @@ import { formatHours } from '../../app/hours.ts';
 import {
   APP_PREFIX,
   BACKUP_STORE_KEY,
+  BASE_DOMAIN_KEY,
   FOLLOW_PREFIX,
   FORMER_OWNER_PREFIX,
   LOGIN_PREFIX,
@@ -122,6 +124,7 @@ const RESTORED_KEY_KINDS: readonly (readonly [
   ['maintenance', MAINTENANCE_PREFIX],
   ['name', FORMER_OWNER_PREFIX, (_, value) => value || 'the operators'],
   ['swarm', SWARM_PREFIX],
+  ['setting', BASE_DOMAIN_KEY, (_, value) => value],
 ];
 
 const describeUser = ({ role, blocked, removed }: ReturnType<typeof parseUser>): string =>
@@ -140,7 +143,8 @@ async function keyParts(
     const existing = await kv.list(prefix, { signal, consistent: true });
     for (const entry of data.entries.filter(({ key }) => key.startsWith(prefix))) {
       const { key } = entry;
-      const name = key.slice(prefix.length);
+      // A single key is named after its last part.
+      const name = key.slice(prefix.length) || posix.basename(key);
       const current = existing.find((each) => each.key === key);
       if (current && isSame(current.value, entry.value)) continue;
       if (kind === 'token' && isTokenExpired(name, entry.value)) continue;

@@ -50,7 +50,7 @@ const CACHED_VERSIONS = 3;
 /** The value files of earlier starts that stay, because their containers may still restart. */
 const RETAINED_VALUE_FILES = 64;
 
-type WriteSecret = (file: SecretFile, value: Buffer) => Promise<void>;
+export type WriteSecret = (file: Omit<SecretFile, 'optional'>, value: Buffer) => Promise<void>;
 
 export interface NodeSecretFiles extends SecretFiles {
   variables: VariableStore;

@@ -1,4 +1,4 @@
-import { findIdentity } from '../../app/identity.ts';
+import { findIdentity, namedAppSource } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import {
@@ -152,6 +152,18 @@ const servicesUsing = (record: AppRecord | undefined, name: string): string[] =>
 const FULL_APP_NAME = /^[A-Za-z0-9._+-]+\.[0-9a-f]{5}$/;
 
 /**
+ * A bare name does not create a holder: it may be a typing error, or the short name of another app.
+ * The address of an app that `covey up` will create is unambiguous.
+ */
+function unknownAppError(app: string): CoveyError {
+  const error = appNotFoundError(app);
+  if (!/^[a-z0-9][a-z0-9-]{0,39}$/.test(app)) return error;
+  const { repo, branch } = namedAppSource(app);
+  const beforeUp = `Before the app's first \`covey up\`, write \`${repo} --branch ${branch}\` in place of its name.`;
+  return new CoveyError(error.code, error.message, { hint: `${error.hint} ${beforeUp}` });
+}
+
+/**
  * Returns the requested app and its owner. An app that is not deployed yet has no record, and is
  * assumed to belong to the caller. Errors: `not-found`, `invalid`, `conflict`.
  */
@@ -172,6 +184,6 @@ async function resolveApp(
   const holder = { app, owner: record ? record.owner : caller.tenant?.name };
   if (record || repo !== '' || FULL_APP_NAME.test(app)) return { ...holder, record };
   // A destroyed app may still have secrets.
-  if (!/^[^/]+$/.test(app) || (await vault.list(holder, signal)).size === 0) throw appNotFoundError(app);
+  if (!/^[^/]+$/.test(app) || (await vault.list(holder, signal)).size === 0) throw unknownAppError(app);
   return { ...holder, record };
 }

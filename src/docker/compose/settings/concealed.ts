@@ -1,6 +1,5 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { z } from 'zod';
-import { SUMMARY_KEY } from '../../../app/settings/summary.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { mapModelStrings, unescapeText } from '../model.ts';
@@ -69,8 +68,7 @@ export function concealValues(
 ): object {
   const values = new Set(set?.variables.map(({ value }) => value));
   const strings: string[] = [];
-  const { [SUMMARY_KEY]: _, ...withoutSummary } = Object(model);
-  const concealed = mapModelStrings(withoutSummary, (text, keys) => {
+  const concealed = mapModelStrings(model, (text, keys) => {
     const plain = unescapeText(text);
     const isPublic = set === undefined || text === '' || (literals.has(plain) && !values.has(plain));
     return isPublic || isStructure(keys) ? text : placeholderOf(strings.push(text) - 1);

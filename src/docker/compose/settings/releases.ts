@@ -142,7 +142,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     if (await isPinned()) return revealValues(await readPinnedModel(dir), set);
     const { active, fileContext } = await loadSource(set);
     const { model, files } = withValueFiles(active, fileContext);
-    return { model: withoutSummary(model), files, declared: active };
+    return { model, files, declared: active };
   }
 
   const declared: ReleaseWithSettings['declared'] = async ({ allProfiles = false } = {}) => {
@@ -172,7 +172,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
       const set = await readVariables();
       const { opened, fileContext, active, all } = await loadSource(set);
       const mounted = withValueFiles(await all(), fileContext);
-      const model = withoutSummary(await pinModel(mounted.model));
+      const model = await pinModel(mounted.model);
       const concealed = concealValues(
         { model, files: mounted.files, declared: active },
         set,
@@ -199,7 +199,13 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     async whileStarting<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T> {
       const start = async (set: VariableSet | undefined, write: WriteValueFiles): Promise<T> => {
         const { model, files } = await reveal(set);
-        const modelFile = { path: modelPath, content: serializeModel(model), uid: 0, gid: 0, mode: 0o600 };
+        const modelFile = {
+          path: modelPath,
+          content: serializeModel(withoutSummary(model)),
+          uid: 0,
+          gid: 0,
+          mode: 0o600,
+        };
         const all = set === undefined ? files : [...files, modelFile];
         if (all.length > 0) await write(all);
         return work(runnable(model, set));

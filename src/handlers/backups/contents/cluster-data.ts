@@ -5,6 +5,7 @@ import { z } from 'zod';
 import {
   APP_PREFIX,
   BACKUP_STORE_KEY,
+  BASE_DOMAIN_KEY,
   FOLLOW_PREFIX,
   FORMER_OWNER_PREFIX,
   LOGIN_PREFIX,
@@ -34,7 +35,7 @@ import { withMemoryDirectory } from './in-memory.ts';
  */
 const BACKED_UP_PREFIXES = [
   ...[APP_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX, FOLLOW_PREFIX],
-  ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, FORMER_OWNER_PREFIX, BACKUP_STORE_KEY],
+  ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, FORMER_OWNER_PREFIX, BACKUP_STORE_KEY, BASE_DOMAIN_KEY],
 ];
 
 /** The file `cluster.json` in a backup of Consul's data. */

@@ -19,6 +19,7 @@ import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
+import { isVariableVersion, secretNameOfVersion } from '../../secrets/variable-versions.ts';
 import type { Vault } from '../../secrets/vault/vault.ts';
 import { type AppBackup, appBackupsOf, type BackupClockCheck, backupSnapshotNames } from '../backup.ts';
 import type { Repository, Restic, ResticOptions } from '../restic/restic.ts';
@@ -85,7 +86,7 @@ export type LoadedBackup = z.output<typeof loadedBackupSchema>;
  *     app.json             the app's record, and the images that it runs
  *     volumes/FULL_NAME/   each replicated volume
  *     release/APP-ID/      the release directory, with the commit
- *     secrets/NAME         the value of each secret
+ *     secrets/NAME         the value of each secret, and the version of the release's variables
  *     certificates.json    the certificates of the app's sites, with their keys
  *
  * Images that no registry has are stored separately: see `BackupImages`.
@@ -182,15 +183,27 @@ export function createBackupContents(deps: {
     }
   }
 
+  /** Returns a warning if the release's variables are missing. Its data is backed up anyway. */
   async function writeSecrets(directory: string, app: string, record: AppRecord, signal: AbortSignal) {
     const holder = { app, owner: record.owner };
     await mkdir(join(directory, 'secrets'));
-    for (const name of (await vault.list(holder, signal)).keys()) {
+    const version = record.settings?.variables?.version;
+    const variables = version === undefined ? undefined : secretNameOfVersion(version);
+    const names = [...(await vault.list(holder, signal)).keys()];
+    for (const name of names.filter((each) => each === variables || !isVariableVersion(each))) {
       const stored = await vault.find({ ...holder, name }, signal);
       if (stored === undefined) continue; // removed concurrently
       const value = await vault.open({ ...holder, name }, stored, signal);
       await writeFile(join(directory, 'secrets', name), value, { mode: 0o600 });
     }
+    if (variables === undefined || names.includes(variables)) return [];
+    const message = `The variables of ${app} are missing in Consul, so the backup does not contain them.`;
+    return [
+      createWarning('secrets-unreadable', {
+        message,
+        fix: 'Restore them with `covey restore --consul --from-backup`.',
+      }),
+    ];
   }
 
   async function ownBackups(
@@ -236,7 +249,7 @@ export function createBackupContents(deps: {
           await writeFile(join(directory, 'certificates.json'), JSON.stringify(certificateList), {
             mode: 0o600,
           });
-          await writeSecrets(directory, app, record, signal);
+          const secretWarnings = await writeSecrets(directory, app, record, signal);
           await symlink(volumes, join(directory, 'volumes'));
           await symlink(deployRoot, join(directory, 'release'));
           const hasRelease = await pathExists(release);
@@ -254,9 +267,14 @@ export function createBackupContents(deps: {
           const input = { folder: directory, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
           report(100, `${(sent / MEGABYTE).toFixed(1)} MB of new data`);
-          const message = `${node} does not have the files of the release, so a restore fetches them from git.`;
+          const consequence =
+            record.settings?.source?.kind === 'upload'
+              ? 'this backup can restore only the data. Upload the directory again with `covey up`'
+              : 'a restore fetches them from git';
+          const message = `${node} does not have the files of the release, so ${consequence}.`;
           const warnings = [
             ...(hasRelease ? [] : [createWarning('backup-lacks-release', { node, message })]),
+            ...secretWarnings,
             ...savedImages.warnings,
             ...(await retention.afterBackup(app, signal)),
           ];

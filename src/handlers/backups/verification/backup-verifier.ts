@@ -27,6 +27,7 @@ import type { VolumeStore } from '../../../volumes/store.ts';
 import type { NodeSecretFiles } from '../../secrets/secret-files.ts';
 import type { Repository, Restic } from '../restic/restic.ts';
 import type { BackupStore } from '../store/store.ts';
+import { revealBackedUpValues, writeCopyWithValues } from './copy-values.ts';
 import {
   countFiles,
   type FileTotals,
@@ -125,11 +126,13 @@ export function createBackupVerifier(deps: {
   ): Promise<{ folder: string; warnings: Problem[] }> {
     const originalDir = deployDirectory(deployRoot, app, record);
     const releaseDir = join(workDir, 'release', basename(originalDir));
-    const model = await readPinnedModel(releaseDir);
-    if (model === undefined)
+    const pinned = await readPinnedModel(releaseDir);
+    if (pinned === undefined)
       throw new CoveyError('failed', `The backup of ${app} does not contain a release that can be started.`, {
         hint: `Deploy the app again, then run \`covey backup ${app}\`.`,
       });
+    const revealed = record.settings ? await revealBackedUpValues(app, record, pinned, backupDir) : undefined;
+    const model = revealed?.model ?? pinned;
     const emptyFile = join(workDir, 'nothing');
     await writeFile(emptyFile, '');
     const paths = referencedHostPaths(model).map((path) =>
@@ -156,7 +159,9 @@ export function createBackupVerifier(deps: {
           hint: `Run \`covey secret set ${app} ${file.name}\`, then \`covey backup ${app}\`.`,
         });
     }
-    await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
+    const directories = { release: releaseDir, secrets: secrets.folder };
+    if (revealed) await writeCopyWithValues(copy.config, revealed.files, directories, put);
+    else await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
     const warnings = copy.missing.map((path) =>
       createWarning('backup-lacks-path', {
         subject: path,

@@ -1,0 +1,215 @@
+import { readdir, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
+import { summaryOf } from '../../../../src/app/settings/summary.ts';
+import type { AppVariable } from '../../../../src/app/settings/variables.ts';
+import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { listEnvFiles, readEnvFile, readProjectVariables } from '../../../../src/docker/compose/env-files.ts';
+import { writeReleaseSettings } from '../../../../src/docker/compose/release-settings.ts';
+import type { VariableStore } from '../../../../src/docker/compose/settings/value-files.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
+import { TINY_IMAGE } from '../../../support/docker-tools.ts';
+import { dir, dockerConfig, project, service, useCompose, write } from '../compose-fixture.ts';
+
+useCompose();
+
+const env = () => ({ DOCKER_CONFIG: dockerConfig });
+const settingsOf = (fields: object = {}) => appSettingsSchema.parse(fields);
+
+async function loadLocally(fields: object = {}, options: { owner?: string; variables?: AppVariable[] } = {}) {
+  const settings = settingsOf(fields);
+  const { owner, variables = await readProjectVariables(dir, settings, undefined, env()) } = options;
+  const local = { release: { app: 'shop', settings, ...(owner && { owner }) }, variables };
+  const model = Object(await createCompose({ dockerConfig, driver: 'ours' }).config(dir, project, { local }));
+  return { model, summary: summaryOf(model) };
+}
+
+/** Returns the compose of a node whose store has these variables, for a release in `dir`. */
+async function nodeCompose(variables: AppVariable[]) {
+  const store: VariableStore = {
+    read: async () => ({ key: Buffer.alloc(32, 1).toString('base64'), variables }),
+    readSecret: async (_, name) => Buffer.from(`stored ${name}`),
+    whileStarting: () => Promise.reject(new Error('This test starts no container.')),
+  };
+  await writeReleaseSettings(dir, {
+    app: 'shop',
+    settings: settingsOf({ variables: { version: 'v', names: [] } }),
+  });
+  return createCompose({ dockerConfig, driver: 'ours', variables: store, env: { COMPOSE_BAKE: 'false' } });
+}
+
+describe('the env files of a local project', () => {
+  it('are parsed as compose parses them, including those of includes and inactive profiles', async () => {
+    const lines = [
+      '\ufeffexport A=1 # note',
+      'B="two',
+      'lines"',
+      "C='$A'",
+      `D=\${A}$$`,
+      'STAGE=live',
+      'EMPTY=',
+    ];
+    await write('.env', `${lines.join('\r\n')}\r\n`);
+    await write('live.env', `E=\${A}e\n`);
+    await write('raw.env', 'R="$A" # kept\n');
+    await write('part/compose.yml', 'services: {part: {image: x, profiles: [p], env_file: part.env}}');
+    await write('part/part.env', 'A=part\n');
+    const files = `["\${STAGE}.env", {path: raw.env, format: raw}, {path: none.env, required: false}]`;
+    await write('compose.yml', `include: [part/compose.yml]\n${service(`    env_file: ${files}\n`)}`);
+    const variables = await readProjectVariables(dir, settingsOf(), undefined, env());
+    expect(Object.fromEntries(variables.map(({ file, name, value }) => [`${file} ${name}`, value]))).toEqual({
+      '.env A': '1',
+      '.env B': 'two\r\nlines',
+      '.env C': '$A',
+      '.env D': '1$',
+      '.env STAGE': 'live',
+      '.env EMPTY': '',
+      'live.env E': '1e',
+      'raw.env R': '"$A" # kept',
+      'part/part.env A': 'part',
+    });
+    const listed = await listEnvFiles(dir, settingsOf(), undefined, env());
+    expect(listed).toEqual(['.env', 'part/part.env', 'live.env', 'raw.env']);
+  });
+
+  it('are rejected without quoting them if they have a syntax error', async () => {
+    await write('bad.env', 'A=1\nB="correct horse\n');
+    const error = await readEnvFile(join(dir, 'bad.env'), undefined, env()).catch((thrown) => thrown);
+    expect(error).toMatchObject({ code: 'invalid', message: expect.stringContaining('unterminated') });
+    expect(error.message).not.toContain('horse');
+  });
+});
+
+describe('a project with settings', () => {
+  it('is loaded from its subdirectory with the files and profiles of its .env, and is not written to', async () => {
+    await write('app/.env', 'COMPOSE_FILE=base.yml:live.yml\nCOMPOSE_PROFILES=jobs\n');
+    const volumes = `["\${PWD}/conf:/a:ro", "../shared:/b:ro", "../../out:/c", "~/media:/d", "/srv/x:/e"]`;
+    await write('app/base.yml', service(`    volumes: ${volumes}\n`));
+    await write(
+      'app/live.yml',
+      'services: {job: {image: x, profiles: [jobs]}, off: {image: x, profiles: [no]}}',
+    );
+    await write('app/conf/a.conf', '');
+    await write('shared/b.conf', '');
+    const before = await readdir(dir, { recursive: true });
+    const { model, summary } = await loadLocally({ path: 'app' });
+    expect(Object.keys(model.services)).toEqual(['job', 'web']);
+    expect(model.services.web.volumes.slice(0, 2)).toMatchObject([
+      { source: join(dir, 'app/conf') },
+      { source: join(dir, 'shared') },
+    ]);
+    expect(summary?.paths.map(({ path }) => path)).toEqual(
+      expect.arrayContaining(['../../out', '~/media', '/srv/x']),
+    );
+    expect(JSON.stringify(model)).not.toContain('covey-values');
+    expect(await readdir(dir, { recursive: true })).toEqual(before);
+  });
+
+  it('loads despite missing variables, and names each one that an active service needs', async () => {
+    await write(
+      'compose.yml',
+      `services:
+  web:
+    image: \${IMAGE:?set it}
+    ports: ["\${PORT}:\${PORT}"]
+    mem_limit: \${MEMORY}
+    volumes: ["\${DATA}:/data"]
+    environment: ["A=\${EMPTY}\${WITH_DEFAULT:-x}", "B=\${FILLED:?}", "C=\${LATER:-default}"]
+    secrets: [token]
+  off: {image: x, profiles: [no], environment: {A: "\${LATER:?}"}}
+secrets: {token: {environment: TOKEN}}
+`,
+    );
+    const variables = ['EMPTY', 'FILLED'].map((name) => ({ name, value: '', file: '' }));
+    const { model, summary } = await loadLocally({}, { variables });
+    const named = summary?.problems.flatMap(
+      (problem) => /^The variable (\w+) has no/.exec(problem)?.[1] ?? [],
+    );
+    expect(named).toEqual(['DATA', 'FILLED', 'IMAGE', 'MEMORY', 'PORT', 'TOKEN']);
+    expect(model.services.web.environment).toMatchObject({ A: 'x', C: 'default' });
+  });
+
+  it('reports missing files, sources outside it, and values that would reach the record', async () => {
+    await write('empty/readme', '');
+    await symlink('/etc', join(dir, 'link'));
+    await write(
+      'compose.yml',
+      `services:
+  a: {build: ./none, env_file: db.env, secrets: [key]}
+  b: {build: ./empty, environment: {CONSUL_CHECK_URLS: "https://\${HOST}/"}}
+  c: {build: ../other}
+  d: {build: ./link}
+secrets: {key: {file: ./key.txt}}
+x-covey: {cron: {dump: {service: a, every: 1d, command: "dump \${PASSWORD}"}}}
+`,
+    );
+    const variables = ['HOST', 'PASSWORD'].map((name) => ({ name, value: 'horse', file: '' }));
+    const { summary } = await loadLocally({}, { variables });
+    for (const part of [
+      'uses the variable PASSWORD',
+      'db.env does not exist',
+      'service a is ./none, which does not exist',
+      'service b is ./empty/Dockerfile, which does not exist',
+      'service c is ../other, which is outside',
+      'service d is ./link, which is outside',
+      'secret key is ./key.txt, which does not exist',
+    ])
+      expect(summary?.problems).toContainEqual(expect.stringContaining(part));
+    expect(summary?.warnings).toContainEqual(
+      expect.objectContaining({ reason: 'variable-visible', subject: 'HOST' }),
+    );
+  });
+
+  it.each([
+    ['an env file above the source', service('    env_file: ../x.env\n'), undefined],
+    ["a tenant's env file on the node", service('    env_file: /srv/x.env\n'), 'anna'],
+    ["a tenant's include from a variable", `include: ["\${FILE}"]`, 'anna'],
+  ])('is rejected for %s', async (_, text, owner) => {
+    await write('compose.yml', text);
+    const variables = [{ name: 'FILE', value: '/srv/x.yml', file: '' }];
+    await expect(loadLocally({}, { variables, ...(owner && { owner }) })).rejects.toMatchObject({
+      code: 'invalid',
+      message: expect.stringContaining("is outside the app's source"),
+    });
+  });
+
+  it('does not quote a value that compose rejects', async () => {
+    await write('compose.yml', service(`    mem_limit: \${SIZE}\n`));
+    const variables = [{ name: 'SIZE', value: 'correct-horse', file: '' }];
+    const error = await loadLocally({}, { variables }).catch((thrown) => thrown);
+    expect(error).toMatchObject({ code: 'invalid', message: expect.stringContaining('mem_limit') });
+    expect(error.message).not.toContain('horse');
+  });
+
+  it('applies committed env files below the stored variables', async () => {
+    await write('.env', `A=committed\nB=committed\nURL=db://\${B}\n`);
+    await write('web.env', 'B=committed\nC=committed');
+    await write(
+      'compose.yml',
+      service(`    env_file: web.env\n    command: ["\${A}", "\${B}", "\${URL}"]\n`),
+    );
+    const compose = await nodeCompose([{ name: 'B', value: 'stored', file: '' }]);
+    const { web } = Object(await compose.config(dir, project)).services;
+    expect(web.command).toEqual(['committed', 'stored', 'db://stored']);
+    expect(web.environment).toEqual({ B: 'stored', C: 'committed' });
+  });
+
+  it('is built with its arguments and secrets, and the build output contains no value', async () => {
+    const check =
+      '[ "$(cat /run/secrets/a)" = "$ARG" ] && [ "$(cat /run/secrets/b)" = "stored b" ] && echo $ARG';
+    const mounts = '--mount=type=secret,id=a --mount=type=secret,id=b';
+    await write('Dockerfile', `FROM ${TINY_IMAGE}\nARG ARG\nRUN ${mounts} ${check}\n`);
+    await write(
+      'compose.yml',
+      `services: {web: {build: {context: ., network: none, no_cache: true, args: {ARG: "\${TOKEN}"}, secrets: [a, b]}}}
+secrets: {a: {environment: TOKEN}, b: {external: true}}`,
+    );
+    const compose = await nodeCompose([{ name: 'TOKEN', value: 'correct$horse', file: '.env' }]);
+    const lines: string[] = [];
+    await compose.build(dir, project, { onLine: (line) => lines.push(line) });
+    await runCommand('docker', ['image', 'rm', `${project}-web`]);
+    expect(lines).toContainEqual(expect.stringMatching(/\d \$\{TOKEN\}$/));
+    expect(lines.join('\n')).not.toContain('horse');
+  });
+});
