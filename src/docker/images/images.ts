@@ -23,6 +23,8 @@ export interface ImageApi {
    */
   untagImage(name: string, options?: DockerCallOptions): Promise<boolean>;
   image(name: string, options?: DockerCallOptions): Promise<ImageLayers | undefined>;
+  /** Returns the paths that an image declares with `VOLUME`, sorted. */
+  imageVolumes(name: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns the layers of all images, including untagged ones. */
   images(options?: DockerCallOptions): Promise<ImageLayers[]>;
   /**
@@ -86,6 +88,12 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
   return {
     image,
     imageId,
+
+    async imageVolumes(name, options) {
+      const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
+      const { Config } = await call(`inspect image ${name}`, options, inspect);
+      return Object.keys(Config?.Volumes ?? {}).sort();
+    },
 
     async pulledAs(name, options) {
       const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);

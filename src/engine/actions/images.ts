@@ -19,6 +19,7 @@ import { imageIdsSchema } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
 import type { NodeTenants } from './admit.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { createMountPoints } from './mount-points.ts';
 
 /**
  * Copies images from another node, by their names on that node. Only the layers that this node does
@@ -31,7 +32,7 @@ export type CopyImagesFromNode = (
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ) => Promise<{ bytes: number }>;
 
-interface BuildDeps {
+export interface BuildDeps {
   /** The name of this node. */
   node: string;
   /** Returns a node's IP address, or undefined if Consul has no such member. */
@@ -74,6 +75,8 @@ const schema = z.object({
   /** Like `reuse`, but by service, and with priority. Filled in from the step `from`, if set. */
   ids: imageIdsSchema.optional(),
   from: z.string().optional(),
+  /** Set if the `image-volumes` step has just pulled or built the images in `ids`: their sources. */
+  origins: originsSchema.optional(),
   /** The CPU architecture of the node that ran the images of `reuse` and `ids`, if known. */
   sourceArchitecture: z.string().optional(),
   /** The node from which to copy the images that are missing here. */
@@ -146,7 +149,7 @@ export const buildStep = defineNodeStep({
       (service) => isSelected(service) && ids[service] === undefined,
     );
 
-    let origins: ImageOrigins = {};
+    let origins: ImageOrigins = action.origins ?? {};
     const result = () => {
       const named = Object.entries(ids).map(([service, id]) => [declared[service]?.name ?? service, id]);
       const from = Object.keys(origins).length > 0 && { origins };
@@ -174,7 +177,7 @@ export const buildStep = defineNodeStep({
     await unpinRelease(folder);
     const request = { declared, others, tenant: owner };
     const fresh = await pullOrBuild(deps, action, request, options);
-    origins = fresh.origins;
+    origins = { ...origins, ...fresh.origins };
     for (const [service, id] of Object.entries(fresh.ids)) {
       ids[service] = id;
       await retainImage(id);
@@ -190,7 +193,9 @@ export const buildStep = defineNodeStep({
     const logLimits = hasDefaultLogging ? deps.logLimits : undefined;
     const members = action.members && (await locateMembers(deps, action.members));
     await compose.pin(folder, project, { images: named, logLimits, tenant, members });
-    for (const service of others) await engine.untagImage(aliasOf(project, service), { signal });
+    await createMountPoints(folder);
+    for (const service of action.origins ? Object.keys(declared) : others)
+      await engine.untagImage(aliasOf(project, service), { signal });
     const redundant = await findRedundantTags(engine, { project, declared, ids, signal });
     if (redundant.length > 0 && (await hasUnpinnedContainers(containers)))
       return { ...result(), left: redundant };
@@ -200,18 +205,26 @@ export const buildStep = defineNodeStep({
   undo: async ({ engine }, { project }, result, { signal }) => {
     for (const name of buildResult.safeParse(result).data?.added ?? [])
       await engine.untagImage(name, { signal });
-    // A failed or aborted build leaves tags for the services that it had completed.
-    const isNeeded = await hasUnpinnedContainers(await engine.containers({ project, signal }));
-    for (const alias of await engine.imageNames(retainedImageRepository(project), { signal })) {
-      if (!alias.startsWith(aliasOf(project, ''))) continue;
-      const name = builtImageName(project, alias.slice(aliasOf(project, '').length));
-      const id = await engine.imageId(alias, { signal });
-      if (!isNeeded && (await engine.imageId(name, { signal })) === id)
-        await engine.untagImage(name, { signal });
-      await engine.untagImage(alias, { signal });
-    }
+    await removeBuildAliases(engine, project, signal);
   },
 });
+
+/** Removes the tags that a failed or aborted build leaves for the services that it had completed. */
+export async function removeBuildAliases(
+  engine: Engine,
+  project: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const isNeeded = await hasUnpinnedContainers(await engine.containers({ project, signal }));
+  for (const alias of await engine.imageNames(retainedImageRepository(project), { signal })) {
+    if (!alias.startsWith(aliasOf(project, ''))) continue;
+    const name = builtImageName(project, alias.slice(aliasOf(project, '').length));
+    const id = await engine.imageId(alias, { signal });
+    if (!isNeeded && (await engine.imageId(name, { signal })) === id)
+      await engine.untagImage(name, { signal });
+    await engine.untagImage(alias, { signal });
+  }
+}
 
 /** Returns the members' placement. A node that Consul no longer lists gets no address. */
 async function locateMembers(
@@ -317,9 +330,14 @@ function assertNamedByDigest(declared: DeclaredImages, services: readonly string
 }
 
 /** Pulls or builds the images of these services. */
-async function pullOrBuild(
+export async function pullOrBuild(
   { compose, engine, tenants }: BuildDeps,
-  { folder, project, missing, newest }: z.output<typeof schema>,
+  {
+    folder,
+    project,
+    missing,
+    newest,
+  }: Pick<z.output<typeof schema>, 'folder' | 'project' | 'missing' | 'newest'>,
   {
     declared,
     others,

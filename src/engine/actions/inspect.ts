@@ -80,6 +80,7 @@ export const inspectStep = defineNodeStep({
       nodes,
       isOld,
     });
+    warnings.push(...checkSettingsProblems(release.summary?.problems ?? [], isOld));
     const allProfiles = () => compose.config(folder, project, { signal, allProfiles: true });
     warnings.push(...(await checkPreview({ folder, config: allProfiles, release, nodes })));
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));
@@ -94,6 +95,20 @@ export const inspectStep = defineNodeStep({
   },
   undo: null,
 });
+
+/**
+ * Returns the problems with an app's settings as warnings if the release has already run.
+ * @throws CoveyError `invalid` with all problems otherwise
+ */
+function checkSettingsProblems(problems: readonly string[], isOld: boolean): Problem[] {
+  if (isOld || problems.length === 0) return problems.map(noLongerAllowedWarning);
+  const list = problems.map((problem) => `\n- ${problem}`).join('');
+  const message =
+    problems.length === 1 ? problems.join('') : `The app has ${problems.length} problems:${list}`;
+  throw new CoveyError('invalid', message, {
+    hint: 'Change the settings with the flags of `covey up` or under `x-covey`, and deploy again.',
+  });
+}
 
 /**
  * Refuses a new commit with keys that this node's Docker Engine would ignore or reject too late. A

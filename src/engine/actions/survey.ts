@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { hostNeedsSchema } from '../../app/definition/host-needs.ts';
 import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
+import { normalizeMountPath } from '../../app/settings/data/mount-paths.ts';
 import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
 import { scopedName } from '../../docker/scoped-names.ts';
 import { extraStopSeconds } from '../../docker/stop-order.ts';
@@ -17,6 +18,7 @@ import { imageIdsSchema } from '../results.ts';
 import type { CutoverTimes } from './health.ts';
 import { assertHostReady, type HostProbe } from './host-ready.ts';
 import { defineNodeStep } from './kind.ts';
+import { assertProjectUnused } from './unmanaged.ts';
 import { findVolumeWriters, type VolumeDeps } from './volume-undo.ts';
 
 /** The state of an app on a node. A peer of version 0.1.0 omits the optional fields. */
@@ -72,6 +74,27 @@ export const surveyResult = z.object({
   creates: z.boolean(),
   /** The app's writable anonymous volumes, as `service:/path`. */
   unnamed: z.array(z.string()).optional(),
+  /** The mounts of the app's containers, if they were requested. */
+  mounted: z
+    .array(
+      z.object({
+        name: z.string(),
+        service: z.string(),
+        number: z.int(),
+        imageId: z.string(),
+        /** `source` is the name of a volume, or a path on the node. */
+        mounts: z.array(
+          z.object({
+            type: z.enum(['volume', 'bind']),
+            source: z.string(),
+            target: z.string(),
+            writable: z.boolean(),
+            isAnonymous: z.boolean(),
+          }),
+        ),
+      }),
+    )
+    .optional(),
   /**
    * The requested names that other projects use: container names, and volumes with a writable
    * mount. `project` is empty for a container that Compose did not create. `writer` is a container
@@ -132,6 +155,13 @@ export const surveyStep = defineNodeStep({
     host: hostNeedsSchema.optional(),
     /** The app's source and owner, if this is its first deploy. */
     first: z.object({ repo: z.string(), branch: z.string(), owner: z.string().optional() }).optional(),
+    /** Also report the mounts of the app's containers. */
+    mounted: z.boolean().optional(),
+    /**
+     * The app is new to this node. The step fails if a project of that name that covey has not started
+     * has containers here, or, with `everything`, if it has volumes.
+     */
+    unused: z.enum(['containers', 'everything']).optional(),
     /** Also report the identities of the volumes' snapshots on this node. */
     states: z.boolean().optional(),
     /** Also estimate how much data is missing on a node that has these snapshot identities. */
@@ -140,6 +170,12 @@ export const surveyStep = defineNodeStep({
   run: async (deps: SurveyDeps, action, { signal }) => {
     const { name, project, volumes, replicas, answers, names, host, first, states, lacks } = action;
     const { engine, store, cutover, deployRoot, balance } = deps;
+    if (action.unused)
+      await assertProjectUnused(
+        deps,
+        { name, project, ...(action.unused === 'everything' && { volumes }) },
+        signal,
+      );
     if (host) await assertHostReady(deps, { name, project, first }, host, signal);
     const inDocker = await engine.volumes({ signal });
     const existing = new Set([...inDocker, ...(await store.list())]);
@@ -183,6 +219,7 @@ export const surveyStep = defineNodeStep({
       holds: cutover.hold > 0,
       creates: containers.length === 0,
       unnamed: writableAnonymousVolumes(containers),
+      ...(action.mounted && { mounted: mountsOf(containers) }),
       ...(names && { others: await findOtherUsers(deps, { project, ...names }, signal) }),
       troubles: blocked.map(problemText),
       warningDetails: blocked,
@@ -202,6 +239,22 @@ export const surveyStep = defineNodeStep({
     ];
   },
 });
+
+function mountsOf(containers: readonly Container[]): NodeSurvey['mounted'] {
+  return containers
+    .filter(({ oneOff, number }) => !oneOff && number > 0)
+    .map((container) => {
+      const { name, service, number, imageId } = container;
+      const mounts = container.mounts.map((mount) => ({
+        type: mount.volume ? ('volume' as const) : ('bind' as const),
+        source: mount.volume ? (mount.name ?? '') : normalizeMountPath(mount.source),
+        target: mount.target ?? '',
+        writable: mount.writable,
+        isAnonymous: writableAnonymousVolumes([{ ...container, mounts: [mount] }]).length > 0,
+      }));
+      return { name, service, number, imageId, mounts };
+    });
+}
 
 const blockedWarning = ({ volume, path, error }: VolumeLeftover): Problem =>
   createWarning('volume-blocked', {

@@ -14,17 +14,20 @@ import {
   maintenanceStep,
   unlockStep,
 } from './coordinator.ts';
+import { copyStep } from './copy-mounts.ts';
 import { createStep } from './create.ts';
 import { drainStep } from './drain.ts';
 import { fetchStep } from './fetch.ts';
 import { type BoundSteps, stepGroup } from './group.ts';
 import { healthStep } from './health.ts';
+import { imageVolumesStep } from './image-volumes.ts';
 import { buildStep, pruneStep, retainStep } from './images.ts';
 import { importStep } from './import-volumes.ts';
 import { inspectStep } from './inspect.ts';
 import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
 import { adoptStep, cloneStep, restoreStep } from './restore.ts';
 import { certificatesStep, checkStep, registerStep } from './routes.ts';
+import { seedStep } from './seed.ts';
 import { dropStep, expectStep, sendStep } from './send.ts';
 import { keepStep, promoteStep, snapshotStep } from './snapshots.ts';
 import { retireStep, standInStep, startFirstStep } from './start-first.ts';
@@ -32,7 +35,7 @@ import { surveyStep } from './survey.ts';
 
 export const checkoutSteps = stepGroup(fetchStep, inspectStep);
 export const surveySteps = stepGroup(surveyStep);
-export const imageSteps = stepGroup(buildStep, pruneStep, retainStep);
+export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep);
 export const containerSteps = stepGroup(
   stopStep,
   createStep,
@@ -55,6 +58,8 @@ export const volumeSteps = stepGroup(
   cloneStep,
   adoptStep,
   importStep,
+  seedStep,
+  copyStep,
 );
 export const transferSteps = stepGroup(sendStep, expectStep, dropStep);
 export const cleanupSteps = stepGroup(clearStep);

@@ -1,4 +1,5 @@
 import type { Identity } from '../../app/identity.ts';
+import type { ImageOrigins } from '../../app/origins.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
@@ -47,6 +48,8 @@ export interface DeployInput {
    * them, so the master rebuilds those that it is missing. If null, all images are built or pulled.
    */
   images: (PastRelease['images'] & { areLost?: true }) | null;
+  /** The images, by service, that the master has pulled or built before the plan, and their sources. */
+  prepared?: { ids: Readonly<Record<string, string>>; origins: ImageOrigins } | undefined;
   /** True for an update: the same commit with the newest images from the registries. */
   newest?: boolean | undefined;
   /**

@@ -1,4 +1,5 @@
 import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
+import { gitSourceOf } from '../../app/settings/settings.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, type ReleaseSources } from '../plan.ts';
 import {
   addAdditionalNodeCleanup,
@@ -9,12 +10,14 @@ import {
   isServedByOtherNodes,
 } from './balanced.ts';
 import { clientCertificateWarnings, slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
+import { dataPathWarnings } from './data-path-warnings.ts';
 import type { DeployInput } from './deploy-input.ts';
 import {
   addVolumeImportCheck,
   assertVolumeDrivers,
   volumeDriverWarnings,
   volumesToImport,
+  withoutNamedMounts,
 } from './driver-change.ts';
 import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
@@ -30,6 +33,7 @@ import {
 } from './release-steps.ts';
 import { addSnapshotPromotion } from './restore.ts';
 import { addRetire, addStartFirst, findStartFirstDeploy, startFirstWarnings } from './start-first.ts';
+import { addSeed, assertCopiesStayOnNode } from './volume-filling.ts';
 import { deployPlanWarnings } from './warnings.ts';
 
 export interface DeployPlan extends Plan {
@@ -42,40 +46,51 @@ export interface DeployPlan extends Plan {
  * current data, snapshots or replicas.
  */
 export function planDeploy(input: DeployInput): DeployPlan {
-  const { identity, folder, record, survey, images, data, target } = input;
+  const { identity, folder, record, survey, images, prepared, data, target } = input;
   const { name, project } = identity;
   const { master } = record;
   const old = input.existing?.record;
 
   assertQuorumReachable(input);
   assertVolumeDrivers(input);
+  assertCopiesStayOnNode(input);
   const startFirstOrReason = chooseStartFirst(input);
   const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
   const steps = createPlanBuilder(input.coordinator);
   addAdmit(steps, input, master);
   addSlaveFetch(steps, input);
   const imageSource = images && images.node !== master && !input.insecure ? images.node : undefined;
-  const built = steps.add(master, buildStepTitle(images, imageSource), {
-    kind: 'build',
-    folder,
-    project,
-    images: survey.images,
-    reuse: { ...images?.ids },
-    ids: { ...images?.services, ...(startFirst?.isPartial && runningImagesOf(survey, startFirst.services)) },
-    ...(imageSource && { giver: imageSource }),
-    ...(images?.architecture && { sourceArchitecture: images.architecture }),
-    // An automatic failover must not wait for a registry.
-    ...(data.from === 'replicas' && data.fence && { missing: true }),
-    ...(input.newest && { newest: true }),
-    ...(startFirst?.isPartial && { services: [...startFirst.services] }),
-    ...pinningFieldsOf(record),
-  });
+  const built = steps.add(
+    master,
+    prepared ? 'pin the release to its images' : buildStepTitle(images, imageSource),
+    {
+      kind: 'build',
+      folder,
+      project,
+      images: survey.images,
+      reuse: { ...images?.ids },
+      ...(prepared && { origins: prepared.origins }),
+      ids: {
+        ...prepared?.ids,
+        ...images?.services,
+        ...(startFirst?.isPartial && runningImagesOf(survey, startFirst.services)),
+      },
+      ...(imageSource && { giver: imageSource }),
+      ...(images?.architecture && { sourceArchitecture: images.architecture }),
+      // An automatic failover must not wait for a registry.
+      ...(data.from === 'replicas' && data.fence && { missing: true }),
+      ...(input.newest && { newest: true }),
+      ...(startFirst?.isPartial && { services: [...startFirst.services] }),
+      ...pinningFieldsOf(record),
+    },
+  );
   steps.add(master, 'validate the proxy configuration', {
     kind: 'check',
     name,
     record: JSON.stringify(record),
   });
   addVolumeImportCheck(steps, input);
+  addSeed(steps, input);
   addAdditionalNodeSteps(steps, input, built);
   const previousData = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
   steps.commit('record the release in Consul');
@@ -92,6 +107,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
     warnings: [
       ...deployPlanWarnings(input),
       ...volumeDriverWarnings(input),
+      ...dataPathWarnings(input),
       ...(isServedByOtherNodes(input) ? [] : slowStopWarnings(steps.list, input.oldSurvey ?? survey)),
       ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
       ...balanceWarnings(input),
@@ -106,9 +122,16 @@ export function planDeploy(input: DeployInput): DeployPlan {
   };
 }
 
-/** Returns the anonymous volumes of the running release, each as `service:/path`. */
-export function knownUnnamedVolumes({ data, existing, oldSurvey, survey }: DeployInput): readonly string[] {
-  return (data.from === 'replicas' ? existing?.record : (oldSurvey ?? survey))?.unnamed ?? [];
+/** Returns the anonymous volumes of the running release that stay anonymous, as `service:/path`. */
+export function knownUnnamedVolumes({
+  data,
+  existing,
+  oldSurvey,
+  survey,
+  release,
+}: DeployInput): readonly string[] {
+  const unnamed = (data.from === 'replicas' ? existing?.record : (oldSurvey ?? survey))?.unnamed ?? [];
+  return withoutNamedMounts(unnamed, release);
 }
 
 function buildStepTitle(images: DeployInput['images'], imageSource: string | undefined): string {
@@ -148,7 +171,12 @@ function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources[
     .map((volume) => volume.full)
     .filter((full) => !survey.volumes.includes(full) && !arriving.includes(full));
   const data = addDataSteps(steps, input);
-  const update = { script: 'update.sh', args: ['-r', identity.repoUrl, '-b', identity.branch] };
+  const { repo, branch } = gitSourceOf({
+    repo_url: identity.repoUrl,
+    branch: identity.branch,
+    settings: record.settings,
+  });
+  const update = { script: 'update.sh', args: ['-r', repo, '-b', branch] };
   // A tenant's script runs in one of the app's containers, so the app must be started first.
   const runsInContainer = runsScript(input) && Boolean(record.owner);
   if (runsScript(input) && !runsInContainer)

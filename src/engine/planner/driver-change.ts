@@ -1,4 +1,4 @@
-import type { ReleaseVolume } from '../../app/release.ts';
+import type { Release, ReleaseVolume } from '../../app/release.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -119,11 +119,17 @@ function importAction(input: DeployInput) {
   return { kind: 'import', project: input.identity.project, volumes, label } as const;
 }
 
+/** Returns the mounts, each as `service:/path`, for which the app's settings provide no volume. */
+export function withoutNamedMounts(mounts: readonly string[], { summary }: Release): string[] {
+  const named = (summary?.paths ?? []).flatMap((path) => (path.volume === undefined ? [] : path.mounts));
+  return mounts.filter((mount) => !named.includes(mount));
+}
+
 /** Returns warnings about volumes whose storage changes, or does not change as declared. */
 export function volumeDriverWarnings(input: DeployInput): Problem[] {
   const { record, release, survey, additionalSurveys } = input;
   const imported = volumesToImport(input);
-  const unnamed = imported.length > 0 ? (survey.unnamed ?? []) : [];
+  const unnamed = imported.length > 0 ? withoutNamedMounts(survey.unnamed ?? [], release) : [];
   const surveys: [string, NodeSurvey][] = [[record.master, survey], ...Object.entries(additionalSurveys)];
   const others = release.volumes.filter(({ replicated }) => !replicated);
   return [

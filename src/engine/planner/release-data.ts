@@ -8,6 +8,7 @@ import { addCertificates } from './release-steps.ts';
 import { addRestore } from './restore.ts';
 import { MAX_SEND_ROUNDS } from './rounds.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
+import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
 export function arrivingVolumes({ existing, record, data, spared = [] }: DeployInput): string[] {
@@ -72,6 +73,8 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   const { master } = record;
   const { project } = identity;
   addStop(steps, input, old);
+  // The import removes containers, and the undo of the copy makes up for that, so it must run later.
+  addMountCopy(steps, input);
   addVolumeImport(steps, input);
   const all = [...new Set([...old.volumes, ...record.volumes])];
   const shared = all.filter((volume) => ofBoth.includes(volume));
@@ -124,11 +127,14 @@ function addMovedData(steps: PlanBuilder, input: DeployInput, old: AppRecord): s
  */
 function addCreate(
   steps: PlanBuilder,
-  { identity, folder, record, release, survey, update }: DeployInput,
+  input: DeployInput,
   { volumes, from }: { volumes: string[]; from: string },
 ): boolean {
+  const { identity, folder, record, release, survey, update } = input;
   if (!survey.creates || survey.volumes.length > 0) return false;
-  const all = release.volumes.map(({ full }) => full);
+  // The step removes its new volumes after a tolerated failure, and nothing would fill them again.
+  const seeded = volumesToSeed(input).map(({ name }) => name);
+  const all = release.volumes.map(({ full }) => full).filter((full) => !seeded.includes(full));
   steps.add(record.master, 'create the containers', {
     kind: 'create',
     folder,

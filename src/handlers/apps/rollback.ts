@@ -21,6 +21,7 @@ import {
   releaseSnapshotChoices,
 } from '../releases/releases.ts';
 import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
+import { rollbackSettings } from './deploy/adoption.ts';
 import { deployRelease } from './deploy/deploy-release.ts';
 import type { DeployDeps, LockedAppState, ReleaseSpec } from './deploy/stages.ts';
 
@@ -65,9 +66,11 @@ async function resolveRollbackSpec(
   const existing = findApp(records, app);
   assertMasterAlive(existing, live);
   const { repo_url: repoUrl, branch, master, slave } = existing.record;
-  const target = findRollbackTarget(existing, await loadReleases(deps.kv, app, signal), request);
+  const releases = await loadReleases(deps.kv, app, signal);
+  const target = findRollbackTarget(existing, releases, request);
+  const { settings, volumes } = rollbackSettings(existing.record, target, releases);
   const held = await deps.peer(master).Snapshots(releaseInventoryRequest(app, [target]), { signal });
-  const choices = request.codeOnly ? [] : releaseSnapshotChoices(target, target.record.volumes);
+  const choices = request.codeOnly ? [] : releaseSnapshotChoices(target, volumes);
   await assertSnapshotsOnMaster(deps, { existing, target, choices, held, live, signal });
   return {
     identity: { name: app, project: projectOf(app), repoUrl, branch },
@@ -75,7 +78,7 @@ async function resolveRollbackSpec(
     master,
     slave: slave ?? '',
     target,
-    settings: target.record.settings ?? null,
+    settings,
     images: releaseImageIds(target.images).length === 0 ? null : target.images,
     data: request.codeOnly ? { from: 'volumes' } : { from: 'snapshots', choices },
     update: false,

@@ -38,14 +38,21 @@ export async function surveyNode(
      */
     states?: boolean;
     lacks?: NodeSurvey['states'];
-  },
+  } & Pick<Extract<Action, { kind: 'survey' }>, 'mounted' | 'unused'>,
 ): Promise<NodeSurvey> {
   const { operation, name, title = 'inspect the containers and volumes', source, host, first } = options;
-  const { replicas = false, answers = false, states, lacks } = options;
+  const { replicas = false, answers = false, states, lacks, mounted, unused } = options;
   const volumes = [...options.volumes];
   const { names = { volumes, containers: [] } } = options;
   const query = { name, project: projectOf(name), volumes, replicas, answers, host, names, first };
-  const action = { kind: 'survey', ...query, states, lacks } as const;
+  const action = {
+    kind: 'survey',
+    ...query,
+    states,
+    lacks,
+    ...(mounted && { mounted }),
+    ...(unused && { unused }),
+  } as const;
   return surveyResult.parse(await operation.prepare(node, title, action, source));
 }
 

@@ -1,3 +1,4 @@
+import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -91,7 +92,12 @@ export async function volumesFeature({
       },
     },
     steps: [
-      volumeSteps.bind({ engine: docker, store, mounts }),
+      volumeSteps.bind({
+        engine: docker,
+        store,
+        mounts,
+        mountAccess: createMountAccess({ socket: config.docker.socket }),
+      }),
       transferSteps.bind({ store, handOff, isPinned }),
     ],
     streams: transfers,

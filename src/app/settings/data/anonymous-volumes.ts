@@ -57,7 +57,7 @@ function addImageVolumes(draft: DataDraft, name: string, visited: Set<string>): 
     .filter((each) => each.service === name)
     .map(({ target }) => normalizeMountPath(target));
   const chosen = draft.choices
-    .dataPaths()
+    .volumePaths()
     .flatMap((path) => (path.startsWith(`${name}:/`) ? [path.slice(name.length + 1)] : []));
   for (const target of new Set([...declared, ...chosen])) {
     if (mountedTargetsOf(draft.services, name).includes(target)) {

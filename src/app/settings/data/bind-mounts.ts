@@ -54,7 +54,9 @@ function storeInVolume(
   const { path, inSource } = bound;
   const { key, full } = addGeneratedVolume(draft, path, use);
   const seed = use === 'data' ? inSource : undefined;
-  const mounts = [...bound.mounts, ...parents.flatMap((parent) => addNestedMounts(draft, bound, parent))];
+  // The directories inside this one are mounted below the added mounts too.
+  const { mounts } = bound;
+  mounts.push(...parents.flatMap((parent) => addNestedMounts(draft, bound, parent)));
   for (const { service, mount } of mounts) {
     mountVolume(mount, key);
     // Docker would give an empty volume the owner that the directory has in the image.

@@ -24,7 +24,7 @@ export const isActiveService = ({ profiles }: DataDraft, service: ProjectService
 
 /**
  * Returns the bind-mounted paths, each before the paths inside it. They include the directories that
- * the settings name as data and that are mounted only as a part of another directory.
+ * the settings name as data or a cache and that are mounted only as a part of another directory.
  */
 export function findBoundPaths(draft: DataDraft): BoundPath[] {
   const binds = mountsOfType(draft, 'bind').map((each) => ({ each, facts: factsOf(draft, each) }));
@@ -33,7 +33,7 @@ export function findBoundPaths(draft: DataDraft): BoundPath[] {
     return group[0] ? [describePath(draft, group[0].facts, mounts)] : [];
   });
   const inner = draft.choices
-    .dataPaths()
+    .volumePaths()
     .filter((path) => isFilesystemPath(path) && !mounted.some((each) => each.path === path))
     .filter((path) => mounted.some((each) => subpathOf(each.path, path) !== undefined))
     .map((path) => describePath(draft, { path, kind: 'directory', entries: [] }, []));
@@ -51,9 +51,11 @@ function factsOf({ context }: DataDraft, { mount }: ServiceMount): MountFacts {
 function describePath(draft: DataDraft, facts: MountFacts, mounts: ServiceMount[]): BoundPath {
   const { root, settings } = draft.context;
   const active = mounts.filter(({ service }) => isActiveService(draft, service));
-  const deciding = active.length > 0 ? active : mounts;
+  const deciding = active.length > 0 ? active : [...mounts];
   const relative = posix.join(settings.path, facts.path);
-  const inSource = isHostPath(facts.path) || relative.split('/')[0] === '..' ? undefined : relative;
+  // A symbolic link that leaves the source is `unknown` too.
+  const isOutside = isHostPath(facts.path) || relative.split('/')[0] === '..' || facts.kind === 'unknown';
+  const inSource = isOutside ? undefined : relative;
   return {
     ...facts,
     mounts,

@@ -7,8 +7,8 @@ import { normalizeMountPath, parseServiceMount, serviceMountName } from './mount
 export interface PathChoices {
   /** Returns the setting for a path in its canonical spelling, and marks it as applied. */
   take(path: string): PathSetting | undefined;
-  /** Returns the paths that are set to be data, without marking them. */
-  dataPaths(): string[];
+  /** Returns the paths that are set to be data or a cache, without marking them. */
+  volumePaths(): string[];
   /** Keeps a path as data in later releases. `use` is an answer that is stored as the user's. */
   remember(path: string, use?: PathUse): void;
   /** Returns the value of `paths` for the settings of this release. */
@@ -45,7 +45,8 @@ export function createPathChoices(
       applied.add(path);
       return effective.get(path);
     },
-    dataPaths: () => [...effective].flatMap(([path, { use }]) => (use === 'data' ? [path] : [])),
+    volumePaths: () =>
+      [...effective].flatMap(([path, { use }]) => (use === 'data' || use === 'cache' ? [path] : [])),
     remember(path, use) {
       if (!stored.has(path)) stored.set(path, use ? { path, use } : { path, use: 'data', inferred: true });
     },

@@ -37,7 +37,7 @@ export function protectNamedVolumes(draft: DataDraft): void {
   for (const [key, declared] of Object.entries(draft.volumes)) {
     const mounts = all.filter(({ mount }) => mount.source === key);
     if (mounts.length === 0) continue;
-    const volume = declared ?? {};
+    const volume = withoutEmptyOptions(declared ?? {});
     const isCache = /^(true|1)$/i.test(`${Object(volume.labels)[CACHE_LABEL]}`.trim());
     const use = draft.choices.take(key)?.use ?? (isCache ? 'cache' : undefined);
     if (use === 'release')
@@ -48,6 +48,12 @@ export function protectNamedVolumes(draft: DataDraft): void {
     const protection = isOnNodeDisk(volume, draft) ? protectPlain(draft, named) : protectOther(draft, named);
     draft.paths.push({ path: key, mounts: mountNamesOf(mounts), ...protection });
   }
+}
+
+/** Templates fill `driver_opts` from variables, and leave them empty for a plain volume. */
+function withoutEmptyOptions(volume: ModelVolume): ModelVolume {
+  const { driver_opts: options, ...rest } = volume;
+  return Object.values(Object(options)).every((value) => value === '') ? rest : volume;
 }
 
 const hasCoveyDriver = ({ driver }: ModelVolume, { context }: DataDraft) =>

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { gitSourceOf, releaseSettingsOf } from '../../../app/settings/settings.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
@@ -7,12 +8,15 @@ import { liveMemberNames } from '../../../cluster/view.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Plan } from '../../../engine/plan.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
+import { settingsOfDeploy } from './adoption.ts';
 import { recordUpdateFor } from './commit.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { planRelease, redactWarnings } from './plan.ts';
+import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
-import type { DeployDeps, LockedAppState, ReleaseSpec, RequestedDeploy } from './stages.ts';
+import type { DeployDeps, FetchedDeploy, LockedAppState, ReleaseSpec, RequestedDeploy } from './stages.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
 type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
@@ -37,22 +41,29 @@ export async function deployRelease(
 
   const requested = await resolveRequest(deps, operation, { records, existing }, resolveSpec);
   const { spec, fetch, viewer } = requested;
-  const hint = sameCommitHint(existing?.record, spec);
+  const hint = sameCommitHint(spec.settings === undefined ? existing?.record : undefined, spec);
   // Redact here, because errors are stored in the history, which outlives the other apps' records.
   const tenantView = viewer && tenantViewOf(viewer, [...records.readable, ...records.unreadable]);
   let plan: Plan;
   let update: RecordUpdate;
+  let imagesAction: ReturnType<typeof imageVolumesAction>;
+  // The release is admitted before its placement, because a rejected release needs no survey.
+  const admit = async (fetched: FetchedDeploy) => {
+    const admitted = await admitRelease(deps, await inspectRelease(deps, fetched));
+    return admitPlacement(deps, await surveyMasters(admitted));
+  };
   try {
-    // Gather and admit the release, then its placement: a rejected release needs no survey.
     const fetched = await fetchRelease(deps, requested);
     hint.onFetched(fetched.commit);
-    const admitted = await admitRelease(deps, await inspectRelease(deps, fetched));
-    const placed = await admitPlacement(deps, await surveyMasters(admitted));
+    const admitted = await admit(fetched);
+    imagesAction = imageVolumesAction(admitted);
+    const placed = imagesAction ? await prepareImages(admitted, imagesAction, admit) : admitted;
 
     const planned = await planRelease(deps, placed);
     plan = tenantView ? redactWarnings(planned.plan, tenantView) : planned.plan;
     update = recordUpdateFor(placed, planned);
   } catch (error) {
+    if (imagesAction) await operation.forget(spec.master, IMAGE_VOLUMES_TITLE, imagesAction);
     await operation.forget(spec.master, 'fetch', fetch);
     throw hint.explain(tenantView ? redactError(error, tenantView.redact) : error);
   }
@@ -75,7 +86,12 @@ async function resolveRequest(
   const state = { records, existing, live: liveMemberNames(members) };
   const spec = await resolveSpec(state);
   const { project, repoUrl, branch } = spec.identity;
-  const settings = (spec.settings === undefined ? existing?.record.settings : spec.settings) ?? undefined;
+  // Two names such as `my-shop` and `myshop` have one project. A restore has not checked that yet.
+  if (!existing && records.readable.some(({ name }) => projectOf(name) === project))
+    throw new CoveyError('conflict', `${app} would share the compose project ${project} with another app.`, {
+      hint: 'Choose a name that differs in its lowercase letters or digits, or destroy the other app.',
+    });
+  const settings = await settingsOfDeploy(operation, spec, existing?.record);
   const owner = existing ? existing.record.owner : tenant?.name;
   const releaseSettings = releaseSettingsOf(app, { settings, owner });
   const source = gitSourceOf({ repo_url: repoUrl, branch, settings });

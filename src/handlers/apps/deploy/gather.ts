@@ -1,5 +1,6 @@
 import { customNames, ownedVolumes, protectedVolumes } from '../../../app/claims.ts';
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
+import { nameInAddress } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
@@ -64,9 +65,10 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
   // Variables can change what a compose file requests, so a commit is only admitted with its settings.
   const hasRun =
     admittedCommits.includes(commit) &&
-    [old, ...releases.map(({ record }) => record)].some(
-      (record) => record?.commit === commit && isSameSettings(record.settings, deploy.settings),
-    );
+    (course.isRollback ||
+      [old, ...releases.map(({ record }) => record)].some(
+        (record) => record?.commit === commit && isSameSettings(record.settings, deploy.settings),
+      ));
   return { ...deploy, masterMember, releases, owner, commit, hasRun };
 }
 
@@ -122,7 +124,9 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
     name,
     volumes,
     first,
-    replicas: isTakeover,
+    // With settings, the plan warns if a new volume has snapshots of an earlier one.
+    replicas: isTakeover || deploy.settings !== undefined,
+    mounted: old !== undefined && deploy.settings !== undefined && !isTakeover,
     answers: !isTakeover && Boolean(old?.balanced),
   };
   const oldSurvey =
@@ -134,7 +138,10 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
     states: oldSurvey !== undefined && operation.dryRun,
     names: { ...names, volumes: [...new Set([...names.volumes, ...volumes, ...(old?.volumes ?? [])])] },
     host: hostNeeds(deploy),
+    unused: requiredVacancy(deploy, spec.master),
   });
+  if (deploy.live.includes(spec.slave) && requiredVacancy(deploy, spec.slave))
+    await surveyNode(spec.slave, { operation, name, volumes, unused: requiredVacancy(deploy, spec.slave) });
   return {
     ...deploy,
     volumes,
@@ -145,6 +152,20 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
     // Another user of a volume that has the app's prefix is not a clash. The plan warns about it.
     foreign: survey.others?.filter(({ kind, value }) => kind !== 'volume' || names.volumes.includes(value)),
   };
+}
+
+/**
+ * Returns what a node must not have of the app's compose project. Only an app that is identified by
+ * its name can have the same project as one that someone has started by hand.
+ */
+function requiredVacancy(
+  { spec, old, course }: AdmittedDeploy,
+  node: string,
+): 'containers' | 'everything' | undefined {
+  if (nameInAddress(spec.identity.repoUrl) === undefined || course.isTakeover) return undefined;
+  if (old) return [old.master, old.slave].includes(node) ? undefined : 'containers';
+  // A restore saves the volumes that it replaces.
+  return spec.data.from === 'volumes' ? 'everything' : 'containers';
 }
 
 /**

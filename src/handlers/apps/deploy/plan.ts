@@ -20,7 +20,10 @@ export interface PlannedRelease {
 }
 
 /** Completes the planner's input and returns the plan. A failover queries no other node for it. */
-export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promise<PlannedRelease> {
+export async function planRelease(
+  deps: DeployDeps,
+  deploy: PlacedDeploy & Pick<DeployInput, 'prepared'>,
+): Promise<PlannedRelease> {
   const { operation, spec, existing, old, others, live, release, record, volumes, first, survey } = deploy;
   const { name } = spec.identity;
   const { signal } = operation;
@@ -45,6 +48,7 @@ export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promi
     release,
     live,
     images: await imagesToReuse(deps, deploy),
+    ...(deploy.prepared && { prepared: deploy.prepared }),
     inMaintenance: await isInMaintenance(deps.kv, name, signal),
     // After a failover, the other nodes follow the record automatically.
     additionalSurveys: isTakeover
@@ -105,7 +109,7 @@ async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<De
 }
 
 /** Returns the running release's images if its commit moves or was requested explicitly. */
-function runningImages(deploy: PlacedDeploy): PastRelease['images'] | null {
+export function runningImages(deploy: PlacedDeploy): PastRelease['images'] | null {
   const { spec, old, live, releases, commit, settings } = deploy;
   if (!hasSameImageInputs(old?.settings, settings)) return null;
   if (spec.newest || commit !== old?.commit || (old.master === spec.master && spec.commit === ''))

@@ -1,0 +1,109 @@
+import { runCommand, streamCommandOutput } from '../lib/command.ts';
+import { asCoveyError } from '../lib/errors.ts';
+
+/** A Docker volume by its name, or a directory on the node by its path. */
+export interface MountSource {
+  type: 'volume' | 'bind';
+  source: string;
+}
+
+/** A container that only refers to volumes, so that Compose passes them on to its replacement. */
+export interface PlaceholderContainer {
+  name: string;
+  project: string;
+  service: string;
+  number: number;
+  image: string;
+  volumes: readonly { name: string; target: string }[];
+}
+
+/**
+ * Reaches volumes and host paths through containers that are never started. The peer runs in a
+ * container itself, where most of the node's directories are not visible.
+ */
+export interface MountAccess {
+  /**
+   * Passes a tar archive of a directory in the mount to `consume`, with numeric owners. Returns false
+   * if `subpath` is set and does not exist.
+   * @param options.name the name of the temporary container
+   * @param options.image any image on the node
+   */
+  read(
+    from: MountSource & { subpath: string },
+    consume: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
+    options: { name: string; image: string; signal: AbortSignal },
+  ): Promise<boolean>;
+  /** Removes the temporary container of an interrupted `read`, if it exists. */
+  removeReader(name: string): Promise<void>;
+  createPlaceholder(container: PlaceholderContainer, signal: AbortSignal): Promise<void>;
+}
+
+const READER_TARGET = '/covey-source';
+
+/** `--mount` takes one line of CSV. */
+const mountArguments = (fields: readonly string[]) => [
+  '--mount',
+  fields.map((field) => `"${field.replaceAll('"', '""')}"`).join(','),
+];
+
+const labelArguments = (labels: Readonly<Record<string, string>>) =>
+  Object.entries(labels).flatMap(([key, value]) => ['--label', `com.docker.compose.${key}=${value}`]);
+
+export function createMountAccess({ socket }: { socket?: string } = {}): MountAccess {
+  const env: Record<string, string> = socket === undefined ? {} : { DOCKER_HOST: `unix://${socket}` };
+
+  async function create(name: string, image: string, args: readonly string[], signal: AbortSignal) {
+    const inert = ['--pull', 'never', '--network', 'none', '--entrypoint', '/covey-never-started'];
+    const options = { env, signal, timeoutMs: 300_000, label: `docker create (container ${name})` };
+    await runCommand('docker', ['create', '--name', name, ...inert, ...args, '--', image], options);
+  }
+
+  // This takes no signal, because the container must also be removed after an abort. `--volumes`
+  // removes only the volumes that Docker has created for the image.
+  async function removeReader(name: string): Promise<void> {
+    await runCommand('docker', ['rm', '--force', '--volumes', name], { env }).catch((thrown) => {
+      if (!/no such container/i.test(asCoveyError(thrown).message)) throw thrown;
+    });
+  }
+
+  return {
+    removeReader,
+
+    async read({ type, source, subpath }, consume, { name, image, signal }) {
+      const fields = [`type=${type}`, `source=${source}`, `target=${READER_TARGET}`, 'readonly'];
+      const mount = mountArguments(type === 'volume' ? [...fields, 'volume-nocopy'] : fields);
+      await removeReader(name);
+      try {
+        // A built image has the labels of its project, and the container would inherit them.
+        await create(name, image, [...mount, ...labelArguments({ project: '', service: '' })], signal);
+        const directory = subpath === '' ? READER_TARGET : `${READER_TARGET}/${subpath}`;
+        const args = ['cp', `${name}:${directory}/.`, '-'];
+        await consume(streamCommandOutput('docker', args, { env, signal, label: `docker cp (${source})` }));
+        return true;
+      } catch (thrown) {
+        const isMissing = /could not find the file|no such container:path/i.test(
+          asCoveyError(thrown).message,
+        );
+        if (isMissing && subpath !== '') return false;
+        throw thrown;
+      } finally {
+        await removeReader(name);
+      }
+    },
+
+    async createPlaceholder({ name, project, service, number, image, volumes }, signal) {
+      const labels = {
+        project,
+        service,
+        'container-number': `${number}`,
+        oneoff: 'False',
+        // No configuration has this hash, so Compose always replaces the container.
+        'config-hash': 'placeholder',
+      };
+      const mounts = volumes.flatMap((volume) =>
+        mountArguments(['type=volume', `source=${volume.name}`, `target=${volume.target}`]),
+      );
+      await create(name, image, [...mounts, ...labelArguments(labels)], signal);
+    },
+  };
+}

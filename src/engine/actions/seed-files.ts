@@ -1,0 +1,133 @@
+import { chmod, lchown, lstat, lutimes, readdir, realpath, rm, stat } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { numericUserOf } from '../../app/settings/data/bind-mounts.ts';
+import { isPlaceholderFile } from '../../app/settings/data/classify.ts';
+import { subpathOf } from '../../app/settings/data/mount-paths.ts';
+import { projectModelSchema } from '../../app/settings/model.ts';
+import {
+  UPLOAD_MANIFEST_FILE,
+  type UploadManifest,
+  uploadManifestSchema,
+} from '../../app/settings/upload-manifest.ts';
+import { readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
+import { runCommand } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { ifExists } from '../../lib/files.ts';
+import { assertCopyable } from '../../volumes/copy.ts';
+import { createDirectoryInside } from './filled-volumes.ts';
+
+type ManifestEntry = UploadManifest['entries'][number];
+
+export interface SeedRequest {
+  /** The release directory, which is pinned. */
+  folder: string;
+  /** The directory to copy, relative to `folder`. */
+  seed: string;
+  volume: string;
+  /** A tenant's files lose their setuid and setgid bits. */
+  isTenant: boolean;
+}
+
+const MAX_MANIFEST_BYTES = 128 * 1024 ** 2;
+
+/**
+ * Copies a directory of the source into the empty directory `into`. The files get the owners, modes
+ * and times from the upload. Git stores no owners, so otherwise they belong to the service's `user`,
+ * or to root. Errors: `invalid` if the directory is a link that leaves the source, `refused` if the
+ * volume store is too full.
+ */
+export async function copySeed(request: SeedRequest, into: string, signal: AbortSignal): Promise<void> {
+  const { folder, seed, volume, isTenant } = request;
+  const source = await resolveSeed(folder, seed);
+  const options = { signal, timeoutMs: 0 };
+  if (source !== undefined) {
+    await assertCopyable(join(folder, source), into, { signal });
+    await runCommand('cp', ['--archive', '--reflink=auto', `${join(folder, source)}/.`, into], options);
+  }
+  const entries = await manifestEntriesIn(folder, source ?? seed);
+  const user = entries.some(({ uid }) => uid !== undefined) ? undefined : await userOfVolume(folder, volume);
+  if (user)
+    await runCommand(
+      'chown',
+      ['--recursive', '--no-dereference', `+${user.uid}:+${user.gid}`, into],
+      options,
+    );
+  // PostgreSQL does not initialize a directory that contains a `.gitkeep`.
+  const names = await readdir(into);
+  if (names.every(isPlaceholderFile))
+    for (const name of names) await rm(join(into, name), { recursive: true });
+  await applyEntries(into, entries, { fileMask: isTenant ? 0o1777 : 0o7777, signal });
+}
+
+/** Returns the real path of the directory relative to the release, or undefined if it is missing. */
+async function resolveSeed(folder: string, seed: string): Promise<string | undefined> {
+  const real = await ifExists(realpath(join(folder, seed)));
+  if (real === undefined) return undefined;
+  const inside = subpathOf(await realpath(folder), real);
+  if (inside === undefined || inside.split('/').includes('.git') || !(await stat(real)).isDirectory())
+    throw new CoveyError(
+      'invalid',
+      `Cannot fill a volume from ${seed}: it is not a directory of the source.`,
+      {
+        hint: 'Replace the link or the file by a directory.',
+      },
+    );
+  return inside;
+}
+
+async function userOfVolume(folder: string, volume: string): Promise<ReturnType<typeof numericUserOf>> {
+  const { services, volumes } = projectModelSchema.parse((await readPinnedModel(folder)) ?? {});
+  const users = Object.values(services)
+    .filter((service) => service.volumes?.some(({ source }) => volumes?.[source ?? '']?.name === volume))
+    .flatMap((service) => numericUserOf(service) ?? []);
+  return users.find(({ uid }) => uid !== 0);
+}
+
+/** Returns the entries of a directory with paths relative to it, parents first. Its own path is `.`. */
+async function manifestEntriesIn(folder: string, directory: string): Promise<ManifestEntry[]> {
+  const text = await readReleaseFile(folder, UPLOAD_MANIFEST_FILE, MAX_MANIFEST_BYTES);
+  if (text === undefined) return [];
+  return parseManifest(text)
+    .entries.flatMap((entry) => {
+      const normal = posix.normalize(entry.path).replace(/\/$/, '');
+      const path = normal === directory ? '.' : subpathOf(directory, normal);
+      return path === undefined ? [] : [{ ...entry, path }];
+    })
+    .sort((one, other) => one.path.length - other.path.length);
+}
+
+function parseManifest(text: string): UploadManifest {
+  try {
+    return uploadManifestSchema.parse(JSON.parse(text));
+  } catch (cause) {
+    throw new CoveyError('invalid', `${UPLOAD_MANIFEST_FILE} in the source is not a valid list of files.`, {
+      cause,
+      hint: 'Remove the file from the source. `covey up` creates it for each upload.',
+    });
+  }
+}
+
+/** The manifest is the user's input, so no path in it is followed through a symbolic link. */
+async function applyEntries(
+  root: string,
+  entries: readonly ManifestEntry[],
+  { fileMask, signal }: { fileMask: number; signal: AbortSignal },
+): Promise<void> {
+  const directories = new Set(['.']);
+  const ensureDirectory = async (path: string) => {
+    if (!directories.has(path) && (await createDirectoryInside(root, path))) directories.add(path);
+    return directories.has(path);
+  };
+  for (const { path, kind } of entries)
+    if ((await ensureDirectory(posix.dirname(path))) && kind === 'directory') await ensureDirectory(path);
+  for (const { path, mode, uid, gid, modified } of entries) {
+    signal.throwIfAborted();
+    const target = join(root, path);
+    const found = directories.has(posix.dirname(path)) ? await ifExists(lstat(target)) : undefined;
+    if (found === undefined) continue;
+    // A change of the owner clears the setuid bit, so the mode is set afterwards.
+    if (uid !== undefined) await lchown(target, uid, gid ?? found.gid);
+    if (!found.isSymbolicLink()) await chmod(target, found.isDirectory() ? mode : mode & fileMask);
+    if (modified !== undefined) await lutimes(target, new Date(modified), new Date(modified));
+  }
+}

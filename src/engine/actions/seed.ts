@@ -1,0 +1,26 @@
+import { z } from 'zod';
+import { createFilledVolume, filledVolumeSchema, removeFilledVolumes } from './filled-volumes.ts';
+import { defineNodeStep } from './kind.ts';
+import { copySeed } from './seed-files.ts';
+import type { VolumeDeps } from './volume-undo.ts';
+
+/**
+ * Creates new volumes from directories of the release. An existing volume is never changed. Undo:
+ * removes the volumes, so that the next attempt fills them again.
+ */
+export const seedStep = defineNodeStep({
+  schema: z.object({
+    kind: z.literal('seed'),
+    folder: z.string(),
+    volumes: z.array(filledVolumeSchema.required({ seed: true })),
+    isTenant: z.boolean(),
+  }),
+  run: async ({ store }: VolumeDeps, { folder, volumes, isTenant }, { signal, report }) => {
+    for (const volume of volumes) {
+      report(-1, volume.name);
+      const request = { folder, seed: volume.seed, volume: volume.name, isTenant };
+      await createFilledVolume(store, volume, (into) => copySeed(request, into, signal), signal);
+    }
+  },
+  undo: (deps, { volumes }, _result, { signal }) => removeFilledVolumes(deps, volumes, signal),
+});

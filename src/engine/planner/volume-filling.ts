@@ -1,0 +1,186 @@
+import { posix } from 'node:path';
+import { deployDirectory } from '../../app/record.ts';
+import { isSystemPath } from '../../app/settings/data/classify.ts';
+import {
+  generatedVolumeKey,
+  isFilesystemPath,
+  isHostPath,
+  parseServiceMount,
+  subpathOf,
+} from '../../app/settings/data/mount-paths.ts';
+import type { SummaryPath } from '../../app/settings/summary.ts';
+import { retainedImageName } from '../../docker/images/image-name.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { CopyAction } from '../actions/copy-mounts.ts';
+import type { FilledVolume } from '../actions/filled-volumes.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import type { PlanBuilder } from '../plan.ts';
+import type { DeployInput } from './deploy-input.ts';
+
+type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image'>;
+
+/** A replicated volume of an app with settings that this deploy creates. */
+export interface NewDataVolume {
+  path: SummaryPath;
+  volume: FilledVolume;
+  /** Set if the running release has the data in another place. */
+  copy: CopySource | undefined;
+}
+
+type RunningMount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number] & {
+  service: string;
+  imageId: string;
+};
+
+/** Returns the volumes that neither exist on the master nor get their data from a snapshot or a node. */
+export function newDataVolumes(input: DeployInput): NewDataVolume[] {
+  const { existing, record, release, survey, data } = input;
+  if (data.from === 'replicas') return [];
+  const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
+  const taken = [...survey.volumes, ...restored, ...(existing?.record.volumes ?? [])];
+  const paths = release.summary?.paths ?? [];
+  return paths.flatMap((path) => {
+    const { volume: name, seed } = path;
+    if (name === undefined || !record.volumes.includes(name) || taken.includes(name)) return [];
+    const volume = {
+      name,
+      copyOnWrite: !release.volumes.find(({ full }) => full === name)?.noCopyOnWrite,
+      nested: paths.flatMap((other) => (other.volume && subpathOf(path.path, other.path)) || []),
+      ...(seed !== undefined && { seed }),
+    };
+    return [{ path, volume, copy: findCopySource(input, path) }];
+  });
+}
+
+/** Returns the mount in which the running release has the data of a path, if it has any. */
+function findCopySource(input: DeployInput, path: SummaryPath): CopySource | undefined {
+  const mounts = ((input.oldSurvey ?? input.survey).mounted ?? []).flatMap(
+    ({ service, imageId, mounts: all }) => all.map((mount): RunningMount => ({ ...mount, service, imageId })),
+  );
+  const candidates = [...directorySources(input, path, mounts), ...replacedVolumes(input, path, mounts)];
+  const [closest] = candidates.sort((one, other) => one.subpath.length - other.subpath.length);
+  if (closest === undefined) return undefined;
+  const { type, source, imageId } = closest.mount;
+  return {
+    from: { type, source, subpath: closest.subpath },
+    image: retainedImageName(input.identity.project, imageId),
+  };
+}
+
+interface Candidate {
+  mount: RunningMount;
+  subpath: string;
+}
+
+const generatedName = ({ identity }: DeployInput, path: string) =>
+  `${identity.project}_${generatedVolumeKey(path)}`;
+
+/** Finds a directory in a bind mount, or in the volume of a directory that contains it. */
+function directorySources(
+  input: DeployInput,
+  { path }: SummaryPath,
+  mounts: readonly RunningMount[],
+): Candidate[] {
+  const { existing, record, root, identity } = input;
+  if (existing === undefined || !isFilesystemPath(path)) return [];
+  const projectDir = posix.join(
+    deployDirectory(root, identity.name, existing.record),
+    record.settings?.path ?? '',
+  );
+  const isBindOf = ({ source, writable }: RunningMount, directory: string) => {
+    if (directory.startsWith('~')) return directory !== '~' && source.endsWith(directory.slice(1));
+    // The new source replaces the files that the previous release could only read.
+    return isHostPath(directory)
+      ? source === directory
+      : writable && source === posix.join(projectDir, directory);
+  };
+  const names = path.split('/');
+  return names.flatMap((_, index) => {
+    const directory = names.slice(0, index + 1).join('/');
+    if (directory === '' || (directory !== path && isSystemPath(directory))) return [];
+    return mounts
+      .filter((mount) =>
+        mount.type === 'bind' ? isBindOf(mount, directory) : mount.source === generatedName(input, directory),
+      )
+      .map((mount) => ({ mount, subpath: names.slice(index + 1).join('/') }));
+  });
+}
+
+/**
+ * Finds the volume that a service had at the same target. A volume that the compose file renames is
+ * not copied, because that is how a user starts with an empty one.
+ */
+function replacedVolumes(
+  input: DeployInput,
+  path: SummaryPath,
+  mounts: readonly RunningMount[],
+): Candidate[] {
+  const isConverted = !isFilesystemPath(path.path) && path.volume === generatedName(input, path.path);
+  return path.mounts.flatMap((name) => {
+    const at = parseServiceMount(name);
+    return mounts
+      .filter(
+        ({ type, service, target }) => type === 'volume' && service === at?.service && target === at.target,
+      )
+      .filter(
+        ({ isAnonymous, source }) => isAnonymous || isConverted || source === generatedName(input, name),
+      )
+      .map((mount) => ({ mount, subpath: '' }));
+  });
+}
+
+/** @throws CoveyError `refused` if a deploy both moves the app and has to copy data on its old master */
+export function assertCopiesStayOnNode(input: DeployInput): void {
+  const from = input.existing?.record.master;
+  const copied = newDataVolumes(input).filter(({ copy }) => copy);
+  if (from === input.record.master || copied.length === 0) return;
+  throw new CoveyError(
+    'refused',
+    `${input.identity.name} cannot move yet: the data of ${copied.map(({ path }) => path.path).join(', ')} on ${from} has to be copied into a volume first.`,
+    { hint: `Deploy this release on ${from}. Then move the app.` },
+  );
+}
+
+/** Returns the new volumes that are filled from the source. */
+export function volumesToSeed(input: DeployInput): (FilledVolume & { seed: string })[] {
+  return newDataVolumes(input).flatMap(({ volume, copy }) =>
+    copy || volume.seed === undefined ? [] : [{ ...volume, seed: volume.seed }],
+  );
+}
+
+/** Adds the step that fills new volumes from the source. The previous release may still be running. */
+export function addSeed(steps: PlanBuilder, input: DeployInput): void {
+  const { folder, record } = input;
+  const volumes = volumesToSeed(input);
+  if (volumes.length === 0) return;
+  const action = { kind: 'seed', folder, volumes, isTenant: Boolean(record.owner) } as const;
+  steps.add(record.master, 'fill the new volumes from the source', action);
+}
+
+/**
+ * Adds the step that copies the previous release's data into new volumes. The app must be stopped by
+ * then. The step is also needed without a copy, because its undo brings back anonymous volumes.
+ */
+export function addMountCopy(steps: PlanBuilder, input: DeployInput): void {
+  const { folder, identity, record, survey } = input;
+  const { project } = identity;
+  const volumes = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? [{ ...volume, ...copy }] : []));
+  const anonymous = (survey.mounted ?? []).flatMap(({ imageId, mounts, ...container }) => {
+    const own = mounts
+      .filter(({ isAnonymous }) => isAnonymous)
+      .map(({ source: name, target }) => ({ name, target }));
+    return own.length === 0
+      ? []
+      : [{ ...container, image: retainedImageName(project, imageId), volumes: own }];
+  });
+  if (volumes.length === 0 && anonymous.length === 0) return;
+  const title = volumes.length > 0 ? 'copy the data into its new volumes' : 'record the anonymous volumes';
+  steps.add(record.master, title, {
+    kind: 'copy',
+    folder,
+    project,
+    volumes,
+    anonymous,
+    isTenant: Boolean(record.owner),
+  });
+}

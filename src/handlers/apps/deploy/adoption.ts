@@ -1,0 +1,69 @@
+import type { AppRecord } from '../../../app/record.ts';
+import type { PastRelease } from '../../../app/releases.ts';
+import { parseServiceMount } from '../../../app/settings/data/mount-paths.ts';
+import { type AppSettings, appSettingsSchema } from '../../../app/settings/settings.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import { surveyNode } from '../../operations/survey.ts';
+import type { ReleaseSpec } from './stages.ts';
+
+/**
+ * Returns the settings of a deploy. If it adopts the app, they include the volumes that the app's
+ * images declare, because the running images are not pulled again.
+ * @throws CoveyError `refused` if an adoption also moves the app, or the app has no containers
+ */
+export async function settingsOfDeploy(
+  operation: AppOperation,
+  spec: ReleaseSpec,
+  old: AppRecord | undefined,
+): Promise<AppSettings | undefined> {
+  const settings = (spec.settings === undefined ? old?.settings : spec.settings) ?? undefined;
+  if (!old || !settings || settings.data_only || spec.target) return settings;
+  if (old.settings && !old.settings.data_only) return settings;
+  const { app: name } = operation;
+  if (old.master !== spec.master)
+    throw new CoveyError('refused', `${name} cannot be adopted and moved in one step.`, {
+      hint: `Adopt the app on ${old.master}, which makes its data movable. Then move it.`,
+    });
+  const { containers, unnamed = [] } = await surveyNode(old.master, { operation, name, volumes: [] });
+  if (containers.length === 0)
+    throw new CoveyError(
+      'refused',
+      `${name} has no containers on ${old.master}, so covey cannot find all of its data.`,
+      {
+        hint: 'Run `covey status` to find the cause. Adopt the app when it runs again.',
+      },
+    );
+  // After a rolled-back adoption, some of the data is in volumes already.
+  const volumes = [
+    ...(old.settings?.image_volumes ?? []),
+    ...settings.image_volumes,
+    ...unnamed.flatMap((mount) => parseServiceMount(mount) ?? []),
+  ];
+  return {
+    ...settings,
+    paths: [...(old.settings?.paths ?? []), ...settings.paths],
+    image_volumes: [...new Map(volumes.map((each) => [`${each.service}:${each.target}`, each])).values()],
+  };
+}
+
+/**
+ * Returns the settings of a rollback's target, and the volumes to restore. A release from before the
+ * adoption cannot get its anonymous volumes and its directory back. It therefore keeps the volumes
+ * that replaced them, whose snapshots were taken when it stopped.
+ */
+export function rollbackSettings(
+  current: AppRecord,
+  target: PastRelease,
+  releases: readonly PastRelease[],
+): { settings: AppSettings | null; volumes: string[] } {
+  const { settings, volumes } = target.record;
+  if (settings || !current.settings) return { settings: settings ?? null, volumes };
+  const later = releases.slice(releases.indexOf(target) + 1).map(({ record }) => record);
+  const adoption = later.find((record) => record.settings) ?? current;
+  const { paths, image_volumes: imageVolumes } = adoption.settings ?? current.settings;
+  return {
+    settings: appSettingsSchema.parse({ paths, image_volumes: imageVolumes, adopted: true, data_only: true }),
+    volumes: [...new Set([...volumes, ...adoption.volumes])],
+  };
+}

@@ -1,0 +1,121 @@
+import { describe, expect, it } from 'vitest';
+import { generatedVolumeKey } from '../../../../src/app/settings/data/mount-paths.ts';
+import { appSummarySchema } from '../../../../src/app/settings/summary.ts';
+import type { NodeSurvey } from '../../../../src/engine/actions/survey.ts';
+import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
+import { actionOf, type Case, full, identity, ids, input } from './cases.ts';
+
+type Mount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number];
+
+const OLD = `/deploy/${identity.name}-old`;
+const nameOf = (path: string) => `${identity.project}_${generatedVolumeKey(path)}`;
+const mount = (source: string, target: string, more: Partial<Mount> = {}): Mount => ({
+  type: source.startsWith('/') ? 'bind' : 'volume',
+  source,
+  target,
+  writable: true,
+  isAnonymous: false,
+  ...more,
+});
+
+/** Plans a release that stores `paths` as data. The running container of `web` has `mounts`. */
+function planWith(paths: string[], { mounts = [], ...more }: Partial<Case> & { mounts?: Mount[] } = {}) {
+  const after = { master: 'n1', volumes: paths.map(generatedVolumeKey), ...more.after };
+  const base = input({ ...more, after });
+  const summary = appSummarySchema.parse({
+    paths: paths.map((path) => ({
+      path,
+      mounts: ['web:/data'],
+      protection: 'replicated',
+      unprotected: false,
+      volume: nameOf(path),
+      ...(path.startsWith('./') && { seed: path.slice(2) }),
+    })),
+  });
+  const mounted = [{ name: 'web-1', service: 'web', number: 1, imageId: 'sha256:1', mounts }];
+  const surveys = base.oldSurvey
+    ? { oldSurvey: { ...base.oldSurvey, mounted } }
+    : { survey: { ...base.survey, mounted } };
+  return { ...base, ...surveys, release: { ...base.release, summary } };
+}
+
+const before = { master: 'n1' };
+const withData = { master: 'n1', volumes: [generatedVolumeKey('./data')] };
+
+describe('a new data directory', () => {
+  it('is seeded before anything starts, without the directories that have their own volumes', () => {
+    const plan = planDeploy(planWith(['./data', './data/uploads']));
+    expect(ids(plan).slice(0, 4)).toEqual(['build@n1', 'check@n1', 'seed@n1', 'start@n1']);
+    expect(actionOf(plan, 'seed@n1')?.volumes).toMatchObject([
+      { name: nameOf('./data'), seed: 'data', nested: ['uploads'] },
+      { name: nameOf('./data/uploads'), seed: 'data/uploads', nested: [] },
+    ]);
+  });
+
+  it('is seeded before a move creates the containers', () => {
+    const plan = planDeploy(planWith(['./data'], { before: { master: 'n2' } }));
+    expect(ids(plan).filter((id) => /^(seed|create)/.test(id))).toEqual(['seed@n1', 'create@n1']);
+    expect(actionOf(plan, 'create@n1')?.newVolumes).toEqual([]);
+  });
+
+  it.each<[string, Partial<Case>]>([
+    ['exists', { held: full(withData.volumes) }],
+    ['is in the old record', { before: withData, held: [] }],
+    ['arrives in a move', { before: { ...withData, master: 'n2' } }],
+    ['arrives in a failover', { before: { ...withData, master: 'n2' }, replicas: withData.volumes }],
+  ])('is not seeded if its volume %s', (_, more) => {
+    expect(ids(planDeploy(planWith(['./data'], more)))).not.toContain('seed@n1');
+  });
+
+  it('gets a warning if an earlier volume of its name has left snapshots', () => {
+    const base = planWith(['./data']);
+    const replicas = { [nameOf('./data')]: { snapshot: 'old@then', at: 1 } };
+    const { warnings } = planDeploy({ ...base, survey: { ...base.survey, replicas } });
+    expect(warnings.map(({ reason }) => reason)).toEqual(['volume-seeded', 'volume-starts-empty']);
+    expect(warnings[1]?.fix).toContain('--snapshot old@then');
+  });
+});
+
+describe('data that the running release has elsewhere', () => {
+  it.each<[path: string, running: Mount, subpath: string]>([
+    ['./data', mount(`${OLD}/data`, '/data'), ''],
+    ['./uploads', mount(OLD, '/app'), 'uploads'],
+    ['../files/db', mount('/deploy/files/db', '/db'), ''],
+    ['/srv/media', mount('/srv/media', '/media', { writable: false }), ''],
+    ['~/notes', mount('/root/notes', '/notes'), ''],
+    ['./data/uploads', mount(nameOf('./data'), '/srv'), 'uploads'],
+    ['web:/data', mount('0a1b', '/data', { isAnonymous: true }), ''],
+  ])('is copied for %s while the app is stopped', (path, running, subpath) => {
+    const plan = planDeploy(planWith([path], { before, mounts: [running] }));
+    expect(ids(plan).slice(2, 6)).toEqual(['stop@n1', 'copy@n1', 'snapshot@n1', 'start@n1']);
+    const from = { type: running.type, source: running.source, subpath };
+    expect(actionOf(plan, 'copy@n1')?.volumes).toMatchObject([{ name: nameOf(path), from }]);
+  });
+
+  it.each<[path: string, running: Mount]>([
+    ['./data', mount(`${OLD}/data`, '/data', { writable: false })],
+    ['./other', mount(nameOf('./data'), '/data')],
+    ['/srv/media', mount('/', '/host')],
+  ])('is not copied for %s from %j', (path, running) => {
+    expect(ids(planDeploy(planWith([path], { before, mounts: [running] })))).not.toContain('copy@n1');
+  });
+
+  it('prevents a move', () => {
+    const moving = planWith(['./data'], {
+      before: { master: 'n2' },
+      mounts: [mount(`${OLD}/data`, '/data')],
+    });
+    expect(() => planDeploy(moving)).toThrow(expect.objectContaining({ code: 'refused' }));
+  });
+});
+
+it('warns if a path is no longer data, and takes a snapshot of its volume', () => {
+  const base = planWith(['./data'], {
+    before: withData,
+    after: { master: 'n1', volumes: [], local: withData.volumes },
+  });
+  const outside = { volumes: [nameOf('./data')], external: [], networks: [], folders: [] };
+  const plan = planDeploy({ ...base, record: { ...base.record, outside } });
+  expect(plan.warnings).toMatchObject([{ reason: 'data-not-replicated', subject: './data' }]);
+  expect(actionOf(plan, 'snapshot@n1')?.volumes).toEqual([nameOf('./data')]);
+});

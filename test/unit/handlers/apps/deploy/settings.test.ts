@@ -1,0 +1,134 @@
+import { describe, expect, it } from 'vitest';
+import { namedAppSource } from '../../../../../src/app/identity.ts';
+import { recordSchema } from '../../../../../src/app/record.ts';
+import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
+import { recordUpdateOf } from '../../../../../src/engine/operations/change.ts';
+import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
+import type { Action, Plan } from '../../../../../src/engine/plan.ts';
+import { rollbackSettings } from '../../../../../src/handlers/apps/deploy/adoption.ts';
+import { deployRelease } from '../../../../../src/handlers/apps/deploy/deploy-release.ts';
+import type { DeployDeps, ReleaseSpec } from '../../../../../src/handlers/apps/deploy/stages.ts';
+import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { fakeContext } from '../../../../support/context.ts';
+import { fakePeers } from '../../../../support/peers.ts';
+import { release, running } from '../../../engine/planner/cases.ts';
+
+const { repo: repoUrl, branch } = namedAppSource('shop');
+const EMPTY = appSettingsSchema.parse({});
+const DB_VOLUME = { service: 'db', target: '/db' };
+const legacy = recordSchema.parse({ repo_url: repoUrl, branch, master: 'n1', deploy_id: 'old', commit: 'c' });
+
+interface Scenario {
+  old?: object;
+  spec?: Partial<ReleaseSpec>;
+  dryRun?: boolean;
+  /** The volumes that the images declare. */
+  declared?: object[];
+  /** The number of the `inspect` step that fails, starting at 1. */
+  rejectedAt?: number;
+}
+
+/** Deploys `shop` to fake nodes, and returns the steps before the plan, the plan and the record. */
+async function deploy({ old, spec, dryRun = false, declared = [], rejectedAt }: Scenario) {
+  const steps: string[] = [];
+  const executed: { plan?: Plan; settings?: unknown } = {};
+  const survey = { volumes: [], images: {}, running: true, replicas: {}, holds: false, creates: false };
+  const results: Record<string, unknown> = {
+    fetch: { commit: 'c', hasSettings: true },
+    inspect: release({ master: 'n1' }),
+    survey: { ...survey, containers: old ? [running('db')] : [], unnamed: old ? ['db:/db'] : [] },
+    'image-volumes': { ids: { db: 'sha256:1' }, origins: {}, volumes: declared },
+  };
+  const operation: AppOperation = {
+    app: 'shop',
+    requestId: 'new',
+    signal: new AbortController().signal,
+    dryRun,
+    emit: () => undefined,
+    repeated: () => undefined,
+    prepare: async (node, _title, action: Action) => {
+      steps.push(`${action.kind}@${node}${'unused' in action ? ` ${action.unused}` : ''}`);
+      if (steps.filter((step) => step.startsWith('inspect')).length === rejectedAt)
+        throw new CoveyError('invalid', 'No.');
+      return results[action.kind];
+    },
+    forget: async (_node, _title, { kind }) => void steps.push(`undo ${kind}`),
+    execute: async (plan, _existing, change) =>
+      void Object.assign(executed, { plan, settings: recordUpdateOf(change)?.record.settings }),
+  };
+  const entries = old
+    ? [{ key: 'app/shop', value: JSON.stringify(old), modifyIndex: 1, createIndex: 1 }]
+    : [];
+  const deps: DeployDeps = fakeContext({
+    node: 'n1',
+    deployRoot: '/deploy',
+    vault: { list: async () => new Map() },
+    kv: { list: async (prefix: string) => (prefix === 'app/' ? entries : []), get: async () => undefined },
+    members: async () => ['n1', 'n2'].map((name) => ({ name, address: '10.0.0.1', state: 'alive' })),
+    peer: fakePeers({ Hello: async () => ({}) }),
+  });
+  const identity = { name: 'shop', project: 'shop', repoUrl, branch };
+  const defaults = { commit: 'c', master: 'n1', slave: '', update: false, images: null, settings: EMPTY };
+  const error = await deployRelease(deps, operation, () => ({
+    identity,
+    ...defaults,
+    data: { from: 'volumes' },
+    ...spec,
+  })).catch((thrown: unknown) => thrown);
+  return { steps, error, ...executed };
+}
+
+describe('the first deploy of an app with settings', () => {
+  const admission = ['inspect@n1', 'survey@n1 everything'];
+
+  it('gets the images before the plan, which only pins them', async () => {
+    const { steps, plan, error } = await deploy({});
+    expect([error, steps]).toEqual([undefined, ['fetch@n1', ...admission, 'image-volumes@n1']]);
+    expect(plan?.steps[0]?.action).toMatchObject({ kind: 'build', ids: { db: 'sha256:1' } });
+  });
+
+  it('is admitted again if the images declare volumes, and records those', async () => {
+    const { steps, settings } = await deploy({ declared: [DB_VOLUME] });
+    expect(steps.slice(3)).toEqual(['image-volumes@n1', ...admission]);
+    expect(settings).toMatchObject({ image_volumes: [DB_VOLUME] });
+  });
+
+  it('removes the images and the release if it is then rejected', async () => {
+    const { steps } = await deploy({ declared: [DB_VOLUME], rejectedAt: 2 });
+    expect(steps.slice(-2)).toEqual(['undo image-volumes', 'undo fetch']);
+  });
+
+  it('checks both nodes for a project of the same name, but gets no images, in a dry run', async () => {
+    const { steps } = await deploy({ dryRun: true, spec: { slave: 'n2' } });
+    expect(steps).toEqual(['fetch@n1', ...admission, 'survey@n2 everything', 'undo fetch']);
+  });
+});
+
+describe('an adoption', () => {
+  it("lists the running containers' anonymous volumes in the settings, also in a dry run", async () => {
+    const { settings } = await deploy({ old: legacy, dryRun: true });
+    expect(settings).toMatchObject({ image_volumes: [DB_VOLUME] });
+  });
+
+  it('is refused together with a move', async () => {
+    const { steps, error } = await deploy({ old: legacy, spec: { master: 'n2' } });
+    expect([steps, error]).toMatchObject([[], { code: 'refused' }]);
+  });
+
+  it('is rolled back to settings that keep only the data, with the snapshots of the new volumes', () => {
+    const paths = [{ path: './data', use: 'data' }];
+    const settings = appSettingsSchema.parse({
+      paths,
+      image_volumes: [DB_VOLUME],
+      domains: [{ host: 'a.test' }],
+    });
+    const adopted = { ...legacy, settings, volumes: ['shop_data'] };
+    const past = (record: typeof legacy) => ({ record, images: { node: 'n1', ids: {} }, ended: null });
+    const target = past(legacy);
+    expect(rollbackSettings(adopted, target, [target, past(adopted)])).toEqual({
+      settings: { ...EMPTY, paths, image_volumes: [DB_VOLUME], adopted: true, data_only: true },
+      volumes: ['shop_data'],
+    });
+    expect(rollbackSettings(legacy, target, [target])).toEqual({ settings: null, volumes: [] });
+  });
+});
