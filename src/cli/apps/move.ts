@@ -22,12 +22,18 @@ Other volumes start empty. The app is stopped from the final data transfer until
 it is healthy on the new master.
 
 By default, the app keeps its slave. If you move the app to its slave, the old
-master becomes the slave.
+master becomes the slave. To change only the slave, pass the current master to
+\`--to\`, with \`--slave\` or \`--no-slave\`.
+
+If the master is lost, \`--from-replica\` fails over (takeover): the running
+commit starts from the replicas on the new master. This loses the writes since
+the last replication. Pass \`--slave\` to replicate to another node afterwards.
 
 Examples:
   covey move shop --to node2 --plan
   covey move shop --to node2 --same-commit
-  covey move shop --to node3 --slave node1`;
+  covey move shop --to node3 --slave node1
+  covey move shop --to node2 --from-replica --slave node3`;
 
 export function moveCommand(): Command {
   return new Command('move')
@@ -37,35 +43,44 @@ export function moveCommand(): Command {
     .option('--slave <node>', 'replicate the volumes to this node after the move')
     .option('--no-slave', 'leave the app without a slave')
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
+    .option('--from-replica', 'fail over from a lost master: start the app from the replicas on the new node')
+    .option('--yes', 'skip the confirmation prompt of `--from-replica`')
     .option('--update', "run the release's update.sh before starting the app")
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
     .action(async (name: string, options: Options, command: Command) => {
-      const { to, requestId = '' } = options;
+      const { to, fromReplica = false, requestId = '' } = options;
       const request = async (session: CliSession) => {
         const app = await findDeployedApp(name, session);
-        assertMovable(app, to, requestId);
-        const placement = { master: to, slave: slaveAfterMove(app, to, options.slave) };
+        const slave = slaveAfterMove(app, options);
+        assertMovable(app, { ...options, slave });
         const { repo, branch } = app;
-        return { ...options, repo, branch, ...placement, requestId: requestId || randomUUID() };
+        // Neither a failover nor a change of the slave is a reason to run other code.
+        const sameCommit = options.sameCommit || fromReplica || app.master === to;
+        const placement = { master: to, slave };
+        return { ...options, repo, branch, ...placement, sameCommit, requestId: requestId || randomUUID() };
       };
-      await runOperationCommand(command, clusterMethods.Deploy, request, options);
+      const question = fromReplica ? `Fail over to the replicas on ${to}?` : undefined;
+      await runOperationCommand(command, clusterMethods.Deploy, request, { ...options, question });
     });
 }
 
-function assertMovable(app: App, to: string, requestId: string): void {
+function assertMovable(app: App, { to, slave, fromReplica, requestId = '' }: Options): void {
+  if (app.master !== to || (slave !== app.slave && !fromReplica)) return;
   // A retry of the request that moved the app is allowed. The peer recognizes it by its ID.
-  if (app.master !== to || (requestId !== '' && app.deployId === requestId)) return;
+  if (requestId !== '' && app.deployId === requestId) return;
   throw new CoveyError('invalid', `${app.name} is already on ${to}.`, {
-    hint: 'Choose another node with `--to`. To redeploy the app or change its slave, run `covey deploy`.',
+    hint: 'Choose another node with `--to`. To change only the slave, add `--slave NODE`.',
   });
 }
 
 /** Returns the app's slave after the move, or an empty string for none. */
-function slaveAfterMove({ master, slave }: App, to: string, requested: string | boolean | undefined): string {
+function slaveAfterMove({ master, slave }: App, { to, slave: requested, fromReplica }: Options): string {
   if (typeof requested === 'string') return requested;
   if (requested === false) return '';
-  return slave === to ? master : slave;
+  if (slave !== to) return slave;
+  // A lost master cannot receive replicas. The plan warns that the app has no slave.
+  return fromReplica ? '' : master;
 }

@@ -260,6 +260,15 @@ describe('covey move', () => {
     expect(stdout.split('\n')[0]).toBe('Plan: deploy shop_master.ddb14');
   });
 
+  test.each([
+    ['fails over by name', ['--to', 'node2', '--from-replica', '--yes'], { fromReplica: true, slave: '' }],
+    ['changes only the slave', ['--to', 'node1', '--slave', 'node3'], { master: 'node1', slave: 'node3' }],
+  ])('%s, with the running commit', async (_, options, expected) => {
+    const { requests, move } = await startMovePeer();
+    await move(...options);
+    expect(requests).toMatchObject([{ ...expected, sameCommit: true, planOnly: false }]);
+  });
+
   test('an app without a slave still has none after the move', async () => {
     const { requests, move } = await startMovePeer({ ...record, slave: '' });
     await move('--to', 'node2');
