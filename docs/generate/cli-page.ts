@@ -33,7 +33,7 @@ Apps and volumes always have their full names. Commands that stream print one do
 
 | Command | Each line |
 | --- | --- |
-| Operations, such as \`deploy\`, \`move\`, \`restore\` and \`rollback\` | One field of [Progress](api.md#progress). The last line is \`{"outcome": …}\`, or \`{"plan": …}\` with \`--plan\`. |
+| Operations, such as \`up\`, \`deploy\`, \`move\`, \`restore\` and \`rollback\` | One field of [Progress](api.md#progress). The last line is \`{"outcome": …}\`, or \`{"plan": …}\` with \`--plan\`. |
 | \`watch\` | An [Occurrence](api.md#occurrence) (cluster event) |
 | \`logs\` | A [LogsEvent](api.md#logsevent), with the log line as text |
 | \`event\` | A [FiredEvent](api.md#firedevent). With \`--list\`, the result is a single document. |
@@ -47,6 +47,7 @@ These commands print documents that are not API messages:
   Each entry of \`phases\` is \`{phase, master, slave, state, operationMs, sentBytes, requests, failed, retried, p99Ms, longestMs}\`.
   \`before\` and \`all\` have the last five of these fields. \`failures\` lists the first ten failed requests as
   \`{atMs, phase, node, way, problem}\`.
+- \`up\`: for a directory, \`{uploaded}\`, which contains \`{app, commit, files, bytes, sentBytes}\`, followed by the output of \`deploy\`
 - \`push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`deploy\`
 - \`version\`: \`{version, commit, nodes}\`, plus \`problem\` if no peer is reachable
 - \`health\`: \`{peers}\`, a list of \`{peer, status}\`
@@ -55,7 +56,7 @@ These commands print documents that are not API messages:
 - \`cluster use\`: \`{cluster}\`; \`cluster list\`: \`{clusters}\`, a list of \`{name, peers, current, by}\`
 - \`login\`: \`{cluster, current, user, role}\`; \`logout\`: \`{cluster}\`
 - \`completion\`: \`{shell, script}\`
-- \`check\`: \`{dir, name, project, problems, warnings, release, caddyfiles, serviceJson, checks}\`. Fields without a value are omitted.
+- \`check\`: \`{dir, mode, name, project, problems, warnings, warningDetails, release, unprotected, summary, caddyfiles, serviceJson, checks}\`. Fields without a value are omitted.
 
 An error is printed to standard error as \`{"error": {"code", "message", "hint"}}\`. The hint is optional. The code is one
 of those in the table below, or \`usage\` if the command line is invalid. \`--json\` does not change the exit status.

@@ -9,13 +9,13 @@ export const CLI_GROUP = 'CLI:';
  */
 const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Command>>>>> = {
   'Common commands:': {
-    push: async () => (await import('./apps/push.ts')).pushCommand(),
-    deploy: async () => (await import('./apps/deploy.ts')).deployCommand(),
+    up: async () => (await import('./up/up.ts')).upCommand(),
     status: async () => (await import('./status/status.ts')).statusCommand(),
     apps: async () => (await import('./status/apps.ts')).appsCommand(),
     logs: async () => (await import('./containers/logs.ts')).logsCommand(),
     exec: async () => (await import('./containers/exec.ts')).execCommand(),
-    secret: async () => (await import('./secrets/secret.ts')).secretCommand(),
+    domain: async () => (await import('./up/domain.ts')).domainCommand(),
+    env: async () => (await import('./up/env.ts')).envCommand(),
     rollback: async () => (await import('./apps/rollback.ts')).rollbackCommand(),
     move: async () => (await import('./apps/move.ts')).moveCommand(),
     ui: async () => (await import('./ui.ts')).uiCommand(),
@@ -23,6 +23,10 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   'Apps:': {
     app: async () => (await import('./status/app.ts')).appCommand(),
     check: async () => (await import('./apps/check.ts')).checkCommand(),
+    push: async () => (await import('./apps/push.ts')).pushCommand(),
+    deploy: async () => (await import('./apps/deploy.ts')).deployCommand(),
+    adopt: async () => (await import('./up/adopt.ts')).adoptCommand(),
+    secret: async () => (await import('./secrets/secret.ts')).secretCommand(),
     preview: async () => (await import('./apps/preview.ts')).preview(),
     follow: async () => (await import('./apps/follow.ts')).followCommand(),
     releases: async () => (await import('./apps/releases.ts')).releasesCommand(),

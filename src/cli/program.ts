@@ -12,7 +12,7 @@ You can refer to the app shop_master.ddb14 as shop or shop_master, if that name
 matches only one app.
 
 Examples:
-  covey push --master node1 --slave node2
+  covey up --domain shop.example.com
   covey logs shop --follow
 
 ${exitHelp()}`;
@@ -70,7 +70,7 @@ export function selectedCommand(args: readonly string[], json: boolean): string 
 
 function rootCommand(json: boolean): Command {
   return addGlobalOptions(new Command('covey'))
-    .description('Deploy Docker Compose apps from git to a small cluster of Linux servers.')
+    .description('Deploy Docker Compose apps to a small cluster of Linux servers.')
     .version(version, '--version', 'print the version')
     .configureHelp(helpLayout)
     .addHelpText('after', footer)

@@ -8,20 +8,20 @@ import { collectRepeatedOption } from '../options.ts';
  */
 export interface CheckAsOptions {
   as?: 'tenant';
-  domain?: string[];
+  allowDomain?: string[];
   submodules?: string[];
   ports?: [number, number];
   cpus?: number;
   memory?: number;
 }
 
-const LIMIT_OPTIONS = ['domain', 'submodules', 'ports', 'cpus', 'memory'] as const;
+const LIMIT_OPTIONS = ['allowDomain', 'submodules', 'ports', 'cpus', 'memory'] as const;
 
 export function addCheckAsOptions(command: Command): Command {
   return command
     .option('--as <role>', 'also apply the restrictions of this role; must be `tenant`', parseRole)
     .option(
-      '--domain <domain>',
+      '--allow-domain <domain>',
       'allow this domain, such as "*.agency.example" (repeatable; requires `--as`)',
       collectRepeatedOption,
     )
@@ -45,7 +45,9 @@ export function addCheckAsOptions(command: Command): Command {
 
 /** Returns the name of the first limit option that was passed without `--as`, if any. */
 export const findLimitWithoutRole = (options: CheckAsOptions): string | undefined =>
-  options.as ? undefined : LIMIT_OPTIONS.find((name) => options[name] !== undefined);
+  options.as
+    ? undefined
+    : LIMIT_OPTIONS.find((name) => options[name] !== undefined)?.replace('allowDomain', 'allow-domain');
 
 function parseRole(text: string): 'tenant' {
   if (text === 'tenant') return text;
@@ -53,14 +55,14 @@ function parseRole(text: string): 'tenant' {
 }
 
 export function limitsFromCheckOptions({
-  domain,
+  allowDomain,
   submodules,
   ports,
   cpus,
   memory,
 }: CheckAsOptions): TenantLimits {
   return {
-    domains: domain ?? ['*'],
+    domains: allowDomain ?? ['*'],
     repositories: submodules ?? ['**'],
     nodes: [],
     ports: ports ?? [1, 65_535],

@@ -36,7 +36,7 @@ export interface LocalCheckout {
 }
 
 /** The key in the repository's git configuration that stores the name. */
-const NAME_CONFIG_KEY = 'covey.name';
+export const NAME_CONFIG_KEY = 'covey.name';
 
 /**
  * Inspects the repository that contains `directory`. It never changes or commits anything: only the

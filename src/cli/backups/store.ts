@@ -106,7 +106,10 @@ const CREDENTIAL_PROMPTS: Record<string, readonly [name: string, question: strin
 };
 
 async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
-  if (!process.stdin.isTTY) return parseStoreSecrets((await readSecretValue('', false, signal)).toString());
+  if (!process.stdin.isTTY) {
+    const hint = 'Pipe in the encryption password and the credentials. See `covey backup-store --help`.';
+    return parseStoreSecrets((await readSecretValue('', { trim: false, hint }, signal)).toString());
+  }
   const password = await readHiddenInput('Backup encryption password: ', signal);
   const credentials: Record<string, string> = {};
   const [, prompts = []] = Object.entries(CREDENTIAL_PROMPTS).find(([kind]) => url.startsWith(kind)) ?? [];

@@ -50,8 +50,10 @@ function setCommand(): Command {
     )
     .action(async (app: string, name: string, options: SetOptions, command: Command) => {
       const { trim = false, consul: consulService } = options;
+      const hint =
+        'Type the value at the prompt or pipe it in, as in `openssl rand -hex 32 | covey secret set shop db-password --trim`.';
       const read = () =>
-        interruptible((signal) => readSecretValue(`Value of secret ${name}: `, trim, signal));
+        interruptible((signal) => readSecretValue(`Value of secret ${name}: `, { trim, hint }, signal));
       const source = consulService === undefined ? { value: await read() } : { place: consulService };
       const request = { ...appSelector(app, command), name, ...source };
       await callAndPrint(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
@@ -126,6 +128,9 @@ function setText(name: string, { app, services, repo, branch }: SetSecretReply):
   const usageNote = `A service receives it only if it has \`${name}:\` without a value under \`environment\`, or lists it as an external secret.`;
   if (repo === '') return `${saved} The app is not deployed yet.\n${usageNote}`;
   if (services.length === 0) return `${saved} No service of the running release uses it.\n${usageNote}`;
+  // This address only identifies an app that `covey up` created.
+  if (repo.startsWith('covey://apps/'))
+    return `${saved} The next \`covey up\` passes it to ${services.join(', ')}.`;
   const deployLine = `covey deploy ${shellQuote(sanitizeLine(repo))} ${shellQuote(sanitizeLine(branch))} --same-commit`;
   return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${deployLine}`;
 }

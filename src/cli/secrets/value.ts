@@ -7,18 +7,21 @@ const MAX_VALUE_BYTES = 500 * 1024;
 /**
  * Reads a value from standard input: one line without echo on a terminal, otherwise all piped
  * bytes.
- * @param trim removes one trailing newline from a piped value
+ * @param options.trim removes one trailing newline from a piped value
+ * @param options.hint the hint of the error for an empty value
  */
-export async function readSecretValue(prompt: string, trim: boolean, signal: AbortSignal): Promise<Buffer> {
+export async function readSecretValue(
+  prompt: string,
+  { trim, hint }: { trim: boolean; hint: string },
+  signal: AbortSignal,
+): Promise<Buffer> {
   const value = process.stdin.isTTY
     ? Buffer.from(await readHiddenInput(prompt, signal))
     : await readPiped(signal);
   const newlineLength = trim ? (/\r?\n$/.exec(value.toString('latin1'))?.[0].length ?? 0) : 0;
   const trimmed = value.subarray(0, value.length - newlineLength);
   if (trimmed.length > 0) return trimmed;
-  throw new CoveyError('invalid', 'No value was provided on standard input.', {
-    hint: 'Type the value at the prompt or pipe it in, as in `openssl rand -hex 32 | covey secret set shop db-password --trim`.',
-  });
+  throw new CoveyError('invalid', 'No value was provided on standard input.', { hint });
 }
 
 async function readPiped(signal: AbortSignal): Promise<Buffer> {

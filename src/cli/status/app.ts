@@ -7,25 +7,35 @@ import type { PastOperation__Output as PastOperation } from '../../generated/cov
 import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
-import { callAndPrint } from '../call-and-print.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
+import { resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
-import { formatDeployTime, formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
+import { formatDeployTime, formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
+import { withPeer } from '../session.ts';
 import { volumesText } from '../volumes/volumes.ts';
+import { type AppField, loadSettingsFields, sourceFields } from './app-settings.ts';
 import { appStateText, balancedNodeStateText, containerStateText } from './apps.ts';
 import { describePastOperation, describePastOutcome } from './history.ts';
 import { problemsText } from './problems.ts';
 
 export function appCommand(): Command {
   return new Command('app')
-    .description("show an app's containers, volumes, releases and problems")
+    .description("show an app's settings, containers, volumes, releases and problems")
     .argument('<app>', APP_HELP)
     .addHelpText('after', '\nExample:\n  covey app shop')
     .action(async (name: string, _: object, command: Command) => {
-      await callAndPrint(command, clusterMethods.App, { app: name }, appText);
+      await withPeer(command, async (session) => {
+        const { connection, signal, json } = session;
+        const app = await resolveAppName(name, session, { prefix: 'any' });
+        const reply = await connection.call(clusterMethods.App, { app }, { signal });
+        if (json) printJson(reply);
+        else print(appText(reply, await loadSettingsFields(reply.app, session)));
+        if (reply.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
+      });
     });
 }
 
-export function appText(reply: AppReply): string {
+export function appText(reply: AppReply, settings: readonly AppField[] = []): string {
   const { app: record, containers, volumes, releases, releasesKnown, quarantines } = reply;
   const rows = containers.map(({ node, service, name, state, health, completed }) => [
     node,
@@ -40,7 +50,7 @@ export function appText(reply: AppReply): string {
   ]);
   const quarantineRows = quarantines.map(({ node, part, error }) => [node, part, error]);
   return [
-    ...(record === null ? [] : [recordText(record, reply)]),
+    ...(record === null ? [] : [recordText(record, reply, settings)]),
     ...(balanced.length === 0 ? [] : [formatTable(['NODE', 'RUNS', 'STATE'], balanced, '')]),
     formatTable(['NODE', 'SERVICE', 'CONTAINER', 'STATE'], rows, 'No containers.'),
     ...(quarantineRows.length === 0 ? [] : [formatTable(['NODE', 'REFUSED', 'ERROR'], quarantineRows, '')]),
@@ -51,10 +61,13 @@ export function appText(reply: AppReply): string {
 }
 
 /** Returns the non-empty fields of the record, with the app's current and last operation. */
-function recordText(record: App, { nodes, lock, lastOperation, outdated }: AppReply): string {
+function recordText(
+  record: App,
+  { nodes, lock, lastOperation, outdated }: AppReply,
+  settings: readonly AppField[],
+): string {
   const fields = [
-    ['repository', record.repo],
-    ['branch', record.branch],
+    ...sourceFields(record),
     ['auto-deploy', followText(record)],
     ['owner', record.owner],
     ['limits', limitsText(record)],
@@ -66,6 +79,7 @@ function recordText(record: App, { nodes, lock, lastOperation, outdated }: AppRe
     ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
     ['generation', String(record.generation)],
     ['sites', record.urls.join(' ')],
+    ...settings,
     ['locked', lock === null ? '' : lockText(lock)],
     ['last', lastOperation === null ? '' : operationText(lastOperation)],
   ];

@@ -23,6 +23,21 @@ export const commandCases: Record<string, Case> = {
     handlers: { Deploy: operation },
     lastLine: deployOutcome,
   },
+  adopt: {
+    args: ['shop', '--yes'],
+    handlers: { Apps: async () => ({ apps: [{ name: 'shop' }] }), Settings: async () => ({}), Up: operation },
+    lastLine: deployOutcome,
+  },
+  domain: {
+    args: ['add', 'shop', 'shop.example.com', '--yes'],
+    handlers: { Settings: async () => ({ hasSettings: true }), Up: operation },
+    lastLine: deployOutcome,
+  },
+  env: {
+    args: ['list', 'shop'],
+    handlers: { Settings: async () => ({ app: 'shop', variables: [{ name: 'KEY' }] }) },
+    lastLine: { app: 'shop', variables: [{ name: 'KEY', file: '' }] },
+  },
   destroy: {
     args: [...shopRepoAndBranch, '--yes'],
     handlers: { Destroy: operation },

@@ -11,10 +11,12 @@ useCertificates();
 const page = await cliPage();
 
 /**
- * Commands that call no peer, or every peer, and are tested below. `push` has its own test file.
+ * Commands that call no peer, or every peer, and are tested below. `push` and `up` have their own
+ * test files.
  */
 const testedSeparately = [
   'push',
+  'up',
   'health',
   'check',
   'ca',

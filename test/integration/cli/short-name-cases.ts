@@ -3,12 +3,20 @@
  * stands for the name under test.
  */
 export const appParameters: Readonly<Record<string, string>> = {
+  'adopt app': 'adopt APP --yes',
   'app app': 'app APP',
   'backup app': 'backup APP',
   'backups app': 'backups APP',
   'clone app': 'clone APP --volume data --to copy',
   'destroy app': 'destroy APP --yes',
+  'domain add app': 'domain add APP a.example.com --yes',
+  'domain list app': 'domain list APP',
+  'domain remove app': 'domain remove APP a.example.com --yes',
   'drill app': 'drill APP --redeploy-only --plan',
+  'env import app': 'env import APP test/integration/cli/variables.txt --yes',
+  'env list app': 'env list APP',
+  'env set app': 'env set APP A=1 --yes',
+  'env unset app': 'env unset APP A --yes',
   'exec app': 'exec APP ls',
   'files app': 'files APP data',
   'follow app': 'follow APP',

@@ -44,6 +44,10 @@ async function run(line: string, deployed: ReturnType<typeof app>[], removed: st
     RemoveSecret: call,
     Secrets: call,
     SetSecret: call,
+    Settings: async (request) => ({
+      ...(line.includes(' list ') && select(request.app)),
+      hasSettings: !line.startsWith('adopt'),
+    }),
     Snapshots: call,
     Volumes: call,
     Backup: stream,
@@ -54,6 +58,7 @@ async function run(line: string, deployed: ReturnType<typeof app>[], removed: st
     Restore: stream,
     Rollback: stream,
     Snapshot: stream,
+    Up: stream,
     Watch: stream,
     Apps: async () => ({ apps: deployed }),
     Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }] }),

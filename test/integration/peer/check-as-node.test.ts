@@ -2,7 +2,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { keyProblems } from '../../../src/app/definition/compose-keys.ts';
-import { checkAppDirectory, checkResultText } from '../../../src/cli/apps/check-directory.ts';
+import { checkAppDirectory } from '../../../src/cli/apps/check-directory.ts';
+import { checkResultText } from '../../../src/cli/apps/check-text.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { FILES, SERVICES, TOP_LEVEL } from '../docker/compose/model-cases.ts';
 import {

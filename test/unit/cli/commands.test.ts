@@ -35,12 +35,12 @@ describe.each(commands.flatMap(withSubcommands).map((command) => [command.name()
   },
 );
 
-it('covey --help lists the ten daily commands first and the advanced commands last', async () => {
+it('covey --help lists the daily commands first and the advanced commands last', async () => {
   const help = (await loadProgram()).helpInformation();
   const [, , first = '', ...sections] = help.split('\n\n');
   expect(first.match(/^(\S.*| {2}\S+)/gm)?.map((line) => line.trim())).toEqual([
     'Common commands:',
-    ...['push', 'deploy', 'status', 'apps', 'logs', 'exec', 'secret', 'rollback', 'move', 'ui'],
+    ...['up', 'status', 'apps', 'logs', 'exec', 'domain', 'env', 'rollback', 'move', 'ui'],
   ]);
   expect(sections.slice(-2).map((section) => section.split('\n')[0])).toEqual([
     'Advanced commands:',

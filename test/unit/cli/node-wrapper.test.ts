@@ -63,6 +63,7 @@ it('Ctrl-C reaches a command whose output is piped, and its final output and exi
 it.each([
   ['check', '/work'],
   ['push', '/work/my shop'],
+  ['up', '/work/my shop'],
 ])('covey %s mounts the current directory as %s', async (command, mountPoint) => {
   const directory = join(bin, 'my shop');
   await mkdir(directory);

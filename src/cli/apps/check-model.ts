@@ -1,0 +1,99 @@
+import { join } from 'node:path';
+import { isHonouredKey, NODE_COMPOSE } from '../../app/definition/compose-keys.ts';
+import type { ReleaseSettings } from '../../app/settings/settings.ts';
+import type { AppVariable } from '../../app/settings/variables.ts';
+import { loadToolEnvironment } from '../../config/cli-environment.ts';
+import { createCompose } from '../../docker/compose/compose.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { withNodeView } from './ignored-files.ts';
+
+export interface LocalSettings {
+  release: ReleaseSettings;
+  variables: AppVariable[];
+}
+
+/** A compose project on the user's machine. */
+export interface LocalProject {
+  /** The root of the source. */
+  dir: string;
+  project: string;
+  driver: string;
+  /** If present, the model is loaded as for `covey up`. */
+  local?: LocalSettings | undefined;
+  /** Files that git ignores, and that nodes therefore do not have. */
+  ignored: readonly string[];
+  signal: AbortSignal;
+}
+
+/** As on a node, the caller's environment variables do not reach compose. */
+const localCompose = (driver?: string) =>
+  createCompose({ env: loadToolEnvironment(), ...(driver && { driver }) });
+
+/** @throws CoveyError `unavailable` if the local compose is older than that of the nodes */
+export async function assertCurrentCompose(symptom: string, signal: AbortSignal): Promise<void> {
+  const version = (await localCompose().version({ signal })).replace(/^v/, '');
+  if (version.localeCompare(NODE_COMPOSE, 'en', { numeric: true }) >= 0) return;
+  throw new CoveyError(
+    'unavailable',
+    `The local Docker Compose ${version} is older than version ${NODE_COMPOSE} on the nodes, and ${symptom}.`,
+    { hint: `Install Docker Compose ${NODE_COMPOSE} or later, or run \`covey deploy --plan\`.` },
+  );
+}
+
+/** Loads the model from the files that a node would have. */
+export async function loadLocalModel(
+  { dir, project, driver, local, ignored, signal }: LocalProject,
+  options: { allProfiles?: boolean; onWarning?: (warning: Problem) => void },
+): Promise<unknown> {
+  const load = (from: string) =>
+    localCompose(driver).config(from, project, { ...options, ...(local && { local }), signal });
+  const loadWithout = (omitted: readonly string[]) =>
+    withNodeView(dir, omitted, async (view, toRealPaths) => {
+      try {
+        return JSON.parse(toRealPaths(JSON.stringify(await load(view))));
+      } catch (thrown) {
+        const { code, message, hint } = asCoveyError(thrown);
+        // The error of loading the model, with the user's paths.
+        throw new CoveyError(code, toRealPaths(message), { cause: thrown, ...(hint && { hint }) });
+      }
+    });
+  try {
+    if (local) return await load(dir);
+    if (ignored.length > 0) return await loadWithout(ignored);
+    return await load(dir).catch((thrown) => {
+      // A node creates an empty .env if the commit has none.
+      if (!asCoveyError(thrown).message.includes(`${join(dir, '.env')} not found`)) throw thrown;
+      return loadWithout([]);
+    });
+  } catch (thrown) {
+    const error = asCoveyError(thrown);
+    const [, violation] = /validating \S+: (.*?)\.?$/m.exec(error.message) ?? [];
+    const [, key] = /Additional property (\S+) is not allowed/.exec(error.message) ?? [];
+    if (violation && (key === undefined || isHonouredKey(key)))
+      await assertCurrentCompose(`rejects a setting that the nodes may accept: ${violation}`, signal);
+    throw withAdvice(explainMissingCompose(error));
+  }
+}
+
+/** Replaces the error for a missing Docker or compose, which is written for a node. */
+export function explainMissingCompose(thrown: unknown): CoveyError {
+  const error = asCoveyError(thrown);
+  if (error.code !== 'unavailable') return error;
+  return new CoveyError('unavailable', 'Cannot read the compose file: `docker compose` is not available.', {
+    cause: error,
+    hint: 'Install the Docker CLI and its Compose plugin, version 2.20 or later. Docker Engine is not required.',
+  });
+}
+
+/** Adds the next step to the errors of compose that have a solution in covey. */
+function withAdvice(error: CoveyError): CoveyError {
+  const { code, message } = error;
+  const [, variable] = (error.hint ? null : /required variable (\w+) is missing a value/.exec(message)) ?? [];
+  const hint = message.includes('undefined network cluster_default')
+    ? 'Add `networks: { cluster_default: { external: true } }` at the top level of the compose file. With `covey up --domain HOST`, you can remove the network instead.'
+    : variable &&
+      `Set ${variable} in a committed .env. For a password, use \`covey up --env ${variable}=VALUE\` or \`covey up --generate ${variable}\`, which store it encrypted.`;
+  // The same error, with a hint.
+  return hint ? new CoveyError(code, message, { cause: error, hint }) : error;
+}

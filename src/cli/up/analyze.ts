@@ -1,0 +1,106 @@
+import type { TenantLimits } from '../../access/people.ts';
+import { projectOf } from '../../app/identity.ts';
+import { changeSettings, settingsOfReply, withDefaultDomain } from '../../app/settings/change.ts';
+import { formatDomain } from '../../app/settings/domain.ts';
+import type { AppSettings } from '../../app/settings/settings.ts';
+import type { AppSummary } from '../../app/settings/summary.ts';
+import type { AppVariable } from '../../app/settings/variables.ts';
+import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import { type CheckedProject, checkProject } from '../apps/check-project.ts';
+import { type LocalVariables, readLocalVariables } from './local-variables.ts';
+import { type ProjectSelection, selectProject } from './project-directory.ts';
+import type { Prompt } from './prompt.ts';
+import { askForSuggestedDomains, askQuestions, type QuestionAnswers } from './questions.ts';
+import { type RouteAndPathChanges, routeAndPathChangesOf } from './request.ts';
+import type { LocalSource } from './source.ts';
+
+export interface AnalyzedApp {
+  name: string;
+  driver: string;
+  /** Absent for a new app. */
+  stored?: SettingsReply | undefined;
+  /** The cluster's base domain, if the app is new. */
+  baseDomain?: string | undefined;
+  /** The tenant who owns the app. */
+  owner?: string | undefined;
+  /** If present, the tenant policy is applied with these limits. */
+  limits?: TenantLimits | undefined;
+  /** If absent, open questions are problems, unless `--yes` answers them. */
+  prompt?: Prompt | undefined;
+}
+
+export interface DirectoryAnalysis extends CheckedProject {
+  /** The changes that the flags and the answers make. */
+  changes: RouteAndPathChanges & { project: ProjectSelection };
+  /** The settings with those changes. */
+  settings: AppSettings;
+  variables: LocalVariables;
+}
+
+/** Analyzes a directory with the settings that `covey up` would give it, and asks the open questions. */
+export async function analyzeDirectory(
+  source: LocalSource,
+  app: AnalyzedApp,
+  signal: AbortSignal,
+): Promise<DirectoryAnalysis> {
+  const { root, flags } = source;
+  const current = app.stored && settingsOfReply(app.stored);
+  const requested = { ...routeAndPathChangesOf(flags), project: selectProject(flags, app.stored?.project) };
+  const variables = await readLocalVariables(root, changeSettings(current, requested), flags, signal);
+
+  const analyze = async (changes: DirectoryAnalysis['changes']): Promise<DirectoryAnalysis> => {
+    const { name, driver, owner, limits, baseDomain } = app;
+    const changed = changeSettings(current, changes);
+    const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
+    const release = { app: name, settings, ...(owner && { owner }), acceptDefaults: flags.yes ?? false };
+    const check = (values: AppVariable[]) =>
+      checkProject(
+        {
+          dir: root,
+          project: projectOf(name),
+          driver,
+          local: { release, variables: values },
+          ignored: [],
+          signal,
+        },
+        { name, limits },
+      );
+    const checked = await check([...variables.known, ...variables.standIns]);
+    // No stand-in suits every use. Compose rejects one as the source of a mount, for example.
+    const isRetried = checked.config === undefined && variables.isIncomplete;
+    const { result, config } = isRetried ? await check(variables.known) : checked;
+    // Without its env files, a project has further problems that would only mislead.
+    const problems = variables.problems.length > 0 ? variables.problems : result.problems;
+    return { result: { ...result, problems }, config, changes, settings, variables };
+  };
+
+  const analyzeWith = async (
+    last: DirectoryAnalysis,
+    answers: QuestionAnswers,
+  ): Promise<DirectoryAnalysis> => {
+    if (answers.addDomains.length + answers.paths.length === 0) return last;
+    const { addDomains, paths } = last.changes;
+    // An answer replaces the domain that it is about.
+    const answered = changeSettings(changeSettings(undefined, { addDomains }), answers).domains.map(
+      formatDomain,
+    );
+    return await analyze({ ...last.changes, addDomains: answered, paths: [...paths, ...answers.paths] });
+  };
+
+  const first = await analyze(requested);
+  const addDomains = app.stored ? [] : await chooseSuggestedDomains(first.result.summary, source, app);
+  const withDomains = await analyzeWith(first, { addDomains, paths: [] });
+  const questions = withDomains.result.summary?.questions ?? [];
+  return app.prompt ? await analyzeWith(withDomains, await askQuestions(questions, app.prompt)) : withDomains;
+}
+
+/** Returns the domains of another proxy's configuration that a new app without a domain gets. */
+async function chooseSuggestedDomains(
+  summary: AppSummary | undefined,
+  { flags, extension }: LocalSource,
+  { prompt }: AnalyzedApp,
+): Promise<string[]> {
+  if (summary === undefined || flags.domain !== undefined || extension.domains?.length) return [];
+  if (flags.yes) return summary.suggestedDomains;
+  return prompt ? await askForSuggestedDomains(summary.suggestedDomains, prompt) : [];
+}

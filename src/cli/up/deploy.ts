@@ -1,0 +1,165 @@
+import { randomUUID } from 'node:crypto';
+import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
+import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { type ConfirmationOptions, printAppUrls, runOperationOnPeer } from '../operate.ts';
+import { formatTitledList, print, printJson } from '../output.ts';
+import { operationPlanText } from '../progress-text.ts';
+import type { CliSession } from '../session.ts';
+import { createWarningPrinter } from '../warning-text.ts';
+import { dataRisksOf } from './data-risks.ts';
+import { nodesOfPlan } from './plan-nodes.ts';
+import { askYesOrNo, terminalPrompt } from './prompt.ts';
+import { alignedSection, summaryLines } from './summary-text.ts';
+
+export interface UpOperationFlags extends ConfirmationOptions {
+  wait?: boolean;
+  requestId?: string;
+}
+
+export interface UpDeployOptions extends UpOperationFlags {
+  /** The app's settings. Without them, this is the first deploy with settings. */
+  stored?: SettingsReply | undefined;
+  /** A plan that the caller has already requested for exactly this request. */
+  planned?: PlannedUp | undefined;
+}
+
+export interface PlannedUp {
+  plan: Plan;
+  /** The plan's warnings, and those that the peer sent before it. */
+  warnings: Problem[];
+}
+
+/**
+ * Runs `Up`. The first deploy shows the summary and asks for confirmation. A later one asks only if
+ * it would drop data or end its protection. Returns true if the app was deployed.
+ */
+export async function deployWithSettings(
+  session: CliSession,
+  changes: UpRequest,
+  options: UpDeployOptions,
+): Promise<boolean> {
+  const { stored, yes = false, wait = false } = options;
+  const request = { ...changes, wait, acceptDefaults: yes };
+  const needsPlan = options.plan || !yes || (stored === undefined && !session.json);
+  const planned = needsPlan ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
+  if (planned && !(await reviewPlan(session, planned, { ...options, isAdoption: request.adopt ?? false })))
+    return false;
+  // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
+  const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
+  const requestId = options.requestId || randomUUID();
+  const { outcome } = await runOperationOnPeer(session, clusterMethods.Up, {
+    ...request,
+    ...pinned,
+    requestId,
+  });
+  if (outcome && !session.json) await printAppUrls(outcome, session);
+  return true;
+}
+
+/** Returns the plan for a request, without printing anything. */
+export async function requestUpPlan(
+  { connection, signal }: CliSession,
+  request: UpRequest,
+): Promise<PlannedUp> {
+  const warnings: Problem[] = [];
+  let plan: Plan | undefined;
+  for await (const progress of connection.stream(
+    clusterMethods.Up,
+    { ...request, planOnly: true },
+    { signal },
+  )) {
+    const warning = readProgressWarning(progress);
+    if (warning) warnings.push(warning);
+    plan = progress.plan ?? plan;
+  }
+  if (plan) return { plan, warnings: [...warnings, ...readWarnings(plan)] };
+  throw new CoveyError('unavailable', `The peer did not return a plan for ${request.app}.`, {
+    hint: 'Nothing was changed. Run the command again.',
+  });
+}
+
+interface ReviewContext extends Pick<UpDeployOptions, 'stored'> {
+  isAdoption: boolean;
+}
+
+/** Shows as much of a plan as the user has to see. Returns true if the deploy should run. */
+async function reviewPlan(
+  session: CliSession,
+  planned: PlannedUp,
+  { stored, isAdoption, plan: isPlanOnly = false, yes = false }: UpDeployOptions & ReviewContext,
+): Promise<boolean> {
+  const { app } = planned.plan;
+  const risks = stored ? dataRisksOf(planned.plan, stored) : [];
+  if (stored && risks.length === 0 && !isPlanOnly) return true;
+  printPlanned(session, planned, { stored, isAdoption, hasSteps: isPlanOnly || (isAdoption && !yes) });
+  if (isPlanOnly || yes) return !isPlanOnly;
+  const riskList = formatTitledList('This deploy affects data:', risks);
+  const prompt = terminalPrompt(session.signal);
+  if (prompt === undefined)
+    throw new CoveyError(
+      'invalid',
+      `Cannot ask for confirmation: standard input is not a terminal. ${riskList}`,
+      {
+        hint: 'Nothing was changed. Pass `--yes` to deploy anyway.',
+      },
+    );
+  const question = stored
+    ? `${riskList}\nDeploy ${app} anyway?`
+    : `${isAdoption ? 'Adopt' : 'Deploy'} ${app}?`;
+  const isConfirmed = await askYesOrNo(prompt, await session.shorten(question), !stored && !isAdoption);
+  if (!isConfirmed) printNote(session, 'Nothing was deployed.');
+  return isConfirmed;
+}
+
+function printPlanned(
+  session: CliSession,
+  { plan, warnings }: PlannedUp,
+  { hasSteps, ...context }: ReviewContext & { hasSteps: boolean },
+): void {
+  if (session.json) {
+    printJson({ plan });
+    return;
+  }
+  const printer = createWarningPrinter(session.shownWarnings);
+  const width = Math.max(0, ...plan.steps.map(({ node }) => node.length));
+  const lines = [
+    ...planSummaryLines(plan, context),
+    ...printer.list(warnings.map((warning) => ({ app: plan.app, ...warning }))),
+    ...(hasSteps ? ['', operationPlanText(plan, width, printer)] : []),
+  ];
+  print(`\n${lines.join('\n')}\n`);
+}
+
+function planSummaryLines(plan: Plan, { stored, isAdoption }: ReviewContext): string[] {
+  const { app, summary } = plan;
+  const { master, slave } = nodesOfPlan(plan);
+  const nodes = [
+    [master, 'master: runs the app'],
+    slave === '' ? ['-', 'no slave: the data has no replica'] : [slave, 'slave: stores the replicas'],
+  ];
+  const isNewVolume = (volume: string) => !isAdoption && !stored?.volumes.includes(volume);
+  return [
+    `app: ${app}`,
+    ...(summary ? summaryLines(summary, { hasReplica: slave !== '', isNewVolume }) : []),
+    ...alignedSection('nodes', nodes),
+  ];
+}
+
+/** Prints a line that only people need. With `--json`, it is omitted. */
+export function printNote({ json }: Pick<CliSession, 'json'>, note: string): void {
+  if (!json) print(note);
+}
+
+/** Prints warnings that the CLI itself has found, in the form of an operation's warnings. */
+export function printLocalWarnings(session: CliSession, app: string, warnings: readonly Problem[]): void {
+  if (session.json) for (const warning of warnings) printJson(warningProgress(app, warning));
+  else {
+    const printer = createWarningPrinter(session.shownWarnings);
+    for (const line of printer.list(warnings.map((warning) => ({ app, ...warning })))) print(line);
+  }
+}

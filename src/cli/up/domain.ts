@@ -1,0 +1,117 @@
+import { Command } from 'commander';
+import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { callAndPrint } from '../call-and-print.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, sanitizeLine } from '../output.ts';
+import { addUpOperationFlags, runSettingsChange } from './change.ts';
+import { DOMAIN_SYNTAX } from './flags.ts';
+
+const help = `
+Each change deploys the app's running commit with the new domains. It creates a
+release, so \`covey rollback --code-only\` undoes it.
+
+Examples:
+  covey domain add shop www.example.com
+  covey domain list shop`;
+
+const addHelp = `
+Deploys the app's running commit with the new domains. covey infers the service
+and the port if there is only one candidate. A domain replaces an earlier one
+with the same host and path.
+
+Examples:
+  covey domain add shop www.example.com
+  covey domain add shop shop.example.com/api=api:3000 '*.shop.example.com'`;
+
+const removeHelp = `
+Deploys the app's running commit without these domains.
+
+Example:
+  covey domain remove shop www.example.com`;
+
+const baseHelp = `
+A new app without a domain gets NAME.BASE. Point a wildcard DNS record at the
+nodes. A change does not affect existing apps.
+
+Examples:
+  covey domain base
+  covey domain base apps.example.com
+  covey domain base --remove`;
+
+export function domainCommand(): Command {
+  return new Command('domain')
+    .description('manage the domains of apps')
+    .addHelpText('after', help)
+    .addCommand(addCommand())
+    .addCommand(removeCommand())
+    .addCommand(listCommand())
+    .addCommand(baseCommand());
+}
+
+function addCommand(): Command {
+  return addUpOperationFlags(new Command('add'))
+    .description('serve an app at more domains')
+    .argument('<app>', APP_HELP)
+    .argument('<domains...>', `domains, each as ${DOMAIN_SYNTAX}`)
+    .addHelpText('after', addHelp)
+    .action(async (app: string, addDomains: string[], _: object, command: Command) => {
+      await runSettingsChange(command, app, () => ({ addDomains }));
+    });
+}
+
+function removeCommand(): Command {
+  return addUpOperationFlags(new Command('remove'))
+    .description('stop serving an app at some of its domains')
+    .argument('<app>', APP_HELP)
+    .argument('<domains...>', 'domains, each as HOST[/PATH]')
+    .addHelpText('after', removeHelp)
+    .action(async (app: string, removeDomains: string[], _: object, command: Command) => {
+      await runSettingsChange(command, app, () => ({ removeDomains }));
+    });
+}
+
+function listCommand(): Command {
+  return new Command('list')
+    .description("list an app's domains")
+    .argument('<app>', APP_HELP)
+    .addHelpText('after', '\nExample:\n  covey domain list shop')
+    .action(async (app: string, _: object, command: Command) => {
+      await callAndPrint(command, clusterMethods.Settings, { app }, domainListText);
+    });
+}
+
+/** Lists the stored domains, and then the sites that only the compose file declares. */
+export function domainListText({
+  app,
+  domains,
+  urls,
+}: Pick<SettingsReply, 'app' | 'domains' | 'urls'>): string {
+  const stored = domains.map((domain) => domain.split('='));
+  const addressOf = (url: string) => url.replace(/^\w+:\/\//, '').replace(/\/?\*?$/, '');
+  const declared = urls.filter((url) => !stored.some(([address]) => address === addressOf(url)));
+  const rows = [
+    ...stored.map(([address, upstream = 'inferred']) => [`https://${address}`, upstream, 'settings']),
+    ...declared.map((url) => [url, '-', 'compose file']),
+  ];
+  const empty = `${app} has no domains. Add one with \`covey domain add ${app} HOST\`.`;
+  return formatTable(['URL', 'UPSTREAM', 'FROM'], rows, empty);
+}
+
+function baseCommand(): Command {
+  return new Command('base')
+    .description("show or change the cluster's base domain")
+    .argument('[domain]', 'new base domain, such as apps.example.com')
+    .option('--remove', 'remove the base domain')
+    .addHelpText('after', baseHelp)
+    .action(async (set: string | undefined, { remove = false }: { remove?: boolean }, command: Command) => {
+      if (set !== undefined && remove)
+        command.error('error: a domain and `--remove` cannot be used together');
+      await callAndPrint(command, clusterMethods.BaseDomain, { set: set ?? '', remove }, ({ domain }) => {
+        if (domain === '') return 'The cluster has no base domain.';
+        const base = sanitizeLine(domain);
+        if (set === undefined) return base;
+        return `New apps without a domain now get NAME.${base}. Point *.${base} at the nodes.`;
+      });
+    });
+}

@@ -1,0 +1,199 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { declaredSettings } from '../../app/settings/extension.ts';
+import { defaultDriver } from '../../config/schema.ts';
+import { redactUrl } from '../../git/names.ts';
+import { MEGABYTE } from '../../lib/bytes.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { hasCode } from '../../lib/files.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { assertCanConfirm } from '../operate.ts';
+import { indentMessage, printJson, sanitizeLine } from '../output.ts';
+import { type CliSession, interruptible, withPeer } from '../session.ts';
+import { analyzeDirectory, type DirectoryAnalysis } from './analyze.ts';
+import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
+import { assertSeedsAreIdle } from './live-data.ts';
+import { STAND_IN_VALUE } from './local-variables.ts';
+import { terminalPrompt } from './prompt.ts';
+import { sourceHistoryOf } from './pushed-source.ts';
+import { defaultAppName, type LocalSource, openSource } from './source.ts';
+import { countText } from './summary-text.ts';
+import {
+  confirmReplacement,
+  currentRepository,
+  findUpTarget,
+  placementRequestOf,
+  type UpTarget,
+} from './target.ts';
+import type { UpFlags } from './up.ts';
+import { prepareUpload } from './upload/prepare-upload.ts';
+import { sendUpload } from './upload/send-upload.ts';
+import { omitExceptNeeded, selectUploadPaths } from './upload-selection.ts';
+
+/** `covey up [DIR]`: analyzes the directory, uploads it, and deploys the upload. */
+export async function upFromDirectory(
+  command: Command,
+  argument: string | undefined,
+  flags: UpFlags,
+): Promise<void> {
+  const source = await interruptible((signal) => openSource(argument, flags, signal));
+  const name = defaultAppName(source);
+  await withPeer(command, async (session) => {
+    const { connection, signal } = session;
+    const history = flags.name === undefined ? await sourceHistoryOf(source.root, signal) : {};
+    const target = await findUpTarget(session, name, history);
+    const stored = target.existing?.stored;
+    const prompt = flags.yes ? undefined : terminalPrompt(signal);
+    const owner = await findOwner(session, target);
+    const baseDomain = stored
+      ? ''
+      : (await connection.call(clusterMethods.BaseDomain, {}, { signal })).domain;
+    const analysis = await analyzeDirectory(
+      source,
+      { name: target.name, driver: defaultDriver, stored, owner, baseDomain, prompt },
+      signal,
+    );
+    assertDeployable(analysis);
+    if (stored === undefined) assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
+    const difference = await describeDifference(session, target, analysis);
+    if (difference && !(await confirmReplacement(session, { name: target.name, difference }, flags))) return;
+
+    const placement = placementRequestOf(flags, stored ? {} : declaredSettings(source.extension));
+    const upload = await uploadSource(session, { source, target, analysis, placement });
+    const { changes, variables } = analysis;
+    const request = {
+      ...changes,
+      ...placement,
+      app: target.name,
+      source: { upload },
+      paths: pathChoicesOf(analysis),
+      variables: variables.changes,
+    };
+    await deployWithSettings(session, request, { ...flags, stored });
+  });
+}
+
+/** Returns the tenant whose rules apply to the app, if there is one. */
+async function findOwner(
+  { connection, signal }: CliSession,
+  { existing }: UpTarget,
+): Promise<string | undefined> {
+  if (existing) return existing.app.owner || undefined;
+  const { name, role } = await connection.call(clusterMethods.WhoAmI, {}, { signal });
+  return role === 'tenant' ? name : undefined;
+}
+
+/** @throws CoveyError `invalid`, listing all problems */
+function assertDeployable({
+  result: { dir, problems, summary },
+  config,
+  variables,
+}: DirectoryAnalysis): void {
+  const hasQuestions = (summary?.questions.length ?? 0) > 0;
+  // Only the cluster has some of the values, so only its verdict is reliable.
+  const isLeftToCluster =
+    variables.isIncomplete && variables.problems.length === 0 && config !== undefined && !hasQuestions;
+  if (problems.length === 0 || isLeftToCluster) return;
+  const message = [
+    `${countText(problems.length, 'problem')} in ${dir}:`,
+    ...problems.map(indentMessage),
+  ].join('\n');
+  // An upstream has no default: a guess could expose a private service.
+  const hasDefaults = summary?.questions.some(({ kind }) => kind === 'host-path');
+  const defaults = hasDefaults ? ' With `--yes`, each undecided path is treated as `--data`.' : '';
+  throw new CoveyError('invalid', message, { hint: `Nothing was sent to the cluster.${defaults}` });
+}
+
+/** Returns a sentence about why an existing app may be another project, or undefined. */
+async function describeDifference(
+  { connection, signal }: CliSession,
+  target: UpTarget,
+  { result, settings }: DirectoryAnalysis,
+): Promise<string | undefined> {
+  const { name, existing } = target;
+  if (existing === undefined) return undefined;
+  const { repo = '' } = currentRepository(target) ?? {};
+  // A pushed repository came from a local directory too.
+  if (repo !== '' && !repo.startsWith('covey:')) return `${name} runs the repository ${redactUrl(repo)}.`;
+  const path = existing.stored.project?.path ?? '';
+  if (path !== settings.path) return `${name} runs the project in ./${path} of its source.`;
+  const { containers } = await connection.call(clusterMethods.App, { app: name }, { signal });
+  const running = [...new Set(containers.map(({ service }) => service))];
+  const isRelated =
+    running.length === 0 || result.summary?.services.some((each) => running.includes(each.name));
+  return isRelated
+    ? undefined
+    : `${name} has no service in common with this directory: it runs ${running.join(', ')}.`;
+}
+
+/**
+ * Returns the user's choices, and the directories that the local analysis has found to be data. The
+ * node must agree about those, although it sees only the uploaded part of the directory.
+ */
+function pathChoicesOf({
+  changes,
+  result,
+  settings,
+}: DirectoryAnalysis): DirectoryAnalysis['changes']['paths'] {
+  const found = (result.summary?.resolvedPaths ?? []).filter(
+    ({ path }) =>
+      path.startsWith('.') &&
+      !path.includes(STAND_IN_VALUE) &&
+      !settings.paths.some((each) => each.path === path),
+  );
+  return [...found.map(({ path, use }) => ({ path, use })), ...changes.paths];
+}
+
+interface UploadInput {
+  source: LocalSource;
+  target: UpTarget;
+  analysis: DirectoryAnalysis;
+  placement: { master?: string; slave?: string };
+}
+
+/** Sends the files that the cluster does not have, and returns the commit of the upload. */
+async function uploadSource(
+  session: CliSession,
+  { source, target, analysis, placement }: UploadInput,
+): Promise<string> {
+  const { root } = source;
+  const { result, config, settings, variables } = analysis;
+  const { inVolumes, omitted, ...selection } = selectUploadPaths({
+    root,
+    settings,
+    config,
+    paths: result.summary?.paths ?? [],
+    volumes: target.existing?.stored.volumes ?? [],
+  });
+  await assertSeedsAreIdle(root, selection.data, session.signal);
+  const omit = [...variables.files, ...(await omitExceptNeeded(root, omitted, selection))];
+  const prepared = await prepareUpload(root, { ...selection, omit }, session.signal);
+  printLocalWarnings(session, target.name, prepared.warnings);
+  const { files, bytes } = prepared;
+  printNote(session, `Uploading ${sanitizeLine(root)} (${countText(files, 'file')}, ${sizeText(bytes)})`);
+  const { commit, sentBytes } = await sendUpload(prepared, { app: target.name, ...placement }, session);
+  if (session.json) printJson({ uploaded: { app: target.name, commit, files, bytes, sentBytes } });
+  printNote(
+    session,
+    sentBytes === 0 ? 'The cluster already has these files.' : `Sent ${sizeText(sentBytes)}.`,
+  );
+  for (const path of inVolumes)
+    if (await hasLocalData(join(root, path)))
+      printNote(
+        session,
+        `Local changes in ./${sanitizeLine(path)} are not uploaded: the app's volume has that data.`,
+      );
+  return commit;
+}
+
+/** A directory that only a container's user can read has data too. */
+const hasLocalData = (directory: string): Promise<boolean> =>
+  readdir(directory).then(
+    (entries) => entries.length > 0,
+    (thrown) => hasCode(thrown, 'EACCES'),
+  );
+
+function sizeText(bytes: number): string {
+  return bytes < MEGABYTE ? `${Math.ceil(bytes / 1_000)} kB` : `${(bytes / MEGABYTE).toFixed(1)} MB`;
+}

@@ -1,0 +1,125 @@
+import { tmpdir } from 'node:os';
+import type { Command } from 'commander';
+import { normaliseRepo } from '../../app/identity.ts';
+import { changeSettings, settingsOfReply } from '../../app/settings/change.ts';
+import { appNameFrom } from '../../app/settings/name.ts';
+import { loadFullEnvironment } from '../../config/cli-environment.ts';
+import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import { assertRepo, redactUrl } from '../../git/names.ts';
+import { runCommand } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { pathExists } from '../../lib/files.ts';
+import { assertCanConfirm } from '../operate.ts';
+import { type CliSession, withPeer } from '../session.ts';
+import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';
+import { variableChangesOfFlags } from './local-variables.ts';
+import { type ProjectSelection, selectProject } from './project-directory.ts';
+import { terminalPrompt } from './prompt.ts';
+import { askForSuggestedDomains } from './questions.ts';
+import { routeAndPathChangesOf } from './request.ts';
+import {
+  confirmReplacement,
+  currentRepository,
+  findUpTarget,
+  placementRequestOf,
+  type UpTarget,
+} from './target.ts';
+import type { UpFlags } from './up.ts';
+
+const LS_REMOTE_TIMEOUT_MS = 20_000;
+
+/** Whether an argument is a URL or `[USER@]HOST:PATH`, and not the name of a local directory. */
+export async function isRepositoryUrl(argument: string): Promise<boolean> {
+  return /^[^/]+:./.test(argument) && !(await pathExists(argument));
+}
+
+/** `covey up URL`. The nodes fetch the repository, so only their plan can validate the project. */
+export async function upFromRepository(command: Command, repo: string, flags: UpFlags): Promise<void> {
+  assertRepo(repo, { allowFile: true });
+  const changes = routeAndPathChangesOf(flags);
+  const name = flags.name ?? appNameFrom(selectProject(flags, undefined).path || repo);
+  await withPeer(command, async (session) => {
+    const { signal } = session;
+    const history = flags.name === undefined ? { repo: normaliseRepo(repo), branch: flags.branch } : {};
+    const target = await findUpTarget(session, name, history);
+    const stored = target.existing?.stored;
+    const current = stored && currentRepository(target);
+    const isSameRepo = current !== undefined && comparable(current.repo) === comparable(repo);
+    const branch = flags.branch ?? (isSameRepo ? current.branch : await findDefaultBranch(repo, signal));
+    const project = selectProject(flags, isSameRepo ? stored?.project : undefined);
+    const request = {
+      ...changes,
+      ...placementRequestOf(flags),
+      app: target.name,
+      source: { repo, branch },
+      project,
+      variables: await variableChangesOfFlags(flags, signal),
+    };
+    changeSettings(stored && settingsOfReply(stored), request); // validates the flags
+    if (stored === undefined) return await deployNewApp(session, request, flags);
+    const difference = describeDifference(target, { isSameRepo, project });
+    if (difference && !(await confirmReplacement(session, { name: target.name, difference }, flags))) return;
+    await deployWithSettings(session, request, { ...flags, stored });
+  });
+}
+
+/** Reduces a URL to its host and path, which are the same for HTTPS and SSH. */
+const comparable = (repo: string): string =>
+  normaliseRepo(repo)
+    .replace(/^[\w+]+:\/\//, '')
+    .replace(/^[^/]*@/, '')
+    .replace(/:(\d+\/)?/, '/')
+    .toLowerCase();
+
+function describeDifference(
+  target: UpTarget,
+  { isSameRepo, project }: { isSameRepo: boolean; project: ProjectSelection },
+): string | undefined {
+  const current = currentRepository(target);
+  if (!isSameRepo)
+    return `${target.name} runs ${current ? `the repository ${redactUrl(current.repo)}` : 'an uploaded directory'}.`;
+  const path = target.existing?.stored.project?.path ?? '';
+  return path === project.path ? undefined : `${target.name} runs the project in ./${path}.`;
+}
+
+/** Deploys a new app. If it would have no site, the domains that its compose file names are offered. */
+async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFlags): Promise<void> {
+  const { plan = false, yes = false } = flags;
+  assertCanConfirm({ plan, yes });
+  const planned = await requestUpPlan(session, {
+    ...request,
+    acceptDefaults: yes,
+    wait: flags.wait ?? false,
+  });
+  const addDomains = flags.domain === undefined ? await chooseSuggestedDomains(planned, session, yes) : [];
+  if (addDomains.length === 0) await deployWithSettings(session, request, { ...flags, planned });
+  else await deployWithSettings(session, { ...request, addDomains }, flags);
+}
+
+async function chooseSuggestedDomains(
+  { plan }: PlannedUp,
+  { signal }: CliSession,
+  yes: boolean,
+): Promise<string[]> {
+  const suggested = plan.summary?.suggestedDomains ?? [];
+  if (yes) return suggested;
+  const prompt = terminalPrompt(signal);
+  return prompt ? await askForSuggestedDomains(suggested, prompt) : [];
+}
+
+/** Asks the git server for its default branch, with the user's credentials. Errors: `invalid`. */
+async function findDefaultBranch(repo: string, signal: AbortSignal): Promise<string> {
+  const env = { ...loadFullEnvironment(), GIT_TERMINAL_PROMPT: '0' };
+  const options = { env, signal, cwd: tmpdir(), timeoutMs: LS_REMOTE_TIMEOUT_MS, label: 'git ls-remote' };
+  const message = `Cannot determine the default branch of ${redactUrl(repo)} from this machine.`;
+  const hint = 'Check the URL, and specify the branch with `--branch NAME`.';
+  const { stdout } = await runCommand('git', ['ls-remote', '--symref', '--', repo, 'HEAD'], options).catch(
+    (thrown) => {
+      const cause = asCoveyError(thrown);
+      throw cause.code === 'cancelled' ? cause : new CoveyError('invalid', message, { cause, hint });
+    },
+  );
+  const [, branch] = /^ref: refs\/heads\/(\S+)\tHEAD$/m.exec(stdout) ?? [];
+  if (branch === undefined) throw new CoveyError('invalid', message, { hint });
+  return branch;
+}

@@ -1,0 +1,103 @@
+import { realpath } from 'node:fs/promises';
+import path from 'node:path';
+import { findComposeFile } from '../../docker/compose/release-files.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { isDirectory, pathExists } from '../../lib/files.ts';
+import type { ProjectFlags } from './flags.ts';
+
+/** The directory that is the source of an app. */
+export interface SourceDirectory {
+  /** The absolute path, without symbolic links. */
+  root: string;
+  /** The path as the user knows it, from which the app's default name is derived. */
+  named: string;
+}
+
+/**
+ * Returns the directory to deploy. Like compose, it searches the parent directories for a compose
+ * file, but only inside a git repository, and only if no argument or flag names the project.
+ * @throws CoveyError `not-found`
+ */
+export async function findSourceDirectory(
+  argument: string | undefined,
+  flags: ProjectFlags,
+): Promise<SourceDirectory> {
+  const given = path.resolve(argument ?? '.');
+  if (!(await isDirectory(given)))
+    throw new CoveyError('not-found', `The directory ${given} does not exist.`, {
+      hint: (await pathExists(given))
+        ? 'Specify the directory of the project. To choose a compose file, use `--file`.'
+        : 'Check the path. On a node, run the command inside the project: it cannot read other directories.',
+    });
+  const isNamed = argument !== undefined || flags.file !== undefined || flags.path !== undefined;
+  const named = isNamed ? given : ((await nearestProjectInRepository(given)) ?? given);
+  return { root: await realpath(named), named };
+}
+
+async function nearestProjectInRepository(start: string): Promise<string | undefined> {
+  let nearest: string | undefined;
+  for (let dir = start; dir !== path.dirname(dir); dir = path.dirname(dir)) {
+    if (nearest === undefined && (await hasComposeFile(dir))) nearest = dir;
+    if (nearest === start || (await pathExists(path.join(dir, '.git')))) return nearest;
+  }
+  return undefined;
+}
+
+async function hasComposeFile(dir: string): Promise<boolean> {
+  try {
+    await findComposeFile(dir);
+    return true;
+  } catch (thrown) {
+    if (asCoveyError(thrown).code !== 'invalid') throw thrown;
+    return false;
+  }
+}
+
+export interface ProjectSelection {
+  path: string;
+  files: string[];
+  profiles: string[];
+}
+
+/** Returns the compose project that the flags select. A flag that is absent changes nothing. */
+export function selectProject(
+  flags: ProjectFlags,
+  stored: ProjectSelection | null | undefined,
+): ProjectSelection {
+  const selected = path.posix
+    .normalize(flags.path ?? stored?.path ?? '')
+    .replace(/^\.$|^\.\/$|(?<=.)\/$/, '');
+  return {
+    path: selected,
+    // File names are relative to the project's directory, so they do not apply to another one.
+    files: (flags.file ?? (selected === stored?.path ? stored.files : [])).filter((file) => file !== ''),
+    profiles: (flags.profile ?? stored?.profiles ?? []).filter((profile) => profile !== ''),
+  };
+}
+
+/**
+ * Returns the flags with `--path` relative to the root, and each `--file` relative to the project.
+ * A file that the project does not have is relative to the current directory, as in compose.
+ */
+export async function withRelativePaths<Flags extends ProjectFlags>(
+  flags: Flags,
+  root: string,
+): Promise<Flags> {
+  const resolveIn = async (base: string, written: string): Promise<string> => {
+    if (written === '' || (!path.isAbsolute(written) && (await pathExists(path.join(base, written)))))
+      return written;
+    const absolute = path.resolve(written);
+    if (!(await pathExists(absolute))) return written;
+    return path.relative(base, path.join(await realpath(path.dirname(absolute)), path.basename(absolute)));
+  };
+  const directory = flags.path === undefined ? undefined : await resolveIn(root, flags.path);
+  const base = path.join(root, directory ?? '');
+  const files = flags.file && (await Promise.all(flags.file.map((file) => resolveIn(base, file))));
+  return { ...flags, ...(directory !== undefined && { path: directory }), ...(files && { file: files }) };
+}
+
+/** Returns a path relative to `root`, or undefined if it is outside. The root itself is `.`. */
+export function pathInRoot(root: string, absolute: string): string | undefined {
+  const relative = path.relative(root, absolute);
+  return relative === '..' || relative.startsWith('../') ? undefined : relative || '.';
+}

@@ -1,0 +1,40 @@
+import type { PathUse } from '../../app/settings/settings.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { PathFlags, PortFlags } from './flags.ts';
+
+/** The fields of an `Up` request that change domains, paths and ports. */
+export interface RouteAndPathChanges {
+  addDomains: string[];
+  paths: { path: string; use: PathUse }[];
+  unpublish: number[];
+  publish: number[];
+}
+
+const PATH_FLAGS = [
+  { key: 'data', flag: '--data', use: 'data' },
+  { key: 'cache', flag: '--cache', use: 'cache' },
+  { key: 'hostPath', flag: '--host-path', use: 'host' },
+  { key: 'releasePath', flag: '--release-path', use: 'release' },
+] as const;
+
+/** @throws CoveyError `invalid` if two flags contradict each other */
+export function routeAndPathChangesOf(
+  flags: PathFlags & PortFlags & { domain?: string[] },
+): RouteAndPathChanges {
+  const { domain: addDomains = [], unpublish = [], publish = [] } = flags;
+  const choices = PATH_FLAGS.flatMap(({ key, flag, use }) =>
+    (flags[key] ?? []).map((path) => ({ path, flag, use })),
+  );
+  for (const { path, flag } of choices) {
+    const other = choices.find((choice) => choice.path === path && choice.flag !== flag);
+    if (other) throw contradiction(`${flag} ${path}`, `${other.flag} ${path}`);
+  }
+  const port = publish.find((each) => unpublish.includes(each));
+  if (port !== undefined) throw contradiction(`--publish ${port}`, `--unpublish ${port}`);
+  return { addDomains, paths: choices.map(({ path, use }) => ({ path, use })), unpublish, publish };
+}
+
+const contradiction = (one: string, other: string): CoveyError =>
+  new CoveyError('invalid', `\`${one}\` and \`${other}\` cannot be used together.`, {
+    hint: 'Remove one of them.',
+  });

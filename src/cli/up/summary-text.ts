@@ -1,0 +1,110 @@
+import { sanitizeLine } from '../output.ts';
+
+/** The fields that a plan's summary and the summary of a local analysis have in common. */
+export interface PrintableSummary {
+  services: readonly { name: string; image: string; built: boolean }[];
+  sites: readonly { url: string; service: string; port: number }[];
+  ports: readonly { service: string; published: string; target: string; protocol: string; reach: string }[];
+  paths: readonly PrintablePath[];
+  needs: readonly string[];
+}
+
+interface PrintablePath {
+  path: string;
+  mounts: readonly string[];
+  protection: string;
+  unprotected: boolean;
+  volume?: string | undefined;
+  seed?: string | undefined;
+}
+
+const PORT_REACH: Readonly<Record<string, string>> = {
+  'every-node': 'open on every node',
+  master: 'open on the master only',
+  loopback: "private: open on the master's loopback address",
+  site: 'not opened: the site replaces it',
+  closed: 'not opened',
+};
+
+const PROTECTION: Readonly<Record<string, string>> = {
+  replicated: 'replicated',
+  'per-node': 'one volume on each node',
+  cache: 'cache: not replicated or backed up',
+  release: 'part of the release: each deploy replaces it',
+  host: 'stays on the node',
+  external: 'external volume: stays on the node',
+  undecided: 'needs `--data` or `--host-path`',
+};
+
+export interface SummaryTextOptions {
+  /** False if the app has no slave, so that its volumes have no replica. */
+  hasReplica?: boolean;
+  /** Returns false for a volume that keeps its data. By default, every volume is new. */
+  isNewVolume?: (volume: string) => boolean;
+}
+
+/** Returns the sections of a summary: services, sites, ports, data and needs. */
+export function summaryLines(summary: PrintableSummary, options: SummaryTextOptions = {}): string[] {
+  const { services, sites, ports, paths, needs } = summary;
+  return [
+    ...alignedSection(
+      'services',
+      services.map(({ name, image, built }) => [name, built ? 'built from the source' : image]),
+    ),
+    ...alignedSection(
+      'sites',
+      sites.map(({ url, service, port }) => [url, port === 0 ? service : `${service}:${port}`]),
+    ),
+    ...portLines(ports),
+    ...alignedSection(
+      'data',
+      paths.flatMap((path) => pathRows(path, options)),
+    ),
+    ...needLines(needs),
+  ];
+}
+
+export function portLines(ports: PrintableSummary['ports']): string[] {
+  const rows = ports.map(({ service, published, target, protocol, reach }) => [
+    `${published || 'any'}/${protocol}`,
+    target === '' ? service : `${service}:${target}`,
+    PORT_REACH[reach] ?? reach,
+  ]);
+  return alignedSection('ports', rows);
+}
+
+export const needLines = (needs: readonly string[]): string[] =>
+  alignedSection(
+    'the nodes must provide',
+    needs.map((need) => [need]),
+  );
+
+/** Returns one row for each mount. Only the first one has the path and its protection. */
+function pathRows(path: PrintablePath, options: SummaryTextOptions): string[][] {
+  const [first = '', ...others] = path.mounts;
+  const name = path.path === first ? '(unnamed)' : path.path;
+  return [[name, first, protectionText(path, options)], ...others.map((mount) => ['', mount, ''])];
+}
+
+function protectionText(path: PrintablePath, { hasReplica = true, isNewVolume }: SummaryTextOptions): string {
+  const { protection, unprotected, seed, volume = '' } = path;
+  const text =
+    protection === 'replicated' && !hasReplica
+      ? 'on the master only (no slave)'
+      : (PROTECTION[protection] ?? protection);
+  if (unprotected) return `NOT PROTECTED, ${text}`;
+  if (protection !== 'replicated' || isNewVolume?.(volume) === false) return text;
+  return `${text}, ${seed ? 'filled once from the source' : 'starts empty'}`;
+}
+
+/** Returns a title and indented rows with aligned columns, or nothing if there are no rows. */
+export function alignedSection(title: string, rows: readonly (readonly string[])[]): string[] {
+  if (rows.length === 0) return [];
+  const cells = rows.map((row) => row.map(sanitizeLine));
+  const widthOf = (column: number) => Math.max(...cells.map((row) => row[column]?.length ?? 0));
+  const lines = cells.map((row) => row.map((cell, column) => cell.padEnd(widthOf(column))).join('  '));
+  return [`${title}:`, ...lines.map((line) => `  ${line}`.trimEnd())];
+}
+
+/** Returns a text such as `1 problem` or `2 problems`. */
+export const countText = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -1,0 +1,131 @@
+import { assertNewAppName } from '../../app/settings/name.ts';
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { matchName } from '../names/match.ts';
+import { listApps } from '../names/resolve.ts';
+import type { CliSession } from '../session.ts';
+import { printNote } from './deploy.ts';
+import { askYesOrNo, terminalPrompt } from './prompt.ts';
+import type { UpFlags } from './up.ts';
+
+/** The app that `covey up` creates or changes. */
+export interface UpTarget {
+  /** The app's full name. */
+  name: string;
+  /** Absent for a new app. */
+  existing?: { app: App; stored: SettingsReply };
+}
+
+/** What is known about the apps that `covey push` or `covey deploy` created from a source. */
+export interface SourceHistory {
+  /** The repository of those apps, such as `covey:shop`. */
+  repo?: string | undefined;
+  branch?: string | undefined;
+}
+
+type ListedApp = Pick<App, 'name' | 'repo' | 'branch' | 'trial'>;
+
+/** Returns the apps that a name or a source may refer to, or only the best match if there is one. */
+export function candidateApps<Listed extends ListedApp>(
+  name: string,
+  { repo, branch }: SourceHistory,
+  apps: readonly Listed[],
+): Listed[] {
+  const exact = apps.filter((app) => app.name === name);
+  if (exact.length > 0) return exact;
+  // The short name of an older app may have dots and underscores, which a new name cannot have.
+  const named = matchName(name, apps);
+  const hasName = (app: Listed) =>
+    named.includes(app.name) ||
+    app.name.replace(/[^a-z0-9]+/g, '-').startsWith(`${name}-${slug(app.branch)}-`);
+  const related = apps.filter((app) => !app.trial && (hasName(app) || app.repo === repo));
+  const onBranch = related.filter((app) => app.branch === branch);
+  return onBranch.length === 1 ? onBranch : related;
+}
+
+const slug = (text: string): string => text.toLowerCase().replace(/[^a-z0-9]+/g, '-');
+
+/**
+ * Returns the app to deploy. It never returns a new app if an app without settings may be meant,
+ * because the new one would start without that app's data.
+ * @throws CoveyError `conflict`, or `invalid` if the name is not valid for a new app
+ */
+export async function findUpTarget(
+  session: CliSession,
+  name: string,
+  history: SourceHistory,
+): Promise<UpTarget> {
+  const { connection, signal } = session;
+  const [app, ...others] = candidateApps(name, history, await listApps(session));
+  if (app === undefined) {
+    assertNewAppName(name);
+    return { name };
+  }
+  if (others.length > 0) {
+    const names = [app, ...others].map((each) => `\`${each.name}\``).join(', ');
+    throw new CoveyError('conflict', `Several existing apps match the name ${name}: ${names}.`, {
+      hint: 'Choose one with `--name`, after converting it with `covey adopt`. For a new app, choose another name.',
+    });
+  }
+  const stored = await connection.call(clusterMethods.Settings, { app: app.name }, { signal });
+  if (stored.hasSettings) return { name: app.name, existing: { app, stored } };
+  throw new CoveyError(
+    'conflict',
+    `This project seems to run already as ${app.name}, which \`covey push\` or \`covey deploy\` created. A new app would start without its data.`,
+    {
+      hint: `Run \`covey adopt ${app.name}\` to convert it with its data, then \`covey up\` again. For a separate app, choose another name with \`--name\`.`,
+    },
+  );
+}
+
+/**
+ * Asks before a source replaces that of an app which may be unrelated. Returns false if the user
+ * declines. `--yes` is enough only together with `--name`, because the default answer is no.
+ * @param difference a sentence about how the app differs from the new source
+ * @throws CoveyError `conflict` if the question cannot be asked
+ */
+export async function confirmReplacement(
+  session: CliSession,
+  { name, difference }: { name: string; difference: string },
+  flags: UpFlags,
+): Promise<boolean> {
+  if (flags.plan || (flags.yes && flags.name !== undefined)) {
+    printNote(session, await session.shorten(`${difference} This deploy replaces its code.`));
+    return true;
+  }
+  const prompt = flags.yes ? undefined : terminalPrompt(session.signal);
+  if (prompt === undefined)
+    throw new CoveyError(
+      'conflict',
+      `The app ${name} already exists and may be another project. ${difference}`,
+      {
+        hint: `For a new app, choose another name with \`--name\`. To replace the app's code, pass \`--name ${name} --yes\`.`,
+      },
+    );
+  if (await askYesOrNo(prompt, await session.shorten(`${difference}\nReplace the code of ${name}?`), false))
+    return true;
+  printNote(session, 'Nothing was deployed. For a new app, choose another name with `--name`.');
+  return false;
+}
+
+/** Returns the placement fields of a request. `defaults` apply if no flag replaces them. */
+export function placementRequestOf(
+  { master, slave }: Pick<UpFlags, 'master' | 'slave'>,
+  defaults: { master?: string; slave?: string } = {},
+): Pick<UpRequest, 'master' | 'slave' | 'noSlave'> {
+  const unlessUsed = (node: string | undefined) => (node === master || node === slave ? undefined : node);
+  return {
+    master: master ?? unlessUsed(defaults.master) ?? '',
+    slave: slave === false ? '' : (slave ?? unlessUsed(defaults.slave) ?? ''),
+    noSlave: slave === false,
+  };
+}
+
+/** Returns the repository that an app's code comes from, or undefined if it is an upload. */
+export function currentRepository({ existing }: UpTarget): { repo: string; branch: string } | undefined {
+  if (existing?.stored.source?.upload) return undefined;
+  return existing?.stored.source?.repo ? existing.stored.source : existing?.app;
+}

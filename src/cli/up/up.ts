@@ -1,0 +1,59 @@
+import { Command } from 'commander';
+import { addFormerOption } from '../options.ts';
+import { addUpOperationFlags } from './change.ts';
+import type { UpOperationFlags } from './deploy.ts';
+import { addSettingsFlags, type SettingsFlags } from './flags.ts';
+
+export interface UpFlags extends SettingsFlags, UpOperationFlags {
+  branch?: string;
+  master?: string;
+  /** False with `--no-slave`. */
+  slave?: string | false;
+}
+
+const help = `
+Runs a compose project as it is. covey chooses the nodes, serves the domains
+over HTTPS, and replicates all data. The first deploy shows a summary and asks
+for confirmation.
+
+A directory is uploaded as it is, with or without git. The values in .env and
+in each \`env_file\` are stored encrypted instead. A data directory such as ./data
+fills its volume once, and later deploys do not change that volume.
+
+The cluster stores the settings, so a later \`covey up\` needs no flags. It asks
+for confirmation only if data would be dropped or no longer be protected.
+
+Examples:
+  covey up --domain shop.example.com
+  covey up
+  covey up --name staging --domain staging.example.com=web:8000 --generate DB_PASSWORD
+  covey up https://git.example.com/shop.git --branch main --path deploy --yes`;
+
+export function upCommand(): Command {
+  const command = new Command('up')
+    .description('deploy a compose project from a directory or a git repository')
+    .argument(
+      '[dir]',
+      'directory of the project, or URL of a git repository (default: the current directory)',
+    );
+  addSettingsFlags(command)
+    .option(
+      '--branch <name>',
+      "deploy this branch or tag of the URL (default: the repository's default branch)",
+    )
+    .option('--master <node>', 'run the app on this node (default: chosen by covey)')
+    .option('--slave <node>', 'replicate the data to this node; also `--replica` (default: chosen by covey)')
+    .option('--no-slave', 'run the app without a replica');
+  return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))
+    .addHelpText('after', help)
+    .action(async (source: string | undefined, flags: UpFlags) => {
+      // Imported on demand: the app validator is as large as the rest of the CLI.
+      const { isRepositoryUrl, upFromRepository } = await import('./from-repository.ts');
+      if (source !== undefined && (await isRepositoryUrl(source)))
+        return await upFromRepository(command, source, flags);
+      if (flags.branch !== undefined)
+        command.error('error: `--branch` requires a repository URL; a directory is deployed as it is');
+      const { upFromDirectory } = await import('./from-directory.ts');
+      await upFromDirectory(command, source, flags);
+    });
+}

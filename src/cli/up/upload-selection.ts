@@ -1,0 +1,83 @@
+import { readdir } from 'node:fs/promises';
+import { posix } from 'node:path';
+import type { AppSettings } from '../../app/settings/settings.ts';
+import type { SummaryPath } from '../../app/settings/summary.ts';
+import { ifExists } from '../../lib/files.ts';
+import { pathInRoot } from './project-directory.ts';
+import { referencedPathsOf } from './referenced-paths.ts';
+
+/** The paths that an upload treats specially. All of them are relative to the root. */
+export interface UploadSelection {
+  /** The data directories that are not needed, because they fill no new volume. */
+  omitted: string[];
+  /** The directories that fill new volumes. */
+  data: string[];
+  required: string[];
+  mounted: string[];
+  /** The omitted directories whose data is already in a replicated volume. */
+  inVolumes: string[];
+}
+
+interface SelectionInput {
+  root: string;
+  settings: Pick<AppSettings, 'path' | 'files' | 'paths'>;
+  /** The model, with the settings applied. */
+  config: unknown;
+  paths: readonly SummaryPath[];
+  /** The full names of the app's existing volumes. */
+  volumes: readonly string[];
+}
+
+const VOLUME_PROTECTIONS: readonly string[] = ['replicated', 'per-node', 'cache'];
+
+/** Leaves out each data directory, unless it fills a volume that does not exist yet. */
+export function selectUploadPaths(input: SelectionInput): UploadSelection {
+  const { root, settings, config, paths, volumes } = input;
+  const inSource = (path: string): string[] => {
+    const relative = pathInRoot(root, posix.resolve(root, settings.path, path));
+    return relative === undefined ? [] : [relative];
+  };
+  // The project's own directory is always needed, even if it is also data.
+  const directoryOf = ({ path }: { path: string }): string[] =>
+    /^\.\.?\//.test(path)
+      ? inSource(path).filter(
+          (each) => pathInRoot(posix.join(root, each), posix.join(root, settings.path)) === undefined,
+        )
+      : [];
+  const exists = ({ volume = '' }: SummaryPath) => volumes.includes(volume);
+  const data = paths.flatMap((path) => (path.seed && !exists(path) ? [path.seed] : []));
+  const stored = [
+    ...paths.filter(({ protection }) => VOLUME_PROTECTIONS.includes(protection)),
+    ...settings.paths.filter(({ use }) => use === 'data' || use === 'cache'),
+  ].flatMap(directoryOf);
+  const referenced = referencedPathsOf(config);
+  const mounted = referenced.filter(({ kind }) => kind === 'mounted path');
+  return {
+    omitted: unique(stored.filter((path) => !data.includes(path))),
+    data: unique(data),
+    required: unique([...referenced.map(({ path }) => path), ...settings.files].flatMap(inSource)),
+    mounted: unique(mounted.flatMap(({ path }) => inSource(path))),
+    inVolumes: unique(paths.filter(exists).flatMap(directoryOf)),
+  };
+}
+
+/**
+ * Returns the paths to leave out so that, of each omitted directory, only the needed paths inside it
+ * are uploaded. An example is ./data/config.yml, if a service also mounts it on its own.
+ */
+export async function omitExceptNeeded(
+  root: string,
+  omitted: readonly string[],
+  { required, data }: Pick<UploadSelection, 'required' | 'data'>,
+): Promise<string[]> {
+  const needed = [...required, ...data];
+  const expand = async (path: string): Promise<string[]> => {
+    if (needed.includes(path)) return [];
+    if (!needed.some((each) => each.startsWith(`${path}/`))) return [path];
+    const names = (await ifExists(readdir(posix.join(root, path)))) ?? [];
+    return (await Promise.all(names.map((name) => expand(`${path}/${name}`)))).flat();
+  };
+  return (await Promise.all(omitted.map(expand))).flat();
+}
+
+const unique = (paths: readonly string[]): string[] => [...new Set(paths)];

@@ -1,0 +1,188 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { App } from '../../../src/generated/covey/v1/App.ts';
+import type { Plan } from '../../../src/generated/covey/v1/Plan.ts';
+import type { SettingsReply } from '../../../src/generated/covey/v1/SettingsReply.ts';
+import type { UpRequest__Output as UpRequest } from '../../../src/generated/covey/v1/UpRequest.ts';
+import { dockerTools } from '../../support/docker-tools.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+
+useCertificates();
+
+let root: string;
+let env: Record<string, string>;
+beforeAll(async () => {
+  const { dockerConfig } = await dockerTools();
+  env = { PATH: process.env.PATH ?? '', DOCKER_CONFIG: dockerConfig, DOCKER_HOST: 'unix:///nowhere.sock' };
+  root = await mkdtemp(join(tmpdir(), 'covey-up-'));
+});
+afterAll(() => rm(root, { recursive: true }));
+
+const COMPOSE = `services:
+  web:
+    image: shop:1
+    ports: ["8080:80"]
+    environment: { DATABASE_URL: "postgres://shop:\${PASSWORD:?}@db/shop" }
+  db:
+    image: postgres:17
+    volumes: ["./data:/var/lib/postgresql/data"]
+`;
+const FILES = { 'compose.yaml': COMPOSE, '.env': 'PASSWORD=made-up-value\n', 'data/PG_VERSION': '17\n' };
+
+/** Creates a project in a directory called `shop`. */
+async function createProject(files: Record<string, string>): Promise<string> {
+  const dir = join(await mkdtemp(join(root, 'case-')), 'shop');
+  for (const [name, text] of Object.entries(files)) {
+    await mkdir(dirname(join(dir, name)), { recursive: true });
+    await writeFile(join(dir, name), text);
+  }
+  return dir;
+}
+
+const PLAN: Plan = {
+  app: 'shop',
+  operation: 'deploy',
+  steps: [
+    { id: 'fetch@node3', node: 'node3', title: 'fetch' },
+    { id: 'build@node2', node: 'node2', title: 'build' },
+  ],
+  summary: { sites: [{ url: 'https://shop.example.com', service: 'web', port: 80 }] },
+};
+
+/** Runs a command against a peer with at most one app, and returns what the peer has received. */
+async function run(args: string[], cluster: { app?: App; settings?: SettingsReply; plan?: Plan } = {}) {
+  const requests: UpRequest[] = [];
+  let pushes = 0;
+  const deployed = { name: 'shop', urls: ['https://shop.example.com'] };
+  const served = await startFakePeer({
+    Apps: async () => ({ apps: requests.length > 0 ? [deployed] : cluster.app ? [cluster.app] : [] }),
+    App: async () => ({ containers: [{ service: 'web' }] }),
+    WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
+    BaseDomain: async () => ({}),
+    Settings: async () => cluster.settings ?? {},
+    async *Push(inputs) {
+      pushes += 1;
+      for await (const input of inputs) if (input.start) yield { there: {} };
+      yield { end: { app: 'shop' } };
+    },
+    async *Up(request) {
+      requests.push(request);
+      yield { plan: cluster.plan ?? PLAN };
+      if (!request.planOnly) yield { outcome: { app: 'shop', deployId: 'id-1' } };
+    },
+  });
+  const result = await covey([...args, ...peerArgs(served)], env);
+  return { ...result, requests, pushes };
+}
+
+test('the first covey up shows the summary, pins its nodes, and ends with the URL', async () => {
+  const dir = await createProject(FILES);
+  const { stdout, stderr, requests } = await run(['up', dir, '--domain', 'shop.example.com', '--yes']);
+  expect(stderr).toBe('');
+  expect(stdout).toContain('(2 files, 1 kB)');
+  expect(stdout).toContain('nodes:\n  node2  master: runs the app\n  node3  slave: stores the replicas\n');
+  expect(stdout).toMatch(/\nhttps:\/\/shop\.example\.com$/);
+  expect(stdout).not.toContain('made-up-value');
+  expect(requests).toMatchObject([
+    { planOnly: true, master: '' },
+    {
+      app: 'shop',
+      master: 'node2',
+      slave: 'node3',
+      addDomains: ['shop.example.com'],
+      paths: [{ path: './data', use: 'data' }],
+      variables: {
+        files: [{ path: '.env', variables: [{ name: 'PASSWORD', value: Buffer.from('made-up-value') }] }],
+      },
+    },
+  ]);
+});
+
+test('a later covey up from a clone without .env keeps the settings and omits the data', async () => {
+  const dir = await createProject({ 'prod.yaml': COMPOSE, 'data/PG_VERSION': '17\n' });
+  const checked = await covey(['check', dir, '-f', 'prod.yaml', '--generate', 'PASSWORD', '--json'], env);
+  const project = { path: '', files: ['prod.yaml'], profiles: ['mail'] };
+  const settings = {
+    hasSettings: true,
+    source: { upload: 'a'.repeat(40) },
+    project,
+    paths: [{ path: './data', use: 'data' }],
+    variables: [{ name: 'PASSWORD', file: '.env' }],
+    variablesVersion: '1',
+    volumes: [JSON.parse(checked.stdout).summary.paths[0].volume],
+  };
+  const { stdout, stderr, requests } = await run(['up', dir], { app: { name: 'shop' }, settings });
+  expect(stderr).toBe('');
+  expect(stdout).toContain('(1 file, 1 kB)');
+  expect(stdout).toContain('Local changes in ./data are not uploaded');
+  expect(requests.at(-1)).toMatchObject({ planOnly: false, project, master: '', variables: { files: [] } });
+});
+
+const legacy = { app: { name: 'shop_main.ddb14', repo: 'covey:shop', branch: 'main' } };
+const fromGit = {
+  app: { name: 'shop' },
+  settings: { hasSettings: true, source: { repo: 'https://git.example.com/other', branch: 'main' } },
+};
+
+test.each([
+  ['a variable has no value', { 'compose.yaml': COMPOSE }, {}, 65, 'PASSWORD'],
+  ['PostgreSQL is running', { ...FILES, 'data/postmaster.pid': '1\n' }, {}, 72, 'postmaster.pid'],
+  ['covey push deployed the project', FILES, legacy, 73, 'covey adopt shop_main.ddb14'],
+  ['the name belongs to an app from git', FILES, fromGit, 73, '--name shop --yes'],
+])('covey up --yes sends nothing if %s', async (_, files, cluster, exitCode, text) => {
+  expect(await run(['up', await createProject(files), '--yes'], cluster)).toMatchObject({
+    exitCode,
+    stderr: expect.stringContaining(text),
+    pushes: 0,
+    requests: [],
+  });
+});
+
+test('a change that drops a volume is not deployed without a confirmation', async () => {
+  const warning = { reason: 'volume-removed', message: 'Volume shop_db is removed.' };
+  const cluster = { ...fromGit, plan: { ...PLAN, warningDetails: [warning] } };
+  expect(await run(['env', 'unset', 'shop', 'DB'], cluster)).toMatchObject({
+    exitCode: 65,
+    stderr: expect.stringContaining('is removed.'),
+    requests: [{ planOnly: true, variables: { unset: ['DB'] } }],
+  });
+});
+
+test('covey up URL sends the repository, and --json ends with the outcome', async () => {
+  const source = ['https://git.example.com/shop.git', '--branch', 'main'];
+  const { stdout, requests } = await run([
+    'up',
+    ...source,
+    '--replica',
+    'node3',
+    '-e',
+    'A=b=c',
+    '--yes',
+    '--json',
+  ]);
+  expect(JSON.parse(stdout.split('\n').at(-1) ?? '')).toMatchObject({ outcome: { app: 'shop' } });
+  expect(requests.at(-1)).toMatchObject({
+    app: 'shop',
+    source: { repo: source[0], branch: 'main' },
+    slave: 'node3',
+    variables: { set: [{ name: 'A', value: Buffer.from('b=c') }] },
+  });
+});
+
+test('covey check reports the data as protected only for covey up', async () => {
+  const dir = await createProject(FILES);
+  const [plain, forUp] = await Promise.all([
+    covey(['check', dir], env),
+    covey(['check', dir, '--domain', 'shop.example.com', '--json'], env),
+  ]);
+  expect(plain.stdout).toMatch(/^shop: valid, but 1 data path is not protected\n/);
+  expect(plain.stdout).toMatch(/\n {2}covey up \S+ --domain app\.example\.com$/);
+  expect(forUp.stdout).not.toContain('made-up-value');
+  expect(JSON.parse(forUp.stdout)).toMatchObject({
+    problems: [],
+    unprotected: [],
+    release: { domains: ['shop.example.com'] },
+  });
+});

@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import { domainListText } from '../../../../src/cli/up/domain.ts';
+import { type PrintableSummary, summaryLines } from '../../../../src/cli/up/summary-text.ts';
+
+const database = { path: './data', mounts: ['db:/var/lib/db'], protection: 'replicated', unprotected: false };
+const summary: PrintableSummary = {
+  services: [
+    { name: 'db', image: 'postgres:17', built: false },
+    { name: 'web', image: '', built: true },
+  ],
+  sites: [{ url: 'https://shop.example.com', service: 'web', port: 80 }],
+  ports: [{ service: 'web', published: '2222', target: '22', protocol: 'tcp', reach: 'every-node' }],
+  paths: [
+    { ...database, volume: 'shop_data', seed: 'data' },
+    { path: '/srv/media', mounts: ['web:/media', 'db:/media'], protection: 'host', unprotected: true },
+  ],
+  needs: ['the path /srv/media'],
+};
+
+it('the summary aligns its columns and marks unprotected data', () => {
+  expect(summaryLines(summary).join('\n')).toBe(`services:
+  db   postgres:17
+  web  built from the source
+sites:
+  https://shop.example.com  web:80
+ports:
+  2222/tcp  web:22  open on every node
+data:
+  ./data      db:/var/lib/db  replicated, filled once from the source
+  /srv/media  web:/media      NOT PROTECTED, stays on the node
+              db:/media
+the nodes must provide:
+  the path /srv/media`);
+});
+
+it.each([
+  ['the volume exists', { isNewVolume: () => false }, /db {2}replicated$/m],
+  ['the app has no slave', { hasReplica: false }, /db {2}on the master only \(no slave\)/],
+])('the summary does not promise a seed or a replica if %s', (_, options, line) => {
+  expect(summaryLines(summary, options).join('\n')).toMatch(line);
+});
+
+it('covey domain list shows stored domains once, and then the sites of the compose file', () => {
+  const domains = ['shop.example.com', 'shop.example.com/api=api:3000'];
+  const urls = ['https://shop.example.com', 'https://shop.example.com/api', 'http://old.example.com'];
+  expect(domainListText({ app: 'shop', domains, urls })).toBe(`URL                           UPSTREAM  FROM
+https://shop.example.com      inferred  settings
+https://shop.example.com/api  api:3000  settings
+http://old.example.com        -         compose file`);
+});
