@@ -7,7 +7,7 @@ const separatorAfter = (app: string): string => (/^[a-z0-9]+-[a-z0-9-]+$/.test(a
 
 export const releaseDirectoryName = (app: string, id: string): string => `${app}${separatorAfter(app)}${id}`;
 
-/** Whether a directory is a release of the app. `APP@DATE` is the original implementation's name. */
+/** Whether a directory is a release of the app. The oldest releases are named `APP@DATE`. */
 export function isReleaseOf(app: string, directory: string): boolean {
   if (!directory.startsWith(app)) return false;
   const suffix = directory.slice(app.length);

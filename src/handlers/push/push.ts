@@ -110,7 +110,7 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
   };
 }
 
-/** Handles the Peer call `PushedBranch`, which sends another node the commits that it is missing. */
+/** Handles the Peer call `Pushed`, which sends another node the commits that it is missing. */
 export function pushedHandler({ pushed }: Pick<PushDeps, 'pushed'>): RpcHandlers['Peer']['Pushed'] {
   return async function* ({ app, commit, known }, { signal }) {
     for await (const pack of pushed.give(app, commit, known, signal)) yield { pack };

@@ -67,7 +67,7 @@ export async function resolveProjectNeeds(root: string, paths: UploadPaths): Pro
   };
 }
 
-/** Returns the path and, if it leads through a link, its real path. Both only if inside the root. */
+/** Returns the path and its real path, each only if it is inside the root. */
 async function withLinkTarget(root: string, path: string): Promise<BytePath[]> {
   const absolute = posix.resolve(root, path);
   const real = await realpath(absolute).catch((thrown) => {

@@ -35,13 +35,16 @@ export function sourceReadError(path: BytePath, thrown: unknown): CoveyError {
   });
 }
 
-/** Returns a file's text with one character for each byte, or undefined if there is no such file. */
+/**
+ * Returns a file's text with one character for each byte. Returns undefined if it is missing or
+ * unreadable: that is an error only if the path is part of the upload, which the scan reports.
+ */
 export async function readSourceText(root: string, path: BytePath): Promise<string | undefined> {
   try {
     const file = pathOnDisk(root, path);
     return (await stat(file)).isFile() ? await readFile(file, 'latin1') : undefined;
   } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT') || hasCode(thrown, 'ENOTDIR')) return undefined;
+    if (['ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES'].some((code) => hasCode(thrown, code))) return undefined;
     throw sourceReadError(path, thrown);
   }
 }
