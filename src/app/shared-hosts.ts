@@ -1,12 +1,13 @@
+import { usesClientAuth } from './definition/sites.ts';
 import type { AppRecord } from './record.ts';
 
 interface App {
   name: string;
-  record: Pick<AppRecord, 'master' | 'domains' | 'balanced'>;
+  record: Pick<AppRecord, 'master' | 'domains' | 'balanced' | 'settings'> & { caddyfile?: string };
 }
 
 /** Returns the hosts of an app's sites, in lower case and without ports. */
-export function siteHosts({ record }: App): string[] {
+export function siteHosts({ record }: { record: { domains: readonly string[] } }): string[] {
   const hosts = record.domains.map((domain) => domain.toLowerCase().replace(/:\d+$/, ''));
   return [...new Set(hosts)].filter((host) => host !== '');
 }
@@ -20,12 +21,23 @@ export function findSharedHosts<T extends App>(apps: readonly T[]): [host: strin
 }
 
 /**
- * Whether two apps serve a host from different nodes. HAProxy routes by host alone, because it does
- * not decrypt HTTPS, so only one of them is reachable then.
+ * Whether the nodes of these apps relay the paths of a shared host to each other. One of the apps
+ * must have settings, which proves that all nodes support it. A client certificate cannot be
+ * relayed.
+ */
+export function areRelayed(apps: readonly App[]): boolean {
+  const hasSettings = apps.some(({ record }) => record.settings);
+  return hasSettings && !apps.some(({ record }) => usesClientAuth(record.caddyfile ?? ''));
+}
+
+/**
+ * Whether two apps serve a host from different nodes that do not relay its paths. HAProxy routes by
+ * host alone, because it does not decrypt HTTPS, so only one of the apps is reachable then.
  */
 export function isSplit(host: string, one: App, other: App): boolean {
   const nodesOf = ({ record: { master, balanced } }: App) =>
     balanced?.hosts.includes(host) ? balanced.nodes.toSorted().join() : master;
   const isShared = siteHosts(one).includes(host) && siteHosts(other).includes(host);
-  return isShared && one.record.master !== other.record.master && nodesOf(one) !== nodesOf(other);
+  const isApart = one.record.master !== other.record.master && nodesOf(one) !== nodesOf(other);
+  return isShared && isApart && !areRelayed([one, other]);
 }

@@ -12,7 +12,8 @@ import type { GoodParts } from './good-parts.ts';
 import { memo } from './memo.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
-import { addRemoteSites } from './shared-hosts.ts';
+import { addSharedHosts } from './shared-hosts.ts';
+import { addExactHosts } from './wildcards.ts';
 
 /** Each app's part of the two proxy configurations, or the error that prevents rendering it. */
 export interface AppParts {
@@ -64,7 +65,8 @@ export function createAppPartsBuilder({
     const caddy = buildParts(view, node, caddyOf);
     const haproxy = buildParts(view, node, haproxyOf);
     const heldBack = holdBack(view, last, { caddy, haproxy });
-    addRemoteSites(caddy, view, node);
+    addSharedHosts({ caddy, haproxy }, view, node);
+    addExactHosts(caddy, view, node);
     const local = [...caddy].filter(([, part]) => !('value' in part) || part.value.master === node);
     const indexes = new Map(view.apps.map(({ name, index }) => [name, index]));
     const current = local.map(([name, part]): [string, PartOrError<CaddyApp>] => {

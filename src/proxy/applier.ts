@@ -25,6 +25,7 @@ import {
   withHeldState,
 } from './cutover/diversions.ts';
 import { fallbackRoutes, rerouteLeavingApps, withHoldsOpen } from './cutover/fallback.ts';
+import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { memo } from './memo.ts';
@@ -256,6 +257,13 @@ export function createApplier(deps: ApplierDeps): Applier {
       const { caddy: sites } = good;
       // Use the previous members. A new member needs a reload, which could wait for the rate limit.
       const before = haproxyTarget({ members: applied?.members ?? view.members }, signal, outdated);
+      const prepared = prepareSharedHosts(parts, good);
+      if (prepared) {
+        // If HAProxy rejects a part, it also rejects the app's desired part below, which reports it.
+        const { live } = await applyWithQuarantine(prepared, good.haproxy, isDeepStrictEqual, before);
+        good = { ...good, haproxy: live };
+        await diversions?.set(remainingDiversions(good, parts));
+      }
       const wasMember = (node: string) => applied?.members.some(({ name }) => name === node) ?? true;
       const losesSite = (app: string, to: string) => wasMember(to) && sites.has(app) && !parts.caddy.has(app);
       const rerouted = rerouteLeavingApps(parts.haproxy, good.haproxy, losesSite);

@@ -46,9 +46,17 @@ const storedSchema = z.object({
       isAside: z.boolean().optional(),
       remoteSites: z
         .array(
-          z.object({ scheme: z.enum(['http', 'https']), host: z.string(), path: z.string().exactOptional() }),
+          z.object({
+            scheme: z.enum(['http', 'https']),
+            host: z.string(),
+            path: z.string().exactOptional(),
+            app: z.string().exactOptional(),
+          }),
         )
         .optional(),
+      sharedHosts: hosts.optional(),
+      checkedHosts: hosts.optional(),
+      exactHosts: hosts.optional(),
     }),
   ),
   haproxy: z.array(
@@ -62,6 +70,7 @@ const storedSchema = z.object({
         .optional(),
       leadsTo: z.string().optional(),
       sendsTo: z.string().optional(),
+      sharedHosts: z.array(z.object({ host: z.string(), rank: z.int(), isTls: z.boolean() })).optional(),
       waits: z.enum(['closed', 'open']).optional(),
       passesTo: z.string().optional(),
       isAside: z.boolean().optional(),

@@ -1,4 +1,4 @@
-import { findSharedHosts } from '../app/shared-hosts.ts';
+import { areRelayed, findSharedHosts } from '../app/shared-hosts.ts';
 import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { formatSiteAddress, type SiteAddress, servedAddresses } from '../render/caddyfile/address.ts';
@@ -11,36 +11,91 @@ import { type HaproxyConfigPart, hostsOfPart, isSwarmPart } from './swarm.ts';
 
 const addressesOf = memo((app: CaddyApp) => servedAddresses(readCaddyfile(app.caddyfile).sites).flat());
 
+interface Parts {
+  caddy: Map<string, PartOrError<CaddyApp>>;
+  haproxy: Map<string, PartOrError<HaproxyApp>>;
+}
+
+/** An address on a shared host, with the app that serves it. */
+interface SharedSite {
+  app: CaddyApp;
+  address: SiteAddress;
+}
+
 /**
- * Adds `remoteSites` to this node's apps if they share a host with an app on another node, so that
- * a local app does not respond to requests for the remote one.
+ * Completes the parts of the apps that share a host. This node's apps get the addresses of apps on
+ * other nodes as `remoteSites`, so that a local app does not respond to requests for a remote one.
+ * If the nodes relay those requests, both parts of each app also get `sharedHosts`.
  * @param parts of all apps in the cluster; changed in place
  */
-export function addRemoteSites(
-  parts: Map<string, PartOrError<CaddyApp>>,
-  view: ClusterView,
-  node: string,
-): void {
-  const added = new Map<CaddyApp, SiteAddress[]>();
+export function addSharedHosts(parts: Parts, view: ClusterView, node: string): void {
+  const original = new Map(parts.caddy);
   for (const [host, sharing] of findSharedHosts(recordedAppsIn(view))) {
     const sites = sharing
-      .map(({ name }) => parts.get(name))
+      .map(({ name }) => original.get(name))
       .flatMap((part) => (part && 'value' in part ? [part.value] : []))
       .toSorted((a, b) => compareCodeUnits(a.name, b.name))
       .flatMap((app) => addressesOf(app).map((address) => ({ app, address })))
       .filter(({ address }) => address.host === host);
-    const local = sites.filter(({ app }) => app.master === node);
-    // Caddy rejects an address that appears twice.
-    const taken = new Set(local.map(({ address }) => formatSiteAddress(address)));
-    for (const { address } of sites) {
-      // HTTPS needs the certificate of a local site.
-      const carrier = local.find((site) => address.scheme === 'http' || site.address.scheme === 'https');
-      if (carrier === undefined || taken.has(formatSiteAddress(address))) continue;
-      taken.add(formatSiteAddress(address));
-      added.set(carrier.app, [...(added.get(carrier.app) ?? []), address]);
-    }
+    const isRelayed = areRelayed(sharing);
+    // An additional node of an app serves only its balanced hosts.
+    const isServed = ({ balance }: CaddyApp) =>
+      !isRelayed || !balance || balance.isMaster || balance.hosts.includes(host);
+    const local = sites.filter(({ app }) => app.master === node && isServed(app));
+    addRemoteSites(parts.caddy, sites, local, isRelayed);
+    if (isRelayed) addRelays(parts, host, sites, local);
   }
-  for (const [app, remoteSites] of added) parts.set(app.name, { value: { ...app, remoteSites } });
+}
+
+function addRemoteSites(
+  parts: Parts['caddy'],
+  sites: readonly SharedSite[],
+  local: readonly SharedSite[],
+  isRelayed: boolean,
+): void {
+  // Caddy rejects an address that appears twice.
+  const taken = new Set(local.map(({ address }) => formatSiteAddress(address)));
+  for (const { app, address } of sites) {
+    // HTTPS needs the certificate of a local site.
+    const carrier = local.find((site) => address.scheme === 'http' || site.address.scheme === 'https');
+    if (carrier === undefined || taken.has(formatSiteAddress(address))) continue;
+    taken.add(formatSiteAddress(address));
+    const remote = isRelayed ? { ...address, app: app.name } : address;
+    update(parts, carrier.app.name, ({ remoteSites = [] }) => ({ remoteSites: [...remoteSites, remote] }));
+  }
+}
+
+function addRelays(
+  parts: Parts,
+  host: string,
+  sites: readonly SharedSite[],
+  local: readonly SharedSite[],
+): void {
+  const namesOf = (some: readonly SharedSite[]) => [...new Set(some.map(({ app }) => app.name))];
+  // The app with the shortest path probably gets most requests, which then need no relay.
+  const pathLength = ({ address }: SharedSite) => address.path?.length ?? 0;
+  const ordered = sites.toSorted((a, b) => pathLength(a) - pathLength(b));
+  const withTls = namesOf(ordered.filter(({ address }) => address.scheme === 'https'));
+  for (const [rank, name] of [...new Set([...withTls, ...namesOf(ordered)])].entries()) {
+    const share = { host, rank, isTls: withTls.includes(name) };
+    update(parts.haproxy, name, ({ sharedHosts = [] }) => ({ sharedHosts: [...sharedHosts, share] }));
+  }
+  for (const [index, name] of namesOf(local).entries()) {
+    update(parts.caddy, name, ({ sharedHosts = [], checkedHosts = [] }) => ({
+      sharedHosts: [...sharedHosts, host],
+      checkedHosts: index === 0 ? [...checkedHosts, host] : checkedHosts,
+    }));
+  }
+}
+
+/** Replaces some fields of an app's part, unless the part has an error. */
+function update<T>(
+  parts: Map<string, PartOrError<T>>,
+  name: string,
+  fields: (part: T) => Partial<NoInfer<T>>,
+): void {
+  const part = parts.get(name);
+  if (part && 'value' in part) parts.set(name, { value: { ...part.value, ...fields(part.value) } });
 }
 
 /**

@@ -1,6 +1,7 @@
 import { parseSiteAddress } from './caddyfile/address.ts';
 import { type CaddySite, type Directive, directive, word } from './caddyfile/ast.ts';
 import { healthCheckHost, hostTlsCheckPath, TLS_CHECK_PATH } from './haproxy/balance.ts';
+import { probeHostOf } from './wildcards.ts';
 
 /** The input for a node's Caddy configuration about an app that runs on several nodes. */
 export interface CaddyBalance {
@@ -91,6 +92,9 @@ const continueRoute = directive(['handle_response'], [directive(['vars', 'answer
  * - `/tls`: 204 if Caddy has certificates for all hosts, and 404 otherwise.
  * - `/tls/HOST`: the same for one host. It is also 404 if this Caddy does not have the host yet.
  *
+ * A wildcard with on-demand certificates never passes, so TLS clients go to the master, which
+ * receives the CA's challenges.
+ *
  * While the node is removed from load balancing, every path returns 404. HAProxy then sends no new
  * requests, but lets in-flight requests finish.
  * @param sockets the `bind` directive of Caddy's HTTP socket, and the path of its TLS socket
@@ -106,7 +110,7 @@ export function buildHealthCheckSite(
     directive(
       ['reverse_proxy', upstream],
       [
-        directive(['header_up', 'Host', hosts[0] ?? '']),
+        directive(['header_up', 'Host', probeHostOf(hosts[0] ?? '')]),
         directive(
           ['transport', 'http'],
           [dial, directive(['response_header_timeout', `${responseTimeoutMs}ms`])],
@@ -127,7 +131,7 @@ export function buildHealthCheckSite(
             directive(['response_header_timeout', `${CHECK_TIMEOUTS_MS.response}ms`]),
             directive(['tls']),
             directive(['tls_insecure_skip_verify']),
-            directive(['tls_server_name', host]),
+            directive(['tls_server_name', probeHostOf(host)]),
             directive(['versions', '1.1']),
           ],
         ),
@@ -144,7 +148,7 @@ export function buildHealthCheckSite(
     );
   const tlsChecks = [
     ...(tlsHosts.length === 0 ? [] : [certificateCheck(TLS_CHECK_PATH, tlsHosts)]),
-    ...tlsHosts.map((host) => certificateCheck(hostTlsCheckPath(host), [host])),
+    ...tlsHosts.map((host) => certificateCheck(hostTlsCheckPath(probeHostOf(host)), [host])),
     directive(['handle', `${TLS_CHECK_PATH}/*`], [directive(['respond', '404'])]),
   ];
   return {

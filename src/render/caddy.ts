@@ -19,11 +19,14 @@ import { withoutLoneBraces } from './caddyfile/braces.ts';
 import { withSiteDefaults } from './caddyfile/defaults.ts';
 import { withoutHealthChecks } from './caddyfile/health.ts';
 import { nameLoggers, renameLoggers } from './caddyfile/loggers.ts';
+import { onDemandOption, withOnDemandTls } from './caddyfile/on-demand.ts';
 import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
 import { markStreams } from './caddyfile/streams.ts';
 import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
+import { relayHost, sharedHostName } from './haproxy/shared-hosts.ts';
+import { isWildcardHost } from './wildcards.ts';
 
 /** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
 export interface CaddyApp {
@@ -43,9 +46,33 @@ export interface CaddyApp {
   readonly balance?: CaddyBalance | undefined;
   /** Whether the app's requests are diverted (held or forwarded) on the node being rendered. */
   readonly isAside?: boolean | undefined;
-  /** Addresses on this app's hosts that belong to apps on other nodes. They respond with 503. */
-  readonly remoteSites?: readonly SiteAddress[] | undefined;
+  /** Addresses on this app's hosts that belong to apps on other nodes. */
+  readonly remoteSites?: readonly RemoteSite[] | undefined;
+  /** The hosts that it shares with other apps, if the nodes relay their paths to each other. */
+  readonly sharedHosts?: readonly string[] | undefined;
+  /** The shared hosts whose check site is in this app's section. Each has one per node. */
+  readonly checkedHosts?: readonly string[] | undefined;
+  /** The hosts under this app's wildcards that belong to other apps. */
+  readonly exactHosts?: readonly string[] | undefined;
 }
+
+/** An address of an app on another node. */
+export interface RemoteSite extends SiteAddress {
+  /** The app to which requests are relayed. If absent, they get the maintenance page. */
+  readonly app?: string;
+}
+
+/**
+ * The Caddy variable that marks a site as relayed, with the `relayHost` of its app.
+ * `proxy/caddy/hold-routes.ts` adds the proxy, which has options that a Caddyfile cannot express.
+ */
+export const RELAY_VARIABLE = 'covey_relay';
+
+/**
+ * The Caddy variable in which a wildcard site lists its `exactHosts`, separated by spaces.
+ * `proxy/caddy/wildcards.ts` keeps their requests away from the site.
+ */
+export const EXACT_HOSTS_VARIABLE = 'covey_exact_hosts';
 
 /**
  * The Caddy variable that identifies the app at the start of each site.
@@ -113,10 +140,8 @@ export function renderCaddySections({
   part = (app) => renderCaddyPart(app, settings),
 }: CaddyInput): [common: string, ...parts: string[]] {
   const localApps = apps.filter(({ master, caddyfile }) => master === node && caddyfile.trim() !== '');
-  return [
-    renderGlobals(settings),
-    ...localApps.toSorted((a, b) => compareCodeUnits(a.name, b.name)).map(part),
-  ];
+  const parts = localApps.toSorted((a, b) => compareCodeUnits(a.name, b.name)).map(part);
+  return [renderGlobals(settings, parts), ...parts];
 }
 
 /**
@@ -124,7 +149,8 @@ export function renderCaddySections({
  * like `renderCaddy`.
  */
 export function renderCaddyApp(app: CaddyApp, settings: CaddySettings): string {
-  return [renderGlobals(settings), renderCaddyPart(app, settings)].join('\n');
+  const part = renderCaddyPart(app, settings);
+  return [renderGlobals(settings, [part]), part].join('\n');
 }
 
 /** Renders one app's section of the Caddyfile. Throws like `renderCaddy`. */
@@ -164,16 +190,37 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
         const index = addresses.findIndex((ownAddresses) =>
           ownAddresses.some(({ scheme, host }) => scheme === 'https' && host === remote.host),
         );
-        // The maintenance page, with the certificate settings of the app's own site on that host.
+        // The site has the certificate settings of the app's own site on that host.
         const site = { addresses: [remote], directives: file.sites[index]?.directives ?? [], closing: [] };
-        return renderSite(site, { ...app, maintenance: true }, settings, paths);
+        const relay = remote.app === undefined ? undefined : relayHost(remote.app, remote.host);
+        return renderSite({ ...site, relay }, { ...app, maintenance: true }, settings, paths);
       }),
-      ...(app.balance
-        ? [buildHealthCheckSite(app.name, app.balance, { http: bind(paths.http), https: paths.https })]
-        : []),
+      ...(app.balance ? [buildHealthCheckSite(app.name, app.balance, checkSockets(paths))] : []),
+      ...sharedHostSites(app, paths),
     ],
   };
   return `# app ${app.name}\n${printCaddyfile(withoutLoneBraces(rendered))}`;
+}
+
+const checkSockets = (paths: CaddyPaths) => ({ http: bind(paths.http), https: paths.https });
+
+/**
+ * Returns the sites that shared hosts need: one whose certificate encrypts the requests that other
+ * nodes relay to this app, and one that reports whether this node can accept the host's clients.
+ */
+function sharedHostSites(
+  { name, sharedHosts = [], checkedHosts = [] }: CaddyApp,
+  paths: CaddyPaths,
+): CaddySite[] {
+  const relays = sharedHosts.map((host) => ({
+    addresses: [word(`https://${relayHost(name, host)}`)],
+    directives: [bind(paths.https), directive(['tls', 'internal']), directive(['respond', '404'])],
+  }));
+  const checks = checkedHosts.map((host) => {
+    const balance = { hosts: [host], tlsHosts: [host], upstreams: [], isMaster: true };
+    return buildHealthCheckSite(sharedHostName(host), balance, checkSockets(paths));
+  });
+  return [...relays, ...checks];
 }
 
 /**
@@ -185,29 +232,46 @@ function prefixLoggerNames(file: Caddyfile, app: string): Caddyfile {
 }
 
 /**
- * Renders a site once per scheme in its addresses, because HTTP and HTTPS use different sockets.
+ * Splits a site's addresses into blocks. HTTP and HTTPS use different sockets. Caddy orders blocks
+ * by their longest host and path, so an address that competes with other sites needs its own block.
  */
+function addressBlocks(addresses: readonly SiteAddress[], { sharedHosts = [] }: CaddyApp): SiteAddress[][] {
+  const competes = ({ host }: SiteAddress) => isWildcardHost(host) || sharedHosts.includes(host);
+  return (['http', 'https'] as const).flatMap((scheme) => {
+    const all = addresses.filter((address) => address.scheme === scheme);
+    return [all.filter((address) => !competes(address)), ...all.filter(competes).map((address) => [address])];
+  });
+}
+
+/** Renders a site once for each of its `addressBlocks`. */
 function renderSite(
   site: {
     addresses: readonly SiteAddress[];
     directives: readonly Directive[];
     closing: readonly Directive[];
+    /** The `relayHost` to which requests go instead of getting the maintenance page. */
+    relay?: string | undefined;
   },
   app: CaddyApp,
   settings: CaddySettings,
   paths: CaddyPaths,
 ): CaddySite[] {
-  const { maintenance: isDown } = app;
-  return (['http', 'https'] as const).flatMap((scheme) => {
-    const addresses = site.addresses.filter((address) => address.scheme === scheme);
-    if (addresses.length === 0) return [];
+  const { maintenance: isDown, exactHosts } = app;
+  return addressBlocks(site.addresses, app).flatMap((addresses) => {
+    const [first] = addresses;
+    if (first === undefined) return [];
+    const { scheme } = first;
+    const isWildcard = isWildcardHost(first.host);
     const defaults = { logger: app.name, internalCa: settings.internalCa, scheme };
     const siteDirectives =
       scheme === 'http' ? site.directives.filter(({ name }) => name.text !== 'tls') : site.directives;
-    const served = isDown ? [...tlsOf(siteDirectives), ...maintenance(paths)] : siteDirectives;
+    const substitute = site.relay ? [directive(['vars', RELAY_VARIABLE, site.relay])] : maintenance(paths);
+    const own = isDown ? [...tlsOf(siteDirectives), ...substitute] : siteDirectives;
+    const served = isWildcard && scheme === 'https' ? withOnDemandTls(own, settings.internalCa) : own;
     const directives = [
       bind(paths[scheme], challengeHost(served)),
       ...(isDown ? [] : [directive(['vars', HOLD_MARKER_VARIABLE, holdId(app.name)])]),
+      ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
       ...site.closing,
       ...withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca),
     ];
@@ -260,7 +324,15 @@ function maintenance(paths: CaddyPaths): Directive[] {
   ];
 }
 
-function renderGlobals({ acme = {}, paths = defaultCaddyPaths }: CaddySettings): string {
+/** Matches the first line of a wildcard site that has TLS, in an app's rendered section. */
+const TLS_WILDCARD_SITE = /^https:\/\/\*\./m;
+
+/** @param parts the sections of the apps that follow */
+function renderGlobals(
+  { acme = {}, paths = defaultCaddyPaths }: CaddySettings,
+  parts: readonly string[],
+): string {
+  const isOnDemand = parts.some((part) => part.includes('on_demand') && TLS_WILDCARD_SITE.test(part));
   const options = [
     directive(['admin', `unix/${paths.admin}|0600`]),
     // covey defines its own redirect below, which listens on the HTTP socket.
@@ -269,6 +341,7 @@ function renderGlobals({ acme = {}, paths = defaultCaddyPaths }: CaddySettings):
     ...(acme.email === undefined ? [] : [directive(['email', acme.email])]),
     ...(acme.ca === undefined ? [] : [directive(['acme_ca', acme.ca])]),
     ...(acme.caRoot === undefined ? [] : [directive(['acme_ca_root', acme.caRoot])]),
+    ...(isOnDemand ? [onDemandOption] : []),
     directive(
       ['servers'],
       [

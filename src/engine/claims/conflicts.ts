@@ -19,6 +19,7 @@ import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/con
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
+import { describeHostOwnerConflicts } from './host-owners.ts';
 
 /**
  * Checks that no other app has any of this app's exclusive claims: site addresses, frontends,
@@ -41,7 +42,10 @@ export function checkClaimConflicts(
     kind === 'volume' && isExistingClaim(app, course, value);
   const fresh = recorded.filter((each) => !isAlreadyShared(each));
   const names = describeNameConflicts(app, others, { fresh, seen, course });
-  const conflicts = [...proxyConflicts, ...names];
+  const conflicts = [
+    ...(proxyConflicts.length > 0 ? proxyConflicts : describeHostOwnerConflicts(app, others, course.before)),
+    ...names,
+  ];
   if (conflicts.length === 0) return checkSharedVolumes(app, recorded.filter(isAlreadyShared), course);
   const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
   const sharingHint =

@@ -1,5 +1,6 @@
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { validSiteHosts } from '../../app/definition/sites.ts';
+import { areRelayed, findSharedHosts } from '../../app/shared-hosts.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -30,9 +31,9 @@ interface CertificateCopy {
 
 /**
  * Copies site certificates from each app's master. A slave needs them so that none has to be issued
- * during a failover. A node that serves a balanced app needs them because the CA's challenges are
- * routed to the master. Certificates are only a few kilobytes, and copying does not wait for
- * operations.
+ * during a failover. A node that serves a balanced app or a shared host needs them because the CA's
+ * challenges are routed to one node. Certificates are only a few kilobytes, and copying does not
+ * wait for operations.
  */
 export function certificateCopyJobs({
   node,
@@ -88,6 +89,20 @@ export function certificateCopyJobs({
 }
 
 export function certificateCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
+  return [...appCopiesOf(node, view), ...sharedHostCopiesOf(node, view)];
+}
+
+/** Returns a copy from each other node of the hosts that this node shares with it. */
+function sharedHostCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
+  return findSharedHosts(recordedAppsIn(view)).flatMap(([host, sharing]) => {
+    const local = sharing.find(({ record }) => record.master === node);
+    if (local === undefined || !areRelayed(sharing)) return [];
+    const others = new Set(sharing.map(({ record }) => record.master).filter((master) => master !== node));
+    return [...others].map((master) => ({ app: local.name, master, hosts: [host], isServed: true }));
+  });
+}
+
+function appCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
   return recordedAppsIn(view).flatMap(({ name, record }) => {
     const isServed = balancedServicesOn(node, record).length > 0;
     if (record.master === node || (record.slave !== node && !isServed)) return [];

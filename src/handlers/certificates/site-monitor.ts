@@ -7,7 +7,9 @@ import type { Logger } from '../../lib/logger.ts';
 import { servedAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { argTexts, type CaddySite } from '../../render/caddyfile/ast.ts';
+import { hasCertificateSource } from '../../render/caddyfile/on-demand.ts';
 import { withoutSnippets } from '../../render/caddyfile/snippets.ts';
+import { isWildcardHost, probeHostOf } from '../../render/wildcards.ts';
 import type { ServedCertificateValidity } from './served.ts';
 
 /** Time for a CA to issue the first certificate of a site. */
@@ -57,7 +59,7 @@ export function createSiteCertificateMonitor(deps: {
     const at = now();
     if (last && last.badSince === undefined && Math.abs(at - last.checkedAt) < HEALTHY_RECHECK_MS)
       return last;
-    const validity = await probe(site.host, signal);
+    const validity = await probe(probeHostOf(site.host), signal);
     const grace = graceIfBad(validity, site.renewalRatio, at);
     // A restart of the peer must not hide a certificate that has been missing since the deploy.
     const deployedAt = isFirstScan && validity === null ? parseDeployDate(app.record.deploy_date) : null;
@@ -118,7 +120,8 @@ function graceIfBad(
 
 /**
  * Returns the hosts that are served over HTTPS. It leaves out IP addresses, which a handshake
- * cannot name, and on-demand sites, for which a handshake would order a certificate.
+ * cannot name, and on-demand sites, for which a handshake would order a certificate. A wildcard
+ * may be such a site unless it names the source of its certificate.
  */
 function tlsHostsOf(caddyfile: string): TlsHost[] {
   let sites: readonly CaddySite[];
@@ -135,7 +138,9 @@ function tlsHostsOf(caddyfile: string): TlsHost[] {
     if (option('on_demand')) return [];
     const ratio = option('renewal_window_ratio');
     const renewalRatio = (ratio && Number(argTexts(ratio)[0])) || DEFAULT_RENEWAL_RATIO;
+    const hasOneCertificate = hasCertificateSource(directives);
     return (addresses[index] ?? [])
+      .filter(({ host }) => hasOneCertificate || !isWildcardHost(host))
       .filter(({ scheme, host }) => scheme === 'https' && isIP(host.replace(/^\[|\]$/g, '')) === 0)
       .map(({ host }) => ({ host, renewalRatio }));
   });

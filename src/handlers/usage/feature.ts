@@ -1,3 +1,5 @@
+import { siteHosts } from '../../app/shared-hosts.ts';
+import { recordOf } from '../../cluster/view.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import type { CertificatesFeature } from '../certificates/feature.ts';
 import { createCertificateLister } from '../certificates/list.ts';
@@ -20,6 +22,10 @@ export function usageFeature(
     caddy: () => containers.get().find(({ name }) => name === config.caddyContainer),
     engine: docker,
     logger,
+    hostsOf: (app) => {
+      const record = recordOf(view.get(), app);
+      return record ? siteHosts({ record }) : [];
+    },
   });
   const apps = createAppUsageHistory({
     node,

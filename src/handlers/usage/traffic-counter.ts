@@ -7,6 +7,7 @@ import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
+import { wildcardFor } from '../../render/wildcards.ts';
 import { BUCKET_COUNT, BUCKET_MS } from './peak-history.ts';
 
 /** The time between two reads of the log. */
@@ -65,10 +66,12 @@ export function createTrafficCounter(
     caddy: () => Pick<Container, 'id' | 'name'> | undefined;
     engine: Pick<Engine, 'logLines'>;
     logger: Logger;
+    /** Returns the hosts and wildcards of an app's sites. */
+    hostsOf?: (app: string) => readonly string[];
   },
   now: () => number = Date.now,
 ): TrafficCounter & { readLog(signal: AbortSignal): Promise<void> } {
-  const { caddy, engine, logger } = deps;
+  const { caddy, engine, logger, hostsOf = (): readonly string[] => [] } = deps;
   const sites = new Map<string, Site>();
   /** The buckets of the last day in which this peer has read the log. */
   const counted = new Set<number>();
@@ -96,7 +99,10 @@ export function createTrafficCounter(
     const request = parseAccessLine(line);
     if (request === undefined) return;
     const { app, host, ms, isError } = request;
-    const site = siteOf(app, host);
+    // A wildcard is one site, or requests for random hosts would displace all other sites.
+    const hosts = hostsOf(app);
+    const isCovered = !hosts.includes(host) && hosts.includes(wildcardFor(host));
+    const site = siteOf(app, isCovered ? wildcardFor(host) : host);
     const bucket = currentBucket();
     if (site.newest !== bucket) site.times.fill(0);
     site.newest = bucket;

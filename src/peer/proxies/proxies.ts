@@ -1,5 +1,6 @@
 import { CLUSTER_NETWORK, isTenantNetwork } from '../../access/people.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { siteHosts } from '../../app/shared-hosts.ts';
 import { createRecordGate } from '../../cluster/gate.ts';
 import { createServedRoutes, listQuarantinedParts } from '../../cluster/served.ts';
 import { openSourcesCache, watchSources } from '../../cluster/sources.ts';
@@ -14,6 +15,11 @@ import type { Logger } from '../../lib/logger.ts';
 import { createApplier } from '../../proxy/applier.ts';
 import { haproxyBalance } from '../../proxy/balance.ts';
 import { createCaddy } from '../../proxy/caddy/caddy.ts';
+import { permissionSocket } from '../../proxy/caddy/permission.ts';
+import {
+  createCertificatePermission,
+  serveCertificatePermission,
+} from '../../proxy/certificates/on-demand.ts';
 import { createDiversions } from '../../proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../proxy/cutover/hold-server.ts';
 import { createGoodPartsStore } from '../../proxy/good-parts.ts';
@@ -126,6 +132,15 @@ export async function startProxies(deps: {
   const { view } = routes;
   deps.onRecords(view());
 
+  const permissionServer = await serveCertificatePermission(
+    await createCertificatePermission({
+      state: config.state,
+      hosts: () => recordedAppsIn(view() ?? { apps: [] }).flatMap(siteHosts),
+      logger,
+    }),
+    permissionSocket(config.run),
+  );
+
   const firstView = Promise.withResolvers<void>();
   const gate = createRecordGate({ kv, logger, signal }, stored);
   const following = watchSources({ kv, members, logger }, signal, (received) => {
@@ -208,6 +223,7 @@ export async function startProxies(deps: {
       await Promise.allSettled([following, watching]);
       await dnsServer.close();
       await holdServer.close();
+      await permissionServer.close();
       await routes.idle();
       await caddy.idle();
       await savingParts.flush();

@@ -2,12 +2,16 @@ import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { RELAY_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { memo } from '../memo.ts';
 import type { CaddyAdminResponse } from './admin.ts';
-import { type HoldRoutePaths, namedHoldRoutes, withDiversion } from './hold-routes.ts';
+import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, withDiversion } from './hold-routes.ts';
+import { withoutRepeatedLoggers } from './loggers.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
+import { withPermissionServer } from './permission.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
+import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
 
 /**
  * The fields of a Caddy configuration that covey uses. A route, usually a site, is immutable and
@@ -194,7 +198,11 @@ const stripEtagEncoding = {
 
 const traitsOf = memo((route: object) => {
   const text = JSON.stringify(route);
-  return { compresses: text.includes('"handler":"encode"'), namesSocket: text.includes('.sock"') };
+  return {
+    compresses: text.includes('"handler":"encode"'),
+    namesSocket: text.includes('.sock"'),
+    relays: text.includes(RELAY_VARIABLE),
+  };
 });
 
 /** Redirects proxies that dial one of the configuration's own listen addresses to the same slot. */
@@ -250,17 +258,24 @@ const noIdleLimits = { read_idle_timeout: -1, write_idle_timeout: -1 };
  * replaced servers, and with the routes for request holding.
  */
 export function prepareCaddyConfig(
-  adapted: CaddyConfig,
+  original: CaddyConfig,
   { slot, delay, https, asides: holdPaths, hasIdleLimits = false, trusted = [] }: CaddyLoadOptions,
 ): CaddyConfig {
+  const isTlsServer = ({ listen }: { listen: readonly string[] }) =>
+    listen.some((address) => address.includes(basename(https)));
+  const adapted = withOwnTlsForExactHosts(original, isTlsServer);
   const http = adapted.apps?.http;
   if (http === undefined) return adapted;
   const own = caddyListenAddresses(adapted);
   const trust = trustSettings(trusted);
   const servers = Object.entries(http.servers).map(([name, server]) => {
-    const scheme = server.listen.some((address) => address.includes(basename(https))) ? 'https' : 'http';
-    const routes = withSelfDialsInSlot(server.routes, own, slot);
-    const named_routes = { ...server.named_routes, ...namedHoldRoutes(scheme, holdPaths) };
+    const scheme = isTlsServer(server) ? 'https' : 'http';
+    const routes = withExactHostsFirst(withSelfDialsInSlot(server.routes, own, slot), scheme);
+    const named_routes = {
+      ...server.named_routes,
+      ...namedHoldRoutes(scheme, holdPaths),
+      ...(server.routes.some((each) => traitsOf(each).relays) && namedRelayRoute(scheme, holdPaths)),
+    };
     const routing = scheme === 'https' ? withMisdirectedRoutes({ ...server, routes }) : { routes };
     const listen = server.listen.map((address) => socketInSlot(address, slot));
     const limits = hasIdleLimits ? noIdleLimits : {};
@@ -271,10 +286,14 @@ export function prepareCaddyConfig(
       ...(server.routes.some((each) => traitsOf(each).compresses) ? [stripEtagEncoding] : []),
       ...routing.routes,
     ];
-    return [name, { ...server, ...limits, ...trust.server, ...routing, listen, routes: all, named_routes }];
+    const logs = withoutRepeatedLoggers(server.logs);
+    return [
+      name,
+      { ...server, ...logs, ...limits, ...trust.server, ...routing, listen, routes: all, named_routes },
+    ];
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
-  return { ...adapted, apps: { ...adapted.apps, http: moved } };
+  return withPermissionServer({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
 }
 
 /**

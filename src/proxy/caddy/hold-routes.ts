@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../lib/json.ts';
-import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
+import { HOLD_MARKER_VARIABLE, RELAY_VARIABLE } from '../../render/caddy.ts';
 import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
+import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 
 /** The directories that the routes for request holding use. */
@@ -47,11 +48,13 @@ const DIVERT = { handler: 'invoke', name: 'covey-aside' };
  */
 const WAIT = { handler: 'invoke', name: 'covey-wait' };
 const UNAVAILABLE = { handler: 'invoke', name: 'covey-unavailable' };
+const RELAY = { handler: 'invoke', name: 'covey-relay' };
 
 /**
  * Inserts the diversion at the start of an app's site. Requests are diverted while the app's marker
  * file exists (`proxy/cutover/diversions.ts`). Caddy checks the file on each request, so starting
- * or ending a hold needs no reload and closes no connections.
+ * or ending a hold needs no reload and closes no connections. A site of an app on another node gets
+ * the relay instead.
  */
 export function withDiversion(route: object): object {
   if (!isObject(route) || !Array.isArray(route.handle)) return route;
@@ -73,14 +76,37 @@ export const namedHoldRoutes = (
   [UNAVAILABLE.name]: { handle: [{ handler: 'subroute', routes: unavailableRoutes(paths.pages) }] },
 });
 
+/** Returns the named route that relays a request to the node of another app on the same host. */
+export function namedRelayRoute(
+  scheme: 'http' | 'https',
+  { run }: HoldRoutePaths,
+): Readonly<Record<string, unknown>> {
+  const target = `{http.vars.${RELAY_VARIABLE}}`;
+  const relay = forwardHandler(scheme, {
+    socket: relaySocket(run, scheme),
+    serverName: target,
+    headers: scheme === 'http' ? { [RELAY_HEADER]: [target] } : {},
+    // A reload for one app must not close the WebSockets of another.
+    options: { stream_close_delay: '30m' },
+  });
+  // The receiving node logs the request under the app that it belongs to.
+  const routes = [restoreForwardedHeaders, { handle: [{ handler: 'vars', log_skip: true }, relay] }];
+  return { [RELAY.name]: { handle: [{ handler: 'subroute', routes }] } };
+}
+
 /**
  * Moves the app's marker handler, which can be anywhere in the site, to the front, followed by the
  * diversion.
  */
 function withDiversionFirst(site: JsonObject): JsonObject {
   const inner = listOf(site.routes);
-  const mark = inner.flatMap(({ handle }) => listOf(handle)).find(isAppMarkerHandler);
-  if (mark === undefined) return site;
+  const handlers = inner.flatMap(({ handle }) => listOf(handle));
+  const mark = handlers.find(isAppMarkerHandler);
+  if (mark === undefined) {
+    const variables = handlers.filter(({ handler }) => handler === 'vars');
+    const isRelayed = variables.some((handler) => RELAY_VARIABLE in handler);
+    return isRelayed ? { ...site, routes: [{ handle: [...variables, RELAY] }] } : site;
+  }
   const others = inner.map((route) => ({
     ...route,
     handle: listOf(route.handle).filter((one) => one !== mark),
@@ -102,9 +128,8 @@ export const isDivertHandler = ({ handler, name }: JsonObject): boolean =>
  * and holds the request if the marker file exists.
  */
 function divertRoute({ run }: HoldRoutePaths): JsonObject {
-  const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
   const routes = [
-    { match: [wasForwarded], handle: [{ handler: 'subroute', routes: stripForwardingHeaders }] },
+    restoreForwardedHeaders,
     { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
     { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
   ];
@@ -121,8 +146,7 @@ const fileExists = (run: string, name: string) => ({ file: { root: run, try_file
  * request waits for the peer's response to a subrequest. It then continues to its site unmodified,
  * with its connection, client certificate and unread body.
  */
-function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): JsonObject {
-  const { run } = paths;
+function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObject {
   const hasReachedLimit = { vars: { [`{http.vars.${ATTEMPTS_VARIABLE}}`]: [MAX_ATTEMPTS] } };
   return {
     handler: 'reverse_proxy',
@@ -137,7 +161,12 @@ function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): JsonObjec
         routes: [
           {
             match: [{ not: [fileExists(run, stayMarkerName(HOLD_ID))] }],
-            handle: [forwardHandler(scheme, paths)],
+            handle: [
+              forwardHandler(scheme, {
+                socket: forwardSocket(run, HOLD_ID, scheme),
+                serverName: '{http.request.host}',
+              }),
+            ],
             terminal: true,
           },
         ],
@@ -177,14 +206,34 @@ const stripForwardingHeaders: JsonObject[] = [
   })),
 ];
 
+const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
+
+const restoreForwardedHeaders = {
+  match: [wasForwarded],
+  handle: [{ handler: 'subroute', routes: stripForwardingHeaders }],
+};
+
+/** How a request reaches the Caddy that serves it. */
+interface ForwardTarget {
+  /** The socket of the HAProxy frontend that leads there. */
+  socket: string;
+  /** The server name in the TLS handshake. */
+  serverName: string;
+  /** Further request headers. */
+  headers?: JsonObject;
+  /** Further options of the proxy. */
+  options?: JsonObject;
+}
+
 /**
  * Returns the handler that forwards a request to the node that serves the app, or to the current
  * configuration of this node's Caddy.
  */
-function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObject {
+function forwardHandler(scheme: 'http' | 'https', target: ForwardTarget): JsonObject {
   const proxy = {
     handler: 'reverse_proxy',
-    upstreams: [{ dial: `unix/${forwardSocket(run, HOLD_ID, scheme)}` }],
+    upstreams: [{ dial: `unix/${target.socket}` }],
+    ...target.options,
     load_balancing: RETRY_UNTIL_HAPROXY_LISTENS,
     // The receiving site sees the same address and decides whether to trust it.
     trusted_proxies: ['0.0.0.0/0', '::/0'],
@@ -195,6 +244,7 @@ function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): Json
           Host: ['{http.request.hostport}'],
           [FORWARDED_HEADER]: [`{http.request.header.${FORWARDED_HEADER}}1`],
           Via: ['{http.request.header.Via}'],
+          ...target.headers,
         },
       },
     },
@@ -207,7 +257,7 @@ function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): Json
       versions: ['1.1'],
       compression: false,
       ...(scheme === 'https' && {
-        tls: { insecure_skip_verify: true, server_name: '{http.request.host}' },
+        tls: { insecure_skip_verify: true, server_name: target.serverName },
       }),
     },
   };

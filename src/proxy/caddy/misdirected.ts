@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { isUnderWildcard } from '../../render/wildcards.ts';
 
 /** The fields of a Caddy server that this module uses. */
 interface Server {
@@ -46,21 +47,38 @@ export function withMisdirectedRoutes(server: Server): { routes: object[]; stric
     partlyHandled.size === 0
       ? misdirected
       : { ...misdirected, match: [{ not: [{ host: [...partlyHandled] }] }] };
-  const guarded = policies
-    .parse(server.tls_connection_policies ?? [])
-    .flatMap(({ client_authentication, match: { sni } }) => (client_authentication ? [sni] : []));
+  const all = policies.parse(server.tls_connection_policies ?? []);
+  const guarded = all.flatMap(({ client_authentication, match: { sni } }) =>
+    client_authentication ? [sni] : [],
+  );
+  const named = all.flatMap(({ match: { sni } }) => sni);
   const routes = [...server.routes, ...(served.length > 0 ? [unknown] : [])];
   // If a policy applies to all hosts, they are unknown here, so leave the check to Caddy.
   if (guarded.length === 0 || guarded.some((hosts) => hosts.length === 0)) return { routes };
-  return { routes: [...guarded.map(guard), ...routes], strict_sni_host: false };
+  return { routes: [...guarded.map((hosts) => guard(hosts, named)), ...routes], strict_sni_host: false };
 }
 
 /**
  * Rejects requests for these hosts on a connection to another host, which required no client
  * certificate.
+ * @param named the hosts of all connection policies. Those under a wildcard are not part of it.
  */
-function guard(hosts: readonly string[]) {
-  const names = hosts.map((host) => host.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|');
-  const sniMatches = { vars_regexp: { '{http.request.tls.server_name}': { pattern: `(?i)^(?:${names})$` } } };
-  return { ...misdirected, match: [{ host: hosts, not: [sniMatches] }] };
+function guard(hosts: readonly string[], named: readonly string[]) {
+  const exempt = named.filter(
+    (host) => !hosts.includes(host) && hosts.some((own) => isUnderWildcard(host, own)),
+  );
+  if (exempt.length === 0) return { ...misdirected, match: [{ host: hosts, not: [sniIn(hosts)] }] };
+  const match = [
+    { host: hosts, not: [sniIn(hosts), { host: exempt }] },
+    { host: hosts, ...sniIn(exempt), not: [{ host: exempt }] },
+  ];
+  return { ...misdirected, match };
+}
+
+/** Matches the connections that were made for one of these hosts or wildcards. */
+function sniIn(hosts: readonly string[]) {
+  const names = hosts
+    .map((host) => host.replace(/[.+?^${}()|[\]\\]/g, '\\$&').replace('*', '[^.]+'))
+    .join('|');
+  return { vars_regexp: { '{http.request.tls.server_name}': { pattern: `(?i)^(?:${names})$` } } };
 }

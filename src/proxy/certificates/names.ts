@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
+import { isUnderWildcard } from '../../render/wildcards.ts';
 
 /**
  * The files that Caddy stores for one certificate, as text: the chain, the key and the metadata.
@@ -22,11 +23,12 @@ export const MAX_CERTIFICATE_FILE_LENGTH = 64 * 1024;
 
 /**
  * Returns a host's directory name by Caddy's rule (certmagic's `KeyBuilder.Safe`), for the hosts
- * that a record can have. `[::1]` becomes `--1`.
+ * that a record can have. `[::1]` becomes `--1`, and `*.a.org` becomes `wildcard_.a.org`.
  */
 export function certificateDirectoryOf(host: string): string {
   return host
     .toLowerCase()
+    .replaceAll('*', 'wildcard_')
     .replaceAll(':', '-')
     .replaceAll('..', '')
     .replace(/[^\w@.-]/g, '');
@@ -61,7 +63,9 @@ export function validateReceivedCertificate(
   hosts: readonly string[],
 ): SiteCertificate {
   const { issuer, host } = received;
-  const isRequested = hosts.map(certificateDirectoryOf).includes(host);
+  const isRequested = hosts.some(
+    (each) => certificateDirectoryOf(each) === host || isUnderWildcard(host, each),
+  );
   const hasValidSize = [received.certificate, received.key, received.metadata].every(
     ({ length }) => length > 0 && length <= MAX_CERTIFICATE_FILE_LENGTH,
   );

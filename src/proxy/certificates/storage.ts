@@ -1,4 +1,5 @@
 import { sleep } from '../../lib/sleep.ts';
+import { isUnderWildcard, isWildcardHost } from '../../render/wildcards.ts';
 import { createCaddyDirectories } from './directories.ts';
 import {
   CERTIFICATE_EXTENSIONS,
@@ -30,7 +31,10 @@ const READ_RETRY = { intervalMs: 50, attempts: 4 };
 export interface CaddyStorage {
   /** False if the peer cannot access Caddy's directory. */
   isAccessible(): Promise<boolean>;
-  /** Returns the complete certificates of these hosts, from all issuers. */
+  /**
+   * Returns the complete certificates of these hosts, from all issuers. For a wildcard, that
+   * includes the certificates of the hosts under it, which Caddy orders on demand.
+   */
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
   /**
    * Stores a certificate, unless the existing one for that issuer and host is valid for at least as
@@ -135,9 +139,12 @@ export function openCaddyStorage(path: string): CaddyStorage {
     isAccessible: directories.isAccessible,
     certificates: async (hosts) => {
       const found: SiteCertificate[] = [];
-      const names = [...new Set(hosts.map(certificateDirectoryOf))].filter(isSafeDirectoryName);
+      const wildcards = hosts.filter(isWildcardHost);
       for (const issuer of (await directories.list('certificates')).filter(isSafeDirectoryName).toSorted()) {
-        for (const host of names) {
+        const stored = wildcards.length === 0 ? [] : await directories.list('certificates', issuer);
+        const covered = stored.filter((host) => wildcards.some((each) => isUnderWildcard(host, each)));
+        const names = new Set([...hosts.map(certificateDirectoryOf), ...covered.toSorted()]);
+        for (const host of [...names].filter(isSafeDirectoryName)) {
           const certificate = await readConsistent(issuer, host);
           if (certificate !== undefined) found.push(certificate);
         }

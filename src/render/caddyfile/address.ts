@@ -1,8 +1,13 @@
 import { domainToASCII } from 'node:url';
+import { RELAY_HOST_SUFFIX } from '../haproxy/shared-hosts.ts';
+import { isWildcardHost } from '../wildcards.ts';
 import type { Caddyfile, CaddySite, Word } from './ast.ts';
 import { caddyfileError } from './lexer.ts';
 
-/** A site address. `host` is in lower case and in ASCII (punycode). `path` starts with `/`. */
+/**
+ * A site address. `host` is in lower case and in ASCII (punycode), and may start with `*.`. `path`
+ * starts with `/`.
+ */
 export interface SiteAddress {
   readonly scheme: 'http' | 'https';
   readonly host: string;
@@ -19,7 +24,7 @@ const defaultPorts = { http: 80, https: 443 } as const;
  * Parses `http://host`, `https://host:8443/path`, `host` (https), `host:80` (http) and `host:8443`
  * (https).
  * @throws CoveyError `invalid` for a malformed address, and for one that a site in a shared cluster
- * must not claim: every host, a wildcard or a placeholder
+ * must not claim: every host, a wildcard other than `*.example.com`, or a placeholder
  */
 export function parseSiteAddress({ text, position }: Pick<Word, 'text' | 'position'>): SiteAddress {
   const fail = (reason: string, hint?: string) =>
@@ -48,9 +53,24 @@ export function parseSiteAddress({ text, position }: Pick<Word, 'text' | 'positi
 
 function readHost(raw: string, fail: (reason: string, hint?: string) => Error): string {
   if (raw === '' || raw === '*') throw fail('matches every host', 'Specify a hostname.');
-  if (raw.includes('*'))
-    throw fail('contains a wildcard', 'List each hostname, because covey routes requests by exact name.');
-  const lower = raw.toLowerCase();
+  const isWildcard = isWildcardHost(raw);
+  const name = isWildcard ? raw.slice('*.'.length) : raw;
+  const parent = name.includes('*') ? undefined : readExactHost(name, raw, fail);
+  if (parent === undefined || (isWildcard && !WILDCARD_PARENT.test(parent)))
+    throw fail(
+      'contains a wildcard that is not supported',
+      'Use `*` only as the whole first label of a domain, as in `*.example.com`.',
+    );
+  if (parent.endsWith(isWildcard ? '.covey' : RELAY_HOST_SUFFIX))
+    throw fail('has a hostname that covey reserves');
+  return isWildcard ? `*.${parent}` : parent;
+}
+
+/** Matches a domain of at least two labels that is not an IP address. */
+const WILDCARD_PARENT = /^(?=.{1,251}$)[^[]+\.(?!\d+$)[^.]+$/;
+
+function readExactHost(name: string, raw: string, fail: (reason: string) => Error): string {
+  const lower = name.toLowerCase();
   // `domainToASCII` drops line breaks and decodes "%", so apply it only to names that need it.
   const isAscii = /^[\x20-\x7e]*$/.test(lower);
   const host = isAscii || /[\s%]/.test(lower) ? lower : domainToASCII(lower);

@@ -41,7 +41,10 @@ export function createCaddyValidationContext(
       /^(?:http\.request\.)?host$|^(?:http\.request\.host\.)?labels\.(\d+)$/.exec(key) ?? [];
     if (isHost === undefined) return assigned.get(key.replace(/^http\.vars\./, 'vars.'));
     if (!isHostFixed) return undefined;
-    return label === undefined ? hosts : hosts.map((host) => host.split('.').at(-1 - Number(label)) ?? '');
+    const values =
+      label === undefined ? hosts : hosts.map((host) => host.split('.').at(-1 - Number(label)) ?? '');
+    // The client chooses the first label of a host under a wildcard.
+    return values.some((value) => value.includes('*')) ? undefined : values;
   };
   const expand = (text: string, activeKeys: readonly string[]): readonly string[] | undefined => {
     const [before = '', key, after = ''] = text.split(/\{([^{}]*)\}(.*)/s);

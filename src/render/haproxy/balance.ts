@@ -17,6 +17,8 @@ export interface HaproxyBalance {
    * …
    */
   readonly checks: number;
+  /** If true, all clients go to the first of `nodes` that is up. */
+  readonly isOrdered?: boolean;
 }
 
 export interface BalancedApp {
@@ -140,8 +142,12 @@ const CHECK_TIMING = [
  * more node, because it may have crashed the first one. Requests that may have side effects are not
  * resent.
  */
-const redispatchLines = (retries: number) =>
-  ['balance roundrobin', 'timeout connect 1s', `retries ${retries}`, 'option redispatch 1'] as const;
+const redispatchLines = (retries: number, { isOrdered }: HaproxyBalance): string[] => [
+  `balance ${isOrdered ? 'first' : 'roundrobin'}`,
+  'timeout connect 1s',
+  `retries ${retries}`,
+  'option redispatch 1',
+];
 
 /** Renders the backends of an app that runs on several nodes, for the HAProxy on `node`. */
 export function balanceSections(
@@ -154,7 +160,9 @@ export function balanceSections(
   const { balance, master } = app;
   if (balance === undefined) return [];
   const backend = balancedBackend(app.name);
-  const balancedMembers = members.filter(({ name }) => balance.nodes.includes(name));
+  const balancedMembers = balance.isOrdered
+    ? balance.nodes.flatMap((each) => members.filter(({ name }) => name === each))
+    : members.filter(({ name }) => balance.nodes.includes(name));
   const perHostBackends = hostBackends(app);
   const target = ({ name, address }: (typeof balancedMembers)[number], socket: string, port: number) =>
     name === node
@@ -186,7 +194,7 @@ export function balanceSections(
   const httpsBackend = (name: string, certificateChecks: readonly string[]) =>
     formatHaproxySection(`backend ${name}-https`, [
       'mode tcp',
-      ...redispatchLines(3),
+      ...redispatchLines(3, balance),
       `use-server ${FALLBACK_SERVER} if { req.ssl_alpn acme-tls/1 }`,
       ...checks,
       ...containerChecks,
@@ -198,8 +206,9 @@ export function balanceSections(
     formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
       ABORT_ON_CLOSE_OPTION,
-      ...redispatchLines(1),
-      'retry-on conn-failure empty-response 502',
+      ...redispatchLines(1, balance),
+      // The nodes of a shared host all lead to the same container, which would fail again.
+      `retry-on conn-failure empty-response${balance.isOrdered ? '' : ' 502'}`,
       'http-request disable-l7-retry unless METH_GET',
       `use-server ${FALLBACK_SERVER} if { path_beg /.well-known/acme-challenge/ }`,
       ...checks,

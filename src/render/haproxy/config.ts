@@ -1,10 +1,19 @@
+import { isWildcardHost } from '../wildcards.ts';
 import { balancedBackend, balanceSections } from './balance.ts';
 import { compareCodeUnits, nodeBackend, type RoutedApp, type RoutedSwarm } from './domains.ts';
-import { haproxyPreamble, httpInFrontend, httpsInFrontend, nodeSections, swarmSections } from './frame.ts';
+import {
+  haproxyPreamble,
+  httpInFrontend,
+  httpsInFrontend,
+  nodeSections,
+  relayFrontends,
+  swarmSections,
+} from './frame.ts';
 import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } from './hold.ts';
 import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
 import type { HaproxyDefinition } from './sections.ts';
 import { type HaproxySettings, haproxyDefaults } from './settings.ts';
+import { entryNodesOf } from './shared-hosts.ts';
 
 /** The input for an app's part of haproxy.cfg. It is stored in `good-parts.json`. */
 export interface HaproxyApp extends RoutedApp, HaproxyHold {
@@ -70,7 +79,7 @@ export interface HaproxyInput {
 /**
  * Renders haproxy.cfg for one node. Domains are in the map (`renderDomainMap`), so adding or moving
  * one needs no reload. The exception is the TLS hosts of an app on several nodes, which have their
- * own backends.
+ * own backends, the hosts that apps on different nodes share, and the cluster's first wildcard.
  * @throws CoveyError `invalid` for a name that HAProxy does not accept
  */
 export function renderHaproxy(input: HaproxyInput): string {
@@ -83,7 +92,10 @@ export function renderHaproxy(input: HaproxyInput): string {
       .map((key) => renderHaproxySwarm(key, settings)),
   ];
   const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
-  const balanced = input.apps
+  const hasWildcards = [...input.apps, ...(input.swarm ?? [])].some(({ domains }) =>
+    domains.some(isWildcardHost),
+  );
+  const balanced = [...input.apps, ...entryNodesOf(input.apps).values()]
     .filter(({ balance }) => balance)
     .toSorted((a, b) => compareCodeUnits(a.name, b.name));
   return [
@@ -93,13 +105,16 @@ export function renderHaproxy(input: HaproxyInput): string {
       input.node,
       parts.flatMap((part) => part.httpRules),
       balanced.length > 0,
+      hasWildcards,
     ),
     httpsInFrontend(
       settings,
       input.node,
       parts.flatMap((part) => part.httpsRules),
       balanced,
+      hasWildcards,
     ),
+    ...(input.apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
     ...members.flatMap((member) => nodeSections(member, input.node, settings)),
     ...balanced.flatMap((app) => balanceSections(app, members, input.node, settings)),
     ...((input.swarm ?? []).some(({ domains }) => domains.length > 0) ? swarmSections() : []),

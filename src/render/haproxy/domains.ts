@@ -1,6 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
 import { balancedBackend, type HaproxyBalance } from './balance.ts';
 import { isHaproxyIdentifier } from './line.ts';
+import { entryNodesOf, relayHost, type SharedHost } from './shared-hosts.ts';
 
 /** The input for routing an app's domains. */
 export interface RoutedApp {
@@ -17,6 +18,8 @@ export interface RoutedApp {
    * then handled locally.
    */
   readonly sendsTo?: string | undefined;
+  /** The hosts that it shares with other apps, if the nodes relay their paths to each other. */
+  readonly sharedHosts?: readonly SharedHost[] | undefined;
 }
 
 /** The input for routing a swarm key's domains. `key` is its name after `swarm/`. */
@@ -26,8 +29,8 @@ export interface RoutedSwarm {
 }
 
 /**
- * The HAProxy map from a host (lower case, no port) to the prefix of a backend name. It is the same
- * on every node, except for apps during a cutover.
+ * The HAProxy map from a host or wildcard (lower case, no port) to the prefix of a backend name. It
+ * is the same on every node, except for apps during a cutover.
  */
 export interface DomainMap {
   /** Sorted by host, with one entry per host. */
@@ -67,7 +70,7 @@ export function hostsOfDomains(owner: string, domains: readonly string[]): strin
   for (const host of hosts) {
     // A longer name is not a valid hostname, and would not fit in a command of HAProxy's runtime
     // API.
-    if (/^(\[[0-9a-f:.]+\]|[a-z0-9_.-]+)$/.test(host) && host.length <= 253) continue;
+    if (/^(\[[0-9a-f:.]+\]|(\*\.)?[a-z0-9_.-]+)$/.test(host) && host.length <= 253) continue;
     throw new CoveyError('invalid', `The domain "${truncate(host)}" of ${owner} is not a valid hostname.`);
   }
   return [...new Set(hosts)];
@@ -109,6 +112,10 @@ export function renderDomainMap<App extends RoutedApp>(input: {
       map.set(host, backendOf(onMasterOnly.has(host) ? { ...owner, balance: undefined } : owner, host));
     }
   }
+  for (const [host, { name, master, balance }] of entryNodesOf(input.apps))
+    map.set(host, balance ? balancedBackend(name) : nodeBackend(master));
+  for (const app of input.apps)
+    for (const { host } of app.sharedHosts ?? []) map.set(relayHost(app.name, host), backendOf(app, host));
   for (const swarm of (input.swarm ?? []).toSorted((a, b) => compareCodeUnits(a.key, b.key))) {
     for (const host of hostsOfDomains(`swarm/${swarm.key}`, swarm.domains)) claim(host, swarmBackend);
   }

@@ -5,6 +5,7 @@ import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, UNLIMITED_MAXCONN } from './hol
 import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
+import { RELAY_HEADER, relaySocket } from './shared-hosts.ts';
 
 /**
  * HAProxy allocates a buffer while data is waiting on a connection, and for each GET until its
@@ -107,8 +108,28 @@ const wouldLoop = (node: string) =>
  */
 const sendAway = (action: string, node: string): string[] => [
   `${action} set-var(txn.to) str(${nodeBackend(node)}) if ${isFromNode} { var(txn.to) -m beg ${AWAY_BACKEND_PREFIX} }`,
-  `${action} set-var(txn.to) var(txn.to),bytes(${AWAY_BACKEND_PREFIX.length}) if { var(txn.to) -m beg ${AWAY_BACKEND_PREFIX} }`,
+  stripAwayPrefix(action),
 ];
+
+const stripAwayPrefix = (action: string): string =>
+  `${action} set-var(txn.to) var(txn.to),bytes(${AWAY_BACKEND_PREFIX.length}) if { var(txn.to) -m beg ${AWAY_BACKEND_PREFIX} }`;
+
+const IS_MAPPED = '{ var(txn.to) -m found }';
+
+/**
+ * Returns the rules that look up a host's wildcard if the map does not have the host itself.
+ * @param host the sample expression of the host, in lower case
+ */
+const wildcardLookup = (action: string, host: string, map: string): string[] => [
+  `${action} set-var(txn.wildcard) ${host},regsub(^[^.]+,*),map_str(${map}) unless ${IS_MAPPED}`,
+  `${action} set-var(txn.to) var(txn.wildcard) if { var(txn.wildcard) -m found }`,
+];
+
+/** Returns the `use_backend` lines: exact hosts, then the rules of apps, then wildcards. */
+function backendRules(scheme: 'http' | 'https', rules: readonly string[], hasWildcards: boolean): string[] {
+  const mapped = `use_backend %[var(txn.to)]-${scheme} if ${IS_MAPPED}`;
+  return hasWildcards ? [`${mapped} !{ var(txn.wildcard) -m found }`, ...rules, mapped] : [mapped, ...rules];
+}
 
 /**
  * Returns the `bind` lines for clients. The ports for other nodes are IPv4-only, because access to
@@ -126,12 +147,14 @@ const IS_HEALTH_CHECK = `{ req.fhdr(host,-1) -m reg ^[a-z0-9.-]+${CHECK_HOST_SUF
 /**
  * Renders the built-in HTTP frontend.
  * @param isBalancing whether any app runs on several nodes
+ * @param hasWildcards whether the domain map has any wildcard
  */
 export function httpInFrontend(
   settings: HaproxySettings,
   node: string,
   rules: readonly string[],
   isBalancing = false,
+  hasWildcards = false,
 ): string {
   const { ports, paths, ipv6 } = settings;
   return formatHaproxySection('frontend http-in', [
@@ -145,24 +168,26 @@ export function httpInFrontend(
     // HAProxy's health checks cannot send the secret. They reveal only whether an app's site is up.
     ...requireNodeSecret(settings, 'http-request reject', isFromNode, `!${IS_HEALTH_CHECK}`),
     `http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(${paths.domainMap})`,
+    ...(hasWildcards ? wildcardLookup('http-request', 'req.hdr(host),host_only,lower', paths.domainMap) : []),
     ...sendAway('http-request', node),
     ...(isBalancing ? [localBalanceRules(nodeBackend(node), isFromNode).http] : []),
     `http-request deny deny_status 503 if ${wouldLoop(node)}`,
     ...forwardedForRules(settings),
-    'use_backend %[var(txn.to)]-http if { var(txn.to) -m found }',
-    ...rules,
+    ...backendRules('http', rules, hasWildcards),
   ]);
 }
 
 /**
  * Renders the built-in HTTPS frontend.
  * @param balanced the apps that run on several nodes
+ * @param hasWildcards whether the domain map has any wildcard
  */
 export function httpsInFrontend(
   settings: HaproxySettings,
   node: string,
   rules: readonly string[],
   balanced: readonly BalancedApp[] = [],
+  hasWildcards = false,
 ): string {
   const { ports, paths, ipv6 } = settings;
   const perHost = hostBackendRules(balanced);
@@ -177,15 +202,45 @@ export function httpsInFrontend(
     ...requireNodeSecret(settings, 'tcp-request session reject', isFromNode),
     'tcp-request inspect-delay 5s',
     `tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(${paths.domainMap}) if { req.ssl_hello_type 1 }`,
+    ...(hasWildcards ? wildcardLookup('tcp-request content', 'req.ssl_sni,lower', paths.domainMap) : []),
     ...sendAway('tcp-request content', node),
     ...(balanced.length > 0 ? [localBalanceRules(nodeBackend(node), isFromNode).https] : []),
     ...perHost.before,
     `tcp-request content reject if ${wouldLoop(node)}`,
     'tcp-request content accept if { req.ssl_hello_type 1 }',
     ...perHost.rules,
-    'use_backend %[var(txn.to)]-https if { var(txn.to) -m found }',
-    ...rules,
+    ...backendRules('https', rules, hasWildcards),
   ]);
+}
+
+/**
+ * Renders the frontends to which Caddy relays the requests for another node's paths of a shared
+ * host. They find the app's node in the domain map. Only Caddy can connect to their sockets.
+ */
+export function relayFrontends({ paths }: HaproxySettings): string[] {
+  const bind = (scheme: 'http' | 'https') =>
+    `bind unix@${relaySocket(paths.run, scheme)} mode 600 accept-proxy`;
+  return [
+    formatHaproxySection('frontend relay-http', [
+      'mode http',
+      UNLIMITED_MAXCONN,
+      bind('http'),
+      `http-request set-var(txn.to) req.hdr(${RELAY_HEADER}),map_str(${paths.domainMap})`,
+      `http-request del-header ${RELAY_HEADER}`,
+      stripAwayPrefix('http-request'),
+      ...backendRules('http', [], false),
+    ]),
+    formatHaproxySection('frontend relay-https', [
+      'mode tcp',
+      UNLIMITED_MAXCONN,
+      bind('https'),
+      'tcp-request inspect-delay 5s',
+      `tcp-request content set-var(txn.to) req.ssl_sni,map_str(${paths.domainMap}) if { req.ssl_hello_type 1 }`,
+      stripAwayPrefix('tcp-request content'),
+      'tcp-request content accept if { req.ssl_hello_type 1 }',
+      ...backendRules('https', [], false),
+    ]),
+  ];
 }
 
 /**

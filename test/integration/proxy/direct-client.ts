@@ -58,10 +58,10 @@ export function visitAt(
 }
 
 /** Opens a connection and upgrades it, as a WebSocket client does. */
-export async function upgrade(address: string, scheme: Scheme, host: string) {
+export async function upgrade(address: string, scheme: Scheme, host: string, path = '/') {
   const key = { 'sec-websocket-key': randomBytes(16).toString('base64'), 'sec-websocket-version': '13' };
   const headers = { host, connection: 'Upgrade', upgrade: 'websocket', ...key };
-  const options = { host: address, headers, servername: host, rejectUnauthorized: false };
+  const options = { host: address, path, headers, servername: host, rejectUnauthorized: false };
   const outgoing =
     scheme === 'http'
       ? requestHttp({ ...options, port: 80, agent: false })

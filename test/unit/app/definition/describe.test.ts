@@ -262,7 +262,7 @@ it('reports all problems at once, each with its service', () => {
     read(
       {
         one: { environment: { CADDYFILE: site('a.example.com'), HAPROXY: '{' } },
-        two: web({ environment: { CADDYFILE: 'http://*.example.com {\n\trespond ok\n}' } }),
+        two: web({ environment: { CADDYFILE: 'http://a.*.example.com {\n\trespond ok\n}' } }),
         good: web({ environment: { CADDYFILE: site('c.example.com') } }),
       },
       { volumes: { data: { driver: DRIVER, labels: { 'covey.replicate': 'often' } } } },
