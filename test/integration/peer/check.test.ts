@@ -101,7 +101,7 @@ volumes:
 checks:
   GET http://shop.example.com
 warning: Volume PROJECT_cache is not replicated: its data stays behind when the app moves.
-    fix: If the data matters, mount a new volume with \`driver: anybox/buttervolume:latest\` there, and copy the data into it.
+    fix: Deploy with \`covey up\`, which replicates an app's data, or convert an existing app with \`covey adopt APP\`. Alternatively, mount a new volume with \`driver: anybox/buttervolume:latest\` there, and copy any data into it.
 
 == web
 http://shop.example.com {
