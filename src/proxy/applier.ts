@@ -259,7 +259,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       const before = haproxyTarget({ members: applied?.members ?? view.members }, signal, outdated);
       const prepared = prepareSharedHosts(parts, good);
       if (prepared) {
-        // If HAProxy rejects a part, it also rejects the app's desired part below, which reports it.
+        // A rejected part is rejected again below, in the app's desired part, which reports it.
         const { live } = await applyWithQuarantine(prepared, good.haproxy, isDeepStrictEqual, before);
         good = { ...good, haproxy: live };
         await diversions?.set(remainingDiversions(good, parts));

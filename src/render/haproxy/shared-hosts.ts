@@ -18,7 +18,7 @@ interface SharingApp extends BalancedApp {
 
 const shortHash = (text: string): string => createHash('sha256').update(text).digest().toString('hex', 0, 8);
 
-/** The suffix of the names by which one node addresses an app on another. It is not a real domain. */
+/** The suffix of the names of relayed apps. It is not a real domain. */
 export const RELAY_HOST_SUFFIX = '.relay.covey';
 
 /**
@@ -28,7 +28,7 @@ export const RELAY_HOST_SUFFIX = '.relay.covey';
 export const relayHost = (app: string, host: string): string =>
   `${shortHash(`${app} ${host}`)}${RELAY_HOST_SUFFIX}`;
 
-/** The header that carries the `relayHost` of a plain HTTP request from Caddy to its own HAProxy. */
+/** The header that carries the `relayHost` of a plain HTTP request from Caddy to HAProxy. */
 export const RELAY_HEADER = 'Covey-Relay';
 
 /** Returns the socket to which Caddy sends the requests for paths of apps on other nodes. */
