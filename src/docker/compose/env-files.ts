@@ -1,4 +1,5 @@
-import { readFile, stat } from 'node:fs/promises';
+import { readFile, realpath, stat } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -50,7 +51,13 @@ export async function listEnvFiles(
   const { scan } = await scanLocally(dir, settings, { env, signal });
   const files = [...new Set(scan.envFiles.map(({ file }) => file))];
   const texts = await Promise.all(files.map((file) => readEnvText(dir, file)));
-  return files.filter((_, index) => texts[index] !== undefined);
+  const existing = files.filter((_, index) => texts[index] !== undefined);
+  // If an env file is a link, its target contains the values.
+  const root = await realpath(dir);
+  const targets = await Promise.all(
+    existing.map(async (file) => relative(root, await realpath(join(dir, file)))),
+  );
+  return [...new Set([...existing, ...targets])];
 }
 
 /**

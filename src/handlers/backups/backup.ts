@@ -18,10 +18,15 @@ export interface AppBackup {
   bytes?: number | undefined;
   /** The full names of the volumes that it contains. */
   volumes: string[];
+  /** The version of the app's variables that it contains, if any. */
+  variables?: string;
 }
 
 /** Starts each tag that names an image which an app's backup needs. */
 export const IMAGE_TAG_PREFIX = 'image:';
+
+/** Starts the tag that names the version of the variables in an app's backup. */
+export const VARIABLES_TAG_PREFIX = 'variables:';
 
 /** Selects this cluster's app backups from a list of restic snapshots. */
 export function appBackupsOf(
@@ -31,10 +36,14 @@ export function appBackupsOf(
   const ownTag = clusterTag(settings);
   return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
     // Peers of older versions treat the first tag as the app's name, whatever follows it.
-    const app = tags.find((tag) => tag !== ownTag && !tag.startsWith(IMAGE_TAG_PREFIX));
+    const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX];
+    const app = tags.find((tag) => tag !== ownTag && !prefixes.some((prefix) => tag.startsWith(prefix)));
     if (app === undefined || !tags.includes(ownTag)) return [];
     const volumes = paths.flatMap((path) => /\/volumes\/([^/]+)$/.exec(path)?.[1] ?? []);
-    return [{ app, id, at, node, bytes, volumes }];
+    const variables = tags
+      .find((tag) => tag.startsWith(VARIABLES_TAG_PREFIX))
+      ?.slice(VARIABLES_TAG_PREFIX.length);
+    return [{ app, id, at, node, bytes, volumes, ...(variables && { variables }) }];
   });
 }
 

@@ -10,6 +10,7 @@ import { commonRequestFields } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
@@ -60,6 +61,8 @@ async function* restoreFromBackup(
     const message = `Volume ${volume} is not in the backup, so it keeps its current data.`;
     yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
   }
+  if (request.to === '' && backup.variables !== existing.record.settings?.variables?.version)
+    yield warningProgress(app, changedVariablesWarning(app));
   if (!planOnly)
     yield* streamMessages(async (emit) => {
       await download(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
@@ -68,6 +71,14 @@ async function* restoreFromBackup(
   const snapshotRequest = { ...request, fromBackup: false, at: '', volumes: [], snapshots };
   yield* restoreSnapshotsHandler({ ...deps, peer })(snapshotRequest, call);
 }
+
+/** A database in the backup still has the password from the time of the backup. */
+const changedVariablesWarning = (app: string): Problem =>
+  createWarning('setting-unused', {
+    subject: 'variables',
+    message: `The variables of ${app} have changed since the backup. The restore replaces only the data, which may need the earlier passwords.`,
+    fix: `To also restore the backup's code, settings and variables, run \`covey destroy ${app}\` first.`,
+  });
 
 /** Adds the contents of a backup to what nodes report, so that a dry run can plan with them. */
 function withBackupContents(

@@ -187,7 +187,7 @@ function createValueTokens() {
 function withMissingNames(thrown: unknown, names: readonly string[]): unknown {
   const { code, message } = asCoveyError(thrown);
   if (code !== 'invalid' || names.length === 0) return thrown;
-  const missing = `These variables have no value and no default: ${names.sort().join(', ')}.`;
+  const missing = `These variables have no value and no default: ${names.toSorted().join(', ')}.`;
   return new CoveyError('invalid', joinSentences([missing, message]), {
     cause: thrown,
     hint: 'Set them in .env, with `--env NAME=VALUE` or `--generate NAME`, or with `covey env set`.',

@@ -239,7 +239,7 @@ async function withInactiveServices(
       (model) => [model],
       (thrown) => (asCoveyError(thrown).code === 'invalid' ? [] : Promise.reject(thrown)),
     );
-  const models = await loadIfValid(inactive);
+  const models: ProjectModel[] = await loadIfValid(inactive);
   if (models.length === 0 && inactive.length > 1)
     for (const name of inactive) models.push(...(await loadIfValid([name])));
   const merged = { ...active };

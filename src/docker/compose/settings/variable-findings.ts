@@ -11,8 +11,8 @@ export interface LoadFindings {
 }
 
 /** Values with which compose loads a setting that must not be empty, by the keys that lead to it. */
-const STAND_INS: readonly (readonly [keys: RegExp, value: (name: string) => string])[] = [
-  [/ (ports|expose)( target| published)?$/, () => '65535'],
+const STAND_INS: readonly (readonly [keys: RegExp, value: (name: string, index: number) => string])[] = [
+  [/ (ports|expose)( target| published)?$/, (_, index) => `${65_535 - index}`],
   [/ (\w*mem\w*|shm_size|size)$/, () => '1g'],
   [/ (interval|timeout|\w+_period|start_interval|delay|window)$/, () => '1s'],
   [/ (cpus|cpu_\w+|pids\w*|replicas|scale|retries|count|soft|hard|ulimits \w+)$/, () => '1'],
@@ -31,11 +31,11 @@ export function standInValues(uses: readonly LocatedVariableUse[]): Map<string, 
     ({ name }) => name,
   );
   return new Map(
-    [...missing].map(([name, all]) => {
+    [...missing].map(([name, all], index) => {
       const typed = all.filter(({ keys }) => !['environment', 'labels'].includes(keys[2] ?? ''));
       const found = STAND_INS.find(([pattern]) => typed.some(({ keys }) => pattern.test(keys.join(' '))));
       // `${NAME:?}` rejects an empty value.
-      return [name, found?.[1](name) ?? 'unset'];
+      return [name, found?.[1](name, index) ?? 'unset'];
     }),
   );
 }

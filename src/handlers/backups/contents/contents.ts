@@ -21,7 +21,13 @@ import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { isVariableVersion, secretNameOfVersion } from '../../secrets/variable-versions.ts';
 import type { Vault } from '../../secrets/vault/vault.ts';
-import { type AppBackup, appBackupsOf, type BackupClockCheck, backupSnapshotNames } from '../backup.ts';
+import {
+  type AppBackup,
+  appBackupsOf,
+  type BackupClockCheck,
+  backupSnapshotNames,
+  VARIABLES_TAG_PREFIX,
+} from '../backup.ts';
 import type { Repository, Restic, ResticOptions } from '../restic/restic.ts';
 import { createBackupRetention } from '../store/retention.ts';
 import { type BackupStore, type BackupStoreSettings, clusterTag } from '../store/store.ts';
@@ -260,7 +266,9 @@ export function createBackupContents(deps: {
           ];
           const previous = await ownBackups(repository, settings, app, signal);
           const parent = previous.findLast((backup) => backup.node === node)?.id;
-          const tags = [app, clusterTag(settings), ...savedImages.tags];
+          const version = record.settings?.variables?.version;
+          const variableTags = version === undefined ? [] : [`${VARIABLES_TAG_PREFIX}${version}`];
+          const tags = [app, clusterTag(settings), ...savedImages.tags, ...variableTags];
           const root = join(await realpath(directory), 'volumes');
           const exclude = excludedBackupPaths(record).map((path) => join(root, path));
           const { limit } = settings;

@@ -51,7 +51,8 @@ describe('the env files of a local project', () => {
       'EMPTY=',
     ];
     await write('.env', `${lines.join('\r\n')}\r\n`);
-    await write('live.env', `E=\${A}e\n`);
+    await write('target', `E=\${A}e\n`);
+    await symlink('target', join(dir, 'live.env'));
     await write('raw.env', 'R="$A" # kept\n');
     await write('part/compose.yml', 'services: {part: {image: x, profiles: [p], env_file: part.env}}');
     await write('part/part.env', 'A=part\n');
@@ -70,7 +71,7 @@ describe('the env files of a local project', () => {
       'part/part.env A': 'part',
     });
     const listed = await listEnvFiles(dir, settingsOf(), undefined, env());
-    expect(listed).toEqual(['.env', 'part/part.env', 'live.env', 'raw.env']);
+    expect(listed).toEqual(['.env', 'part/part.env', 'live.env', 'raw.env', 'target']);
   });
 
   it('are rejected without quoting them if they have a syntax error', async () => {

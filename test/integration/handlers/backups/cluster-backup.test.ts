@@ -137,6 +137,20 @@ describe("a backup of Consul's data", () => {
     expect(await readdir(`${MEMORY}/covey-backups`)).not.toContain('covey');
   });
 
+  it('restores the base domain', async () => {
+    old.kv.write('covey/base-domain', 'apps.example.com');
+    await old.backup();
+    const fresh = await cluster(url, { adopt: true });
+    const { parts } = await fresh.restore();
+    expect(parts).toContainEqual({
+      kind: 'setting',
+      name: 'base-domain',
+      differs: false,
+      about: 'apps.example.com',
+    });
+    expect(fresh.kv.entries.get('covey/base-domain')?.value).toBe('apps.example.com');
+  });
+
   it("does not expire old backups while other nodes disagree with this node's clock", async () => {
     await old.backup();
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 366 * 86_400_000 });

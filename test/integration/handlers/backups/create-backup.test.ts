@@ -216,6 +216,31 @@ describe('a restore from a backup', () => {
     expect(stored && (await vault.open(secretRef, stored, signal)).toString()).toBe('secret value');
   });
 
+  it("provides the backup's settings and variables, and warns if a running app has others", async () => {
+    const { kv, vault, record, backup, restore, contents, deps } = cluster;
+    const useVersion = async (version: string) => {
+      await vault.set({ app: APP, name: `.variables-${version}` }, Buffer.from(version), 'alice', signal);
+      kv.write(
+        `app/${APP}`,
+        JSON.stringify({ ...record(), settings: { variables: { version, names: [] } } }),
+      );
+    };
+    await useVersion('older');
+    await useVersion('saved');
+    await backup();
+    await useVersion('newer');
+    for (const version of ['older', 'saved'])
+      await vault.remove({ app: APP, name: `.variables-${version}` }, signal);
+    const warnings = (await restore({ planOnly: true })).flatMap(({ warning }) => warning ?? []);
+    expect(warnings).toContainEqual(expect.stringContaining('have changed since the backup'));
+
+    const { id = '' } = (await deps.backups.list(APP, signal)).at(-1) ?? {};
+    const request = { app: APP, id, volumes: [], whole: true };
+    const loaded = await contents.get('n1')?.load(request, { signal, report: () => undefined });
+    expect(loaded?.record?.settings?.variables?.version).toBe('saved');
+    expect(loaded?.secrets).toEqual(['.variables-saved']);
+  });
+
   it("is rejected for a tenant's lost app, and leaves no secrets behind", async () => {
     const { kv, restore, lose, backup, record, vault } = cluster;
     kv.write(`app/${APP}`, JSON.stringify({ ...record(), owner: 'agency' }));

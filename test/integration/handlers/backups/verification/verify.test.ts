@@ -1,8 +1,11 @@
+import { readFileSync, realpathSync } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { deployDirectory } from '../../../../../src/app/record.ts';
+import { deployDirectory, recordSchema } from '../../../../../src/app/record.ts';
 import { PINNED_FILE } from '../../../../../src/docker/compose/pinned.ts';
+import { readPinnedModel } from '../../../../../src/docker/compose/release-files.ts';
+import { concealValues } from '../../../../../src/docker/compose/settings/concealed.ts';
 import type { Progress } from '../../../../../src/generated/covey/v1/Progress.ts';
 import { parseBackupState } from '../../../../../src/handlers/backups/backup-state.ts';
 import { tryBackupHandler } from '../../../../../src/handlers/backups/node-handlers.ts';
@@ -90,6 +93,41 @@ describe('a backup verification', () => {
     });
     expect([triedNodes, node.docker.secret]).toEqual([['n2'], 'secret value']);
     expect([cluster.did.at(-1), await cluster.read()]).toEqual(['send@n1', 'second']);
+    await expectNothingLeft();
+  });
+
+  it("starts the copy of an app with settings from the backup's variables, which stay in memory", async () => {
+    const { kv, vault, of } = cluster;
+    const set = { key: Buffer.alloc(32, 1).toString('base64'), variables: [] };
+    const stored = { app: APP, name: '.variables-v1' };
+    await vault.set(stored, Buffer.from(JSON.stringify({ format: 1, ...set })), 'alice', signal);
+    const record = recordSchema.parse({
+      ...cluster.record(),
+      settings: { variables: { version: 'v1', names: [] } },
+    });
+    kv.write(`app/${APP}`, JSON.stringify(record));
+    const folder = deployDirectory(of('n2').root, APP, record);
+    const model = Object(await readPinnedModel(folder));
+    model.services.web.environment = { PASSWORD: 'horse' };
+    const files = [{ path: '/memory/values/token', content: 'staple', uid: 0, gid: 0, mode: 0o444 }];
+    await writeFile(
+      join(folder, PINNED_FILE),
+      JSON.stringify(concealValues({ model, files, declared: {} }, set, new Set())),
+    );
+    await cluster.backup();
+    await vault.remove(stored, signal);
+    const copyFile = join(of('n2').store.root, 'backups/proof/release', basename(folder), PINNED_FILE);
+    const seen: string[] = [];
+    node.docker.meanwhile = () => {
+      const token = join(node.folder, 'covey-proof/values/token');
+      seen.push(realpathSync(copyFile), readFileSync(copyFile, 'utf8'), readFileSync(token, 'utf8'));
+    };
+    await verify();
+    expect(seen).toEqual([
+      expect.stringMatching(/^\/dev\/shm\//),
+      expect.stringContaining('"PASSWORD":"horse"'),
+      'staple',
+    ]);
     await expectNothingLeft();
   });
 
