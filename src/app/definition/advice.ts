@@ -4,7 +4,7 @@ import { createWarning } from '../../lib/warnings.ts';
 import type { ReleaseVolume } from '../release.ts';
 import { type CoveyExtension, declaredSettingKeys } from '../settings/extension.ts';
 import { type ComposeConfig, type ComposeService, joinsNetwork, serviceReplicas } from './compose.ts';
-import type { PublishedPort } from './host-needs.ts';
+import { isProxyPort, type PublishedPort } from './host-needs.ts';
 import { upstreamsOf } from './sites.ts';
 
 /** Warnings about compose files that are valid, but unlikely to work as their author expects. */
@@ -96,8 +96,10 @@ export function volumeDriverWarnings(volumes: readonly ReleaseVolume[], coveyDri
 
 /** Warns about an app without settings to which the proxies send no requests. */
 export function unroutedAppWarnings(ports: readonly PublishedPort[]): Problem[] {
-  const open = ports.filter(({ address }) => !/^(127\.|::1$)/.test(address));
+  const open = ports.filter((port) => !/^(127\.|::1$)/.test(port.address) && !isProxyPort(port));
   const fix = 'To serve it through every node, use `covey up --domain HOST`.';
+  // The problem with that port has the same advice.
+  if (open.length === 0 && ports.some(isProxyPort)) return [];
   if (open.length === 0) {
     const message =
       'No service has a `CADDYFILE` or `HAPROXY` variable, so the proxies send no requests to the app.';

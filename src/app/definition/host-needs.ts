@@ -89,19 +89,21 @@ export function hostNeedsForServices(
   };
 }
 
+/** Whether a published port is one on which HAProxy listens on every node. */
+export const isProxyPort = ({ from, to, protocol }: PublishedPort): boolean =>
+  from === to && protocol === 'tcp' && Object.values(haproxyDefaults.ports).includes(from);
+
 /** Returns the problems with ports that cannot be published on any node. */
 export function portProblems(ports: readonly PublishedPort[]): string[] {
   const single = ports.filter(({ from, to }) => from === to);
-  const isReserved = ({ from, protocol }: PublishedPort) =>
-    protocol === 'tcp' && Object.values(haproxyDefaults.ports).includes(from);
-  const reserved = [...Map.groupBy(single.filter(isReserved), ({ service }) => service)].map(
+  const reserved = [...Map.groupBy(single.filter(isProxyPort), ({ service }) => service)].map(
     ([service, own]) => {
       const numbers = [...new Set(own.map(({ from }) => `port ${from}`))];
       const [verb, pronoun] = numbers.length === 1 ? ['is', 'it'] : ['are', 'them'];
       return `service ${service}: ${numbers.join(' and ')} ${verb} reserved on every node for covey's HAProxy, which serves all sites: deploy with \`covey up --domain HOST\`, or remove ${pronoun} from \`ports\` and give the service a CADDYFILE`;
     },
   );
-  return [...reserved, ...duplicatePortProblems(single.filter((port) => !isReserved(port)))];
+  return [...reserved, ...duplicatePortProblems(single.filter((port) => !isProxyPort(port)))];
 }
 
 function duplicatePortProblems(single: readonly PublishedPort[]): string[] {

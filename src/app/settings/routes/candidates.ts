@@ -125,13 +125,15 @@ function withRivals(
 ): UpstreamGuess {
   const names = best.map(({ name }) => name);
   const isDeclared = best.every(({ evidence }) => evidence === 'label' || evidence === 'published');
+  const hasNodePort = names.some((name) => model.services[name]?.ports?.some(({ published }) => published));
   const rivals = services.filter(([name, service]) => {
     if (names.includes(name)) return false;
     if (hasRoutingLabels(service)) return true;
     const isInFront = names.some((other) => dependenciesOf(model, name).has(other));
     const isNamedFront = FRONT_NAME.test(name) && !names.some((other) => FRONT_NAME.test(other));
     const isBehind = names.some((other) => dependenciesOf(model, other).has(name));
-    if (isDeclared) return isNamedFront && !isBehind && (isInFront || webPortsOf(service) !== undefined);
+    const mayServe = isInFront || !hasNodePort || webPortsOf(service) !== undefined;
+    if (isDeclared) return isNamedFront && !isBehind && mayServe;
     if (isBehind) return isNamedFront && !isFrontImage(model, names);
     const isSameProgram = names.some((other) => isSameImage(model.services[other] ?? {}, service));
     return isNamedFront || webPortsOf(service) !== undefined || (isInFront && !isSameProgram);
