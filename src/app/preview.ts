@@ -85,7 +85,9 @@ export function describePreview(
   return {
     of: source.name,
     label,
-    hosts: Object.fromEntries([...hosts].map((host) => [host, `${label}.${host}`])),
+    hosts: Object.fromEntries(
+      [...hosts].map((host) => [host, host.replace(/^(\*\.)?/, (wildcard) => `${wildcard}${label}.`)]),
+    ),
     until: options.until,
   };
 }

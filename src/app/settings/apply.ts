@@ -16,7 +16,8 @@ export const APPLIED_SETTINGS_KEYS: readonly string[] = [ROUTES_KEY, SUMMARY_KEY
  * @param model the output of `docker compose config`, with `$` escaped
  */
 export function applySettings(model: unknown, context: SettingsContext): unknown {
-  const routes = withRoutes(projectModelSchema.parse(model), context);
+  const source = projectModelSchema.parse(model);
+  const routes = context.settings.data_only ? { model: source, summary: {} } : withRoutes(source, context);
   const data = withProtectedData(routes.model, context);
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapTexts(routes.summary, fromModelText));

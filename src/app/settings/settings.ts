@@ -17,6 +17,8 @@ const domainSchema = z.looseObject({
   service: z.string().optional(),
   /** The container's port. If absent, it is inferred for each release. */
   port: z.int().optional(),
+  /** True for a name under the base domain, which is served only if the app has no other site. */
+  optional: z.boolean().optional(),
 });
 export type DomainSetting = z.output<typeof domainSchema>;
 
@@ -84,6 +86,9 @@ export const appSettingsSchema = z.looseObject({
   data_only: z.boolean().optional(),
 });
 export type AppSettings = z.output<typeof appSettingsSchema>;
+
+/** The file of a release directory with its settings. No commit can create a file in `.git`. */
+export const RELEASE_SETTINGS_FILE = '.git/covey-settings.json';
 
 /** An app's settings and what else a node needs to apply them to a release. */
 export const releaseSettingsSchema = z.object({

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { TenantLimits } from '../../access/people.ts';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
-import { type AppSettings, releaseSettingsSchema } from '../settings/settings.ts';
+import { type AppSettings, RELEASE_SETTINGS_FILE, releaseSettingsSchema } from '../settings/settings.ts';
 import { dockerfileFault } from './build-rules.ts';
 import { type CheckoutReader, scanComposeFiles } from './compose-files.ts';
 import { checkTenantPolicy, dockerfilesOf, referencedHostPaths, tenantComposeKeys } from './policy.ts';
@@ -29,11 +29,8 @@ export interface TenantReleaseContext {
   settings?: Pick<AppSettings, 'path' | 'files'> | undefined;
 }
 
-/** The file in which the `fetch` step stores an app's settings. No commit can create it. */
-const SETTINGS_FILE = '.git/covey-settings.json';
-
 async function readStoredSettings(checkout: CheckoutReader): Promise<AppSettings | undefined> {
-  const text = await checkout.read(SETTINGS_FILE);
+  const text = await checkout.read(RELEASE_SETTINGS_FILE);
   return text === undefined ? undefined : releaseSettingsSchema.parse(JSON.parse(text)).settings;
 }
 

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { z } from 'zod';
+import { withoutAppliedSettings } from '../../app/settings/apply.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -316,7 +317,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     options: ComposeOptions & LoadOptions,
     load = loadComposeModel,
   ): Promise<unknown> {
-    const model = await load(sourceOf(dir, project, options.signal), options);
+    const model = withoutAppliedSettings(await load(sourceOf(dir, project, options.signal), options));
     const hosts = (await isPinnedRelease(dir)) ? undefined : await readPreviewHosts(dir);
     return hosts ? toPreviewModel(model, { hosts, project, dir }) : model;
   }

@@ -89,6 +89,8 @@ async function manifestEntriesIn(folder: string, directory: string): Promise<Man
   if (text === undefined) return [];
   return parseManifest(text)
     .entries.flatMap((entry) => {
+      // The checkout has already applied the entries whose names are not UTF-8.
+      if (entry.bytes !== undefined) return [];
       const normal = posix.normalize(entry.path).replace(/\/$/, '');
       const path = normal === directory ? '.' : subpathOf(directory, normal);
       return path === undefined ? [] : [{ ...entry, path }];

@@ -10,10 +10,12 @@ import type { Core, Feature } from '../feature.ts';
 import { runDepartedNodeCleanup } from './departed-nodes.ts';
 import { purgeJobs } from './jobs/purge-jobs.ts';
 import { replicationJobs } from './jobs/replication-jobs.ts';
+import { setReplicationJobs } from './jobs/set-replication-jobs.ts';
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
 import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
 import { VOLUME_ACCESS_RULES } from './rules.ts';
+import { openNodeSnapshotSets } from './sets/node-sets.ts';
 import { nodeSnapshotsHandler, snapshotsHandler } from './snapshots.ts';
 import { startVolumeTransfers, type VolumeTransfers } from './transfers/volume-transfers.ts';
 import { startVolumeDriver } from './volume-driver.ts';
@@ -51,6 +53,7 @@ export async function volumesFeature({
 }: Core): Promise<VolumesFeature> {
   const { node, kv, members, logger } = cluster;
   const { mounts, fences } = guards;
+  const sets = await openNodeSnapshotSets({ config, docker, store, watched, cluster });
   const driver = await startVolumeDriver(config, {
     store,
     mounts,
@@ -93,17 +96,20 @@ export async function volumesFeature({
     },
     steps: [
       volumeSteps.bind({
+        sets,
         engine: docker,
         store,
         mounts,
         mountAccess: createMountAccess({ socket: config.docker.socket }),
       }),
-      transferSteps.bind({ store, handOff, isPinned }),
+      transferSteps.bind({ sets, store, handOff, isPinned }),
     ],
     streams: transfers,
     jobs: () => [
       replicationJobs({ node, replicas, replicate, logger }),
+      setReplicationJobs({ node, kv, store, sets, replicas, handOff, logger }),
       snapshotJobs({
+        sets,
         node,
         store,
         snapshot: (volume, signal) => snapshotIfChanged(store, volume, { signal }),
@@ -115,6 +121,7 @@ export async function volumesFeature({
       'cleanup after removed nodes': (signal) =>
         runDepartedNodeCleanup({ members, pins, replicas, logger }, signal),
     },
+    periodicChecks: [sets.check],
     problems: volumeProblemSource,
     close: () => driver.close(),
   };

@@ -68,6 +68,7 @@ test('the peer does not start if no feature runs a kind of step', () => {
 test('the features contribute their jobs, checks, keys and protocols in a fixed order', () => {
   expect(features.flatMap(({ jobs }) => jobs?.() ?? []).map(({ failure }) => failure)).toEqual([
     'Cannot replicate the volume',
+    "Cannot replicate the app's volumes",
     'Cannot create a scheduled snapshot',
     'Cannot purge snapshots',
     'Cannot back up the app',
@@ -84,6 +85,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
   ]);
   const checks = features.flatMap(({ periodicChecks = [], checks = [] }) => [...periodicChecks, ...checks]);
   expect(checks.map(({ name }) => name)).toEqual([
+    'snapshot sets',
     'disk of tenants',
     'ports for tenants',
     'commands by the clock',

@@ -179,7 +179,7 @@ function addRange(plan: PortPlan, range: PortRange, service: ProjectService): vo
   if (reach !== 'every-node') return;
   if (isDatabasePort(first.target) || describeImage(service.image).role === 'store')
     plan.warnings.push(
-      createWarning('unclassified', {
+      createWarning('database-port-open', {
         subject,
         message: `Port ${published} of service ${name} seems to be a database port, and is open on every node.`,
         fix: `The app's services do not need it. To close it, add \`--unpublish ${start}\`.`,

@@ -1,0 +1,91 @@
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { execa } from 'execa';
+import * as lab from '../../../lab/lab.ts';
+import { root } from '../../../lab/settings.ts';
+import { namedAppSource, projectOf } from '../../../src/app/identity.ts';
+import { dockerTools } from '../../support/docker-tools.ts';
+import { destroy, dropSnapshots, eventually, must, NODES, requestVia, rootCertificate } from '../support.ts';
+
+export type Laptop = Awaited<ReturnType<typeof createLaptop>>;
+
+/** Returns a user's machine: a directory for projects, and the CLI connected to node3. */
+export async function createLaptop() {
+  const home = await mkdtemp(join(tmpdir(), 'covey-laptop-'));
+  const tls = join(home, 'tls');
+  await mkdir(tls);
+  for (const name of ['ca.pem', 'operator.pem', 'operator.key'])
+    await writeFile(join(tls, name), await must('node1', 'cat', `/etc/covey/tls/${name}`), { mode: 0o600 });
+  const env = {
+    PATH: process.env.PATH,
+    HOME: home,
+    DOCKER_CONFIG: (await dockerTools()).dockerConfig,
+    COVEY_TLS_DIR: tls,
+    COVEY_PEERS: `${await lab.address('node3')}:7700`,
+  };
+
+  /** Runs the CLI in a project's directory. A non-zero exit status is part of the result. */
+  const attempt = (project: string, args: readonly string[], extraEnv: Record<string, string> = {}) =>
+    execa(process.execPath, [join(root, 'bin/covey'), ...args], {
+      cwd: join(home, project),
+      env: { ...env, ...extraEnv },
+      extendEnv: false,
+      reject: false,
+      stdin: 'ignore',
+      all: true,
+    });
+
+  return {
+    attempt,
+    pathOf: (project: string) => join(home, project),
+    /** Runs the CLI in a project's directory, and returns its output. Throws if it fails. */
+    async covey(project: string, ...args: string[]): Promise<string> {
+      const { exitCode, all } = await attempt(project, args);
+      if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} ended with ${exitCode}:\n${all}`);
+      return all;
+    },
+    /** Creates or changes a project. `template` is a directory of this repository to copy first. */
+    async write(project: string, files: Record<string, string>, template?: string): Promise<void> {
+      if (template) await cp(join(root, template), join(home, project), { recursive: true });
+      for (const [path, text] of Object.entries(files)) {
+        await mkdir(dirname(join(home, project, path)), { recursive: true });
+        await writeFile(join(home, project, path), text);
+      }
+    },
+    remove: () => rm(home, { recursive: true, force: true }),
+  };
+}
+
+/** Destroys an app that `covey up` created, and deletes its snapshots. */
+export async function removeApp(name: string): Promise<void> {
+  const { repo, branch } = namedAppSource(name);
+  await destroy(repo, branch);
+  await dropSnapshots({ project: projectOf(name) });
+}
+
+/** Returns the body of a page over HTTPS, once its certificate has been issued. */
+export async function fetchPage(node: string, host: string, path: string): Promise<string> {
+  const ca = await rootCertificate(node);
+  const page = await eventually(
+    () => requestVia(node, { host, path, ca }),
+    ({ status }) => status === 200,
+    30_000,
+  );
+  return page.body;
+}
+
+export async function postForm(host: string, path: string, text: string): Promise<void> {
+  const ca = await rootCertificate('node3');
+  const { status, body } = await requestVia('node3', { host, path, ca, form: { text } });
+  if (status !== 201) throw new Error(`POST https://${host}${path} returned ${status}: ${body}`);
+}
+
+/** Returns the files and Consul keys of all nodes that contain the text. */
+export async function findLeaks(text: string): Promise<string[]> {
+  const script = `grep -rlsF -e "$1" /deploy /var/lib/covey /etc/covey
+docker logs covey-peer 2>&1 | grep -F -e "$1"
+consul kv get -recurse | grep -F -e "$1" | cut -d: -f1`;
+  const found = await Promise.all(NODES.map((node) => must(node, 'sh', '-c', script, 'sh', text)));
+  return found.flatMap((lines) => lines.split('\n').filter((line) => line !== ''));
+}

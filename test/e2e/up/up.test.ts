@@ -1,0 +1,82 @@
+import { chmod, chown } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { must, NODES, record } from '../support.ts';
+import { createLaptop, fetchPage, findLeaks, type Laptop, postForm, removeApp } from './laptop.ts';
+import { DATA_DIRECTORIES, NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from './notes-project.ts';
+
+const APP = 'notes';
+const HOST = 'notes.up.lab';
+const [FIRST_PASSWORD, SECOND_PASSWORD] = ['first-c0ffee-4711', 'second-decaf-0815'];
+/** Only root can give the directory to another user. */
+const OWNER = process.getuid?.() === 0 ? 999 : (process.getuid?.() ?? 0);
+let laptop: Laptop;
+
+const inContainer = (script: string) => must('node3', 'covey', 'exec', APP, '--', 'sh', '-c', script);
+const markers = DATA_DIRECTORIES.map((directory) => `${directory}/marker`).join(' ');
+
+beforeAll(async () => {
+  laptop = await createLaptop();
+  await removeApp(APP);
+  const files = {
+    'compose.yaml': notesCompose(),
+    Dockerfile: NOTES_DOCKERFILE,
+    release: 'one\n',
+    '.env': `PASSWORD=${FIRST_PASSWORD}\n`,
+    'data/notes': 'seeded\n',
+  };
+  await laptop.write(APP, files, NOTES_TEMPLATE);
+  const seeded = join(laptop.pathOf(APP), 'data/notes');
+  await chown(seeded, OWNER, -1);
+  await chmod(seeded, 0o640);
+});
+afterAll(async () => {
+  await removeApp(APP);
+  await laptop.remove();
+});
+
+it('serves an ordinary compose project through every node, on nodes that covey chose', async () => {
+  const output = await laptop.covey(APP, 'up', '--domain', HOST, '--yes');
+  expect(output).toContain(`https://${HOST}`);
+  expect(output).not.toContain(FIRST_PASSWORD);
+  for (const node of NODES) expect(await fetchPage(node, HOST, '/notes')).toBe('seeded\n');
+  const { master, slave, volumes } = (await record(APP)) ?? {};
+  expect(NODES).toContain(master);
+  expect(NODES.filter((node) => node !== master)).toContain(slave);
+  expect(volumes).toHaveLength(4);
+  expect(await inContainer('stat -c "%u %a" /data/notes; echo "$DATABASE_URL"')).toBe(
+    `${OWNER} 640\npostgres://notes:${FIRST_PASSWORD}@db/notes\n`,
+  );
+});
+
+it('deploys new code and variables with a second `up`, and does not seed the data again', async () => {
+  await postForm(HOST, '/notes', 'written');
+  await inContainer(`echo kept | tee ${markers}`);
+  await laptop.write(APP, {
+    release: 'two\n',
+    '.env': `PASSWORD=${SECOND_PASSWORD}\n`,
+    'data/notes': 'stale\n',
+  });
+  await laptop.covey(APP, 'up');
+  expect(await fetchPage('node1', HOST, '/release')).toBe('two\n');
+  expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
+  expect(await inContainer('echo "$DATABASE_URL"')).toContain(SECOND_PASSWORD);
+});
+
+it('moves the app with the data of every volume, and keeps a replica', async () => {
+  const before = await record(APP);
+  await laptop.covey(APP, 'move', APP, '--to', String(before?.slave));
+  expect(await record(APP)).toMatchObject({ master: before?.slave, slave: before?.master });
+  expect(await fetchPage('node2', HOST, '/notes')).toBe('seeded\ntext=written\n');
+  expect(await inContainer(`cat ${markers}`)).toBe('kept\nkept\nkept\n');
+});
+
+it('rolls the variables back with the code', async () => {
+  await laptop.covey(APP, 'rollback', APP, '--code-only', '--yes');
+  expect(await fetchPage('node1', HOST, '/release')).toBe('one\n');
+  expect(await inContainer('echo "$DATABASE_URL"')).toContain(FIRST_PASSWORD);
+});
+
+it('stores no value of a variable in Consul, in logs or in files of a node', async () => {
+  expect([...(await findLeaks(FIRST_PASSWORD)), ...(await findLeaks(SECOND_PASSWORD))]).toEqual([]);
+});
