@@ -80,6 +80,19 @@ async function apply(apps: Record<string, TestApp>, maintenance: string[] = []):
   for (const node of Object.values(nodes)) await node.caddy.idle();
 }
 
+/**
+ * Routes the hosts over HTTP before it applies the apps. Caddy orders a certificate before HAProxy
+ * has reloaded, and would wait a minute after challenges that arrive too early.
+ */
+async function applyWithRoutesFirst(apps: Record<string, TestApp>): Promise<void> {
+  const plain = Object.entries(apps).map(([name, [master, addresses, ...rest]]): [string, TestApp] => [
+    name,
+    [master, addresses.map((address) => address.replace('https:', 'http:')), ...rest],
+  ]);
+  await apply(Object.fromEntries(plain));
+  await apply(apps);
+}
+
 const both = (host: string) => [`http://${host}`, `https://${host}`];
 
 /** Returns the body of a successful response, the status of another, or `failed`. */
@@ -154,7 +167,7 @@ it('with an ACME CA, hosts under a wildcard get certificates on demand, which ou
   };
   const bodyOf = (host: string) => nodes.n1.visitTls(host, [ca.root]).then(({ body }) => body, String);
   try {
-    await apply(apps);
+    await applyWithRoutesFirst(apps);
     await expect.poll(() => ca.issued(), { timeout: 60_000 }).toBe(1);
     await expect.poll(() => bodyOf('exact.example.org'), { timeout: 30_000 }).toBe('exact');
     await expect.poll(() => bodyOf('one.example.org'), { timeout: 60_000 }).toBe('wild');
@@ -182,8 +195,11 @@ it.each([
   const permission = await createCertificatePermission({ state, hosts: () => [site], logger });
   const server = await serveCertificatePermission(permission, permissionSocket(nodes.n1.run));
   try {
+    const front: TestApp = ['n1', [`https://${site}`]];
+    await applyWithRoutesFirst({ front });
+    await expect.poll(() => responder('n2', 'https', host), { timeout: 60_000 }).toBe('front');
     await apply({
-      front: ['n1', [`https://${site}`]],
+      front,
       api: ['n2', [`https://${site}/api`, `https://${site}/api/*`], '', { settings: {} }],
     });
     const bodies = () =>
