@@ -55,12 +55,12 @@ export async function runOperationCommand<Request extends OperationRequest>(
       planOnly: false,
     } as Partial<Request>);
     if (outcome && !session.json && method.path === clusterMethods.Deploy.path)
-      await printAppUrls(outcome, session);
+      await printSites(outcome, session);
   });
 }
 
 /** Prints the URLs at which the app is now served. */
-export async function printAppUrls({ app }: Outcome, { connection, signal }: CliSession): Promise<void> {
+async function printSites({ app }: Outcome, { connection, signal }: CliSession): Promise<void> {
   try {
     const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
     for (const url of apps.find(({ name }) => name === app)?.urls ?? []) print(sanitizeLine(url));

@@ -4,6 +4,7 @@ import { declaredSettingKeys } from '../../app/settings/extension.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isDirectory } from '../../lib/files.ts';
+import { hasReason } from '../../lib/warnings.ts';
 import { analyzeDirectory } from '../up/analyze.ts';
 import { hasSettingsFlag, type SettingsFlags } from '../up/flags.ts';
 import { defaultAppName, openSource, readCoveyExtension } from '../up/source.ts';
@@ -74,12 +75,16 @@ async function checkForDeploy(dir: string, options: CheckOptions, signal: AbortS
   return { ...result, problems: [...problems, ...result.problems] };
 }
 
-/** The problems that `covey up` does not have, because it handles ports 80 and 443 and variables. */
-const SOLVED_BY_UP = /is reserved on every node|is missing a value|env file .* not found/;
+/** The problems with ports 80 and 443 and with variables, which `covey up` does not have. */
+const SOLVED_BY_UP = /reserved on every node|is missing a value|env file .* not found/;
 
 /** Whether a project that was checked for `covey deploy` has no routes written for covey. */
-export function isOrdinaryProject({ mode, release, problems, caddyfiles }: CheckResult): boolean {
+export function isOrdinaryProject(result: CheckResult): boolean {
+  const { mode, release, problems, warningDetails, caddyfiles } = result;
   if (mode === 'up' || caddyfiles.length > 0) return false;
-  if (release === undefined) return problems.some((problem) => SOLVED_BY_UP.test(problem));
-  return Object.keys(release.haproxy).length === 0;
+  if (release !== undefined) return Object.keys(release.haproxy).length === 0;
+  return (
+    problems.some((problem) => SOLVED_BY_UP.test(problem)) ||
+    warningDetails.some((warning) => hasReason(warning, 'file-not-deployed'))
+  );
 }

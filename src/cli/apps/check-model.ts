@@ -72,18 +72,30 @@ export async function loadLocalModel(
     const [, key] = /Additional property (\S+) is not allowed/.exec(error.message) ?? [];
     if (violation && (key === undefined || isHonouredKey(key)))
       await assertCurrentCompose(`rejects a setting that the nodes may accept: ${violation}`, signal);
-    throw withAdvice(explainMissingCompose(error));
+    throw withAdvice(await explainMissingCompose(error, signal));
   }
 }
 
 /** Replaces the error for a missing Docker or compose, which is written for a node. */
-export function explainMissingCompose(thrown: unknown): CoveyError {
+export async function explainMissingCompose(thrown: unknown, signal: AbortSignal): Promise<CoveyError> {
   const error = asCoveyError(thrown);
-  if (error.code !== 'unavailable') return error;
+  // Without the plugin, an older Docker prints only its usage, which looks like a rejected file.
+  const isMissing = error.code === 'unavailable' || (error.code === 'invalid' && !(await hasCompose(signal)));
+  if (!isMissing) return error;
   return new CoveyError('unavailable', 'Cannot read the compose file: `docker compose` is not available.', {
     cause: error,
     hint: 'Install the Docker CLI and its Compose plugin, version 2.20 or later. Docker Engine is not required.',
   });
+}
+
+async function hasCompose(signal: AbortSignal): Promise<boolean> {
+  try {
+    await localCompose().version({ signal });
+    return true;
+  } catch {
+    signal.throwIfAborted();
+    return false;
+  }
 }
 
 /** Adds the next step to the errors of compose that have a solution in covey. */

@@ -34,18 +34,21 @@ export function checkResultText(result: CheckResult, showCaddyfile: boolean): st
   return lines.join('\n');
 }
 
+/** The warnings with which an app can be deployed, but is unlikely to work. */
+const SERIOUS_WARNINGS = [
+  { reason: 'service-unreachable', fault: 'a service is unreachable' },
+  { reason: 'path-missing', fault: 'a path is missing' },
+  { reason: 'variable-unset', fault: 'a variable has no value' },
+] as const;
+
 /** Returns the first line for a project that can be deployed. */
 function verdictLine({ name, project, unprotected, warningDetails }: CheckResult): string {
   const count = unprotected.length;
   const faults = [
     ...(count > 0 ? [`${countText(count, 'data path')} ${count === 1 ? 'is' : 'are'} not protected`] : []),
-    ...(warningDetails.some((warning) => hasReason(warning, 'service-unreachable'))
-      ? ['a service cannot reach another one that it needs']
-      : []),
-    ...(warningDetails.some((warning) => hasReason(warning, 'path-missing')) ? ['a path is missing'] : []),
-    ...(warningDetails.some((warning) => hasReason(warning, 'variable-unset'))
-      ? ['a variable has no value']
-      : []),
+    ...SERIOUS_WARNINGS.filter(({ reason }) =>
+      warningDetails.some((warning) => hasReason(warning, reason)),
+    ).map(({ fault }) => fault),
   ];
   const verdict = faults.length === 0 ? 'no problems found' : `valid, but ${faults.join(', and ')}`;
   return `${name ?? project}: ${verdict}`;

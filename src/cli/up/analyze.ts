@@ -7,7 +7,7 @@ import type { AppSummary } from '../../app/settings/summary.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import { type CheckedProject, checkProject } from '../apps/check-project.ts';
-import { type LocalVariables, readLocalVariables } from './local-variables.ts';
+import { type LocalVariables, readLocalVariables, STAND_IN_VALUE } from './local-variables.ts';
 import { type ProjectSelection, selectProject } from './project-directory.ts';
 import type { Prompt } from './prompt.ts';
 import { askForSuggestedDomains, askQuestions, type QuestionAnswers } from './questions.ts';
@@ -35,9 +35,11 @@ export interface DirectoryAnalysis extends CheckedProject {
   /** The settings with those changes. */
   settings: AppSettings;
   variables: LocalVariables;
+  /** True if the paths or the questions in the result come from made-up values of variables. */
+  isGuess: boolean;
 }
 
-/** Analyzes a directory with the settings that `covey up` would give it, and asks the open questions. */
+/** Analyzes a directory with the settings of `covey up`, and asks the open questions. */
 export async function analyzeDirectory(
   source: LocalSource,
   app: AnalyzedApp,
@@ -71,7 +73,9 @@ export async function analyzeDirectory(
     const { result, config } = isRetried ? await check(variables.known) : checked;
     // Without its env files, a project has further problems that would only mislead.
     const problems = variables.problems.length > 0 ? variables.problems : result.problems;
-    return { result: { ...result, problems }, config, changes, settings, variables };
+    const asksAboutStandIn = JSON.stringify(result.summary?.questions ?? []).includes(STAND_IN_VALUE);
+    const isGuess = isRetried || (variables.isIncomplete && asksAboutStandIn);
+    return { result: { ...result, problems }, config, changes, settings, variables, isGuess };
   };
 
   const analyzeWith = async (
@@ -90,7 +94,7 @@ export async function analyzeDirectory(
   const first = await analyze(requested);
   const addDomains = app.stored ? [] : await chooseSuggestedDomains(first.result.summary, source, app);
   const withDomains = await analyzeWith(first, { addDomains, paths: [] });
-  const questions = withDomains.result.summary?.questions ?? [];
+  const questions = withDomains.isGuess ? [] : (withDomains.result.summary?.questions ?? []);
   return app.prompt ? await analyzeWith(withDomains, await askQuestions(questions, app.prompt)) : withDomains;
 }
 

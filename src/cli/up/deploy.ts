@@ -6,8 +6,8 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { type ConfirmationOptions, printAppUrls, runOperationOnPeer } from '../operate.ts';
-import { formatTitledList, print, printJson } from '../output.ts';
+import { type ConfirmationOptions, runOperationOnPeer } from '../operate.ts';
+import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
 import { operationPlanText } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
 import { createWarningPrinter } from '../warning-text.ts';
@@ -44,30 +44,43 @@ export async function deployWithSettings(
   options: UpDeployOptions,
 ): Promise<boolean> {
   const { stored, yes = false, wait = false } = options;
-  const request = { ...changes, wait, acceptDefaults: yes };
+  const request = { ...changes, wait, acceptDefaults: yes, requestId: options.requestId || randomUUID() };
   const needsPlan = options.plan || !yes || (stored === undefined && !session.json);
   const planned = needsPlan ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
   if (planned && !(await reviewPlan(session, planned, { ...options, isAdoption: request.adopt ?? false })))
     return false;
+  if (options.plan) return false;
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
   const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
-  const requestId = options.requestId || randomUUID();
-  const { outcome } = await runOperationOnPeer(session, clusterMethods.Up, {
-    ...request,
-    ...pinned,
-    requestId,
-  });
-  if (outcome && !session.json) await printAppUrls(outcome, session);
+  const { plan, outcome } = await runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned });
+  if (outcome && !session.json)
+    await printUrls(session, outcome.app, { plan, isFirst: stored === undefined });
   return true;
 }
 
-/** Returns the plan for a request, without printing anything. */
+/** Prints the URLs of an app that was just deployed. Only its record has those of a CADDYFILE. */
+async function printUrls(
+  { connection, signal }: CliSession,
+  app: string,
+  { plan, isFirst }: { plan: Plan | undefined; isFirst: boolean },
+): Promise<void> {
+  const { urls } = await connection
+    .call(clusterMethods.Settings, { app }, { signal })
+    // The deploy has succeeded, so this must not fail the command.
+    .catch(() => ({ urls: plan?.summary?.sites.map(({ url }) => url) ?? [] }));
+  for (const url of urls) print(sanitizeLine(url));
+  if (urls.length === 0 && isFirst)
+    print(`${app} has no domain. Add one with \`covey domain add ${app} HOST\`.`);
+}
+
+/** Returns a request's plan without printing it, or undefined if the request has already run. */
 export async function requestUpPlan(
   { connection, signal }: CliSession,
   request: UpRequest,
-): Promise<PlannedUp> {
+): Promise<PlannedUp | undefined> {
   const warnings: Problem[] = [];
   let plan: Plan | undefined;
+  let hasRun = false;
   for await (const progress of connection.stream(
     clusterMethods.Up,
     { ...request, planOnly: true },
@@ -76,8 +89,10 @@ export async function requestUpPlan(
     const warning = readProgressWarning(progress);
     if (warning) warnings.push(warning);
     plan = progress.plan ?? plan;
+    hasRun ||= progress.outcome !== null;
   }
   if (plan) return { plan, warnings: [...warnings, ...readWarnings(plan)] };
+  if (hasRun) return undefined;
   throw new CoveyError('unavailable', `The peer did not return a plan for ${request.app}.`, {
     hint: 'Nothing was changed. Run the command again.',
   });

@@ -17,6 +17,7 @@ import { assertSeedsAreIdle } from './live-data.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
 import { terminalPrompt } from './prompt.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
+import type { RouteAndPathChanges } from './request.ts';
 import { defaultAppName, type LocalSource, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
 import {
@@ -85,12 +86,9 @@ async function findOwner(
 }
 
 /** @throws CoveyError `invalid`, listing all problems */
-function assertDeployable({
-  result: { dir, problems, summary },
-  config,
-  variables,
-}: DirectoryAnalysis): void {
-  const hasQuestions = (summary?.questions.length ?? 0) > 0;
+function assertDeployable({ result, config, variables, isGuess }: DirectoryAnalysis): void {
+  const { dir, problems, summary } = result;
+  const hasQuestions = !isGuess && (summary?.questions.length ?? 0) > 0;
   // Only the cluster has some of the values, so only its verdict is reliable.
   const isLeftToCluster =
     variables.isIncomplete && variables.problems.length === 0 && config !== undefined && !hasQuestions;
@@ -131,11 +129,9 @@ async function describeDifference(
  * Returns the user's choices, and the directories that the local analysis has found to be data. The
  * node must agree about those, although it sees only the uploaded part of the directory.
  */
-function pathChoicesOf({
-  changes,
-  result,
-  settings,
-}: DirectoryAnalysis): DirectoryAnalysis['changes']['paths'] {
+function pathChoicesOf(analysis: DirectoryAnalysis): RouteAndPathChanges['paths'] {
+  const { changes, result, settings, isGuess } = analysis;
+  if (isGuess) return changes.paths;
   const found = (result.summary?.resolvedPaths ?? []).filter(
     ({ path }) =>
       path.startsWith('.') &&

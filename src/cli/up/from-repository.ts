@@ -82,7 +82,7 @@ function describeDifference(
   return path === project.path ? undefined : `${target.name} runs the project in ./${path}.`;
 }
 
-/** Deploys a new app. If it would have no site, the domains that its compose file names are offered. */
+/** Deploys a new app. Without `--domain`, it offers the domains that the compose file names. */
 async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFlags): Promise<void> {
   const { plan = false, yes = false } = flags;
   assertCanConfirm({ plan, yes });
@@ -91,7 +91,8 @@ async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFl
     acceptDefaults: yes,
     wait: flags.wait ?? false,
   });
-  const addDomains = flags.domain === undefined ? await chooseSuggestedDomains(planned, session, yes) : [];
+  const addDomains =
+    planned && flags.domain === undefined ? await chooseSuggestedDomains(planned, session, yes) : [];
   if (addDomains.length === 0) await deployWithSettings(session, request, { ...flags, planned });
   else await deployWithSettings(session, { ...request, addDomains }, flags);
 }

@@ -45,7 +45,7 @@ export async function readLocalVariables(
     Promise.all([
       listEnvFiles(root, settings, signal, env),
       readProjectVariables(root, settings, signal, env),
-    ]).catch((thrown) => Promise.reject(explainMissingCompose(thrown)));
+    ]).catch(async (thrown) => Promise.reject(await explainMissingCompose(thrown, signal)));
   const [files = [], fromFiles = []] = (await collectProblem(problems, read)) ?? [];
   const known = [...fromFiles, ...named];
   const flagFiles = await Promise.all((flags.envFile ?? []).map((file) => realpath(file)));
@@ -128,6 +128,6 @@ async function readFlagVariables(
 
 /** Parses an env file as compose does. Errors: `not-found`, `invalid`, `unavailable`. */
 export const readVariablesOfFile = (path: string, signal: AbortSignal): Promise<AppVariable[]> =>
-  readEnvFile(path, signal, loadToolEnvironment()).catch((thrown) =>
-    Promise.reject(explainMissingCompose(thrown)),
+  readEnvFile(path, signal, loadToolEnvironment()).catch(async (thrown) =>
+    Promise.reject(await explainMissingCompose(thrown, signal)),
   );

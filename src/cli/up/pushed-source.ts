@@ -6,7 +6,7 @@ import { NAME_CONFIG_KEY } from '../apps/checkout.ts';
 import type { SourceHistory } from './target.ts';
 
 /**
- * Returns the repository under which `covey push` or `covey deploy` would have deployed a directory.
+ * Returns the repository under which `covey push` or `covey deploy` would deploy a directory.
  * Both deploy only the root of a repository, so it is empty for any other directory.
  */
 export async function sourceHistoryOf(root: string, signal: AbortSignal): Promise<SourceHistory> {

@@ -59,7 +59,7 @@ export async function readCoveyExtension(
     const project = { dir: root, project: 'app', driver: defaultDriver, local, ignored: [], signal };
     return parseCoveyExtension(Object(await loadLocalModel(project, {}))['x-covey']).extension;
   } catch (thrown) {
-    if (asCoveyError(thrown).code !== 'invalid') throw explainMissingCompose(thrown);
+    if (asCoveyError(thrown).code !== 'invalid') throw await explainMissingCompose(thrown, signal);
     return {};
   }
 }

@@ -28,7 +28,7 @@ export interface SourceHistory {
 
 type ListedApp = Pick<App, 'name' | 'repo' | 'branch' | 'trial'>;
 
-/** Returns the apps that a name or a source may refer to, or only the best match if there is one. */
+/** Returns the apps that a name or a source may refer to, or only the best match. */
 export function candidateApps<Listed extends ListedApp>(
   name: string,
   { repo, branch }: SourceHistory,

@@ -62,7 +62,7 @@ export function selectUploadPaths(input: SelectionInput): UploadSelection {
 }
 
 /**
- * Returns the paths to leave out so that, of each omitted directory, only the needed paths inside it
+ * Returns the paths to leave out so that, of each omitted directory, only the needed paths
  * are uploaded. An example is ./data/config.yml, if a service also mounts it on its own.
  */
 export async function omitExceptNeeded(

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { dockerTools } from '../../support/docker-tools.ts';
 import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 import { appParameters } from './short-name-cases.ts';
 
@@ -80,7 +81,11 @@ async function run(line: string, deployed: ReturnType<typeof app>[], removed: st
       yield { exitCode: 0 };
     },
   };
-  const result = await covey([...line.split(' '), '--json', ...peerArgs(await startFakePeer(handlers))]);
+  // Compose parses the file of `env import`.
+  const env = line.startsWith('env import')
+    ? { PATH: process.env.PATH ?? '', DOCKER_CONFIG: (await dockerTools()).dockerConfig }
+    : undefined;
+  const result = await covey([...line.split(' '), '--json', ...peerArgs(await startFakePeer(handlers))], env);
   // The plan of a drill sends no request about the app.
   if (line.startsWith('drill') && result.exitCode === 0) select(JSON.parse(result.stdout).app);
   return { exitCode: result.exitCode, stderr: result.stderr, selected };

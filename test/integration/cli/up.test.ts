@@ -55,13 +55,12 @@ const PLAN: Plan = {
 async function run(args: string[], cluster: { app?: App; settings?: SettingsReply; plan?: Plan } = {}) {
   const requests: UpRequest[] = [];
   let pushes = 0;
-  const deployed = { name: 'shop', urls: ['https://shop.example.com'] };
   const served = await startFakePeer({
-    Apps: async () => ({ apps: requests.length > 0 ? [deployed] : cluster.app ? [cluster.app] : [] }),
+    Apps: async () => ({ apps: cluster.app ? [cluster.app] : [] }),
     App: async () => ({ containers: [{ service: 'web' }] }),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
     BaseDomain: async () => ({}),
-    Settings: async () => cluster.settings ?? {},
+    Settings: async () => ({ ...cluster.settings, urls: ['https://shop.example.com'] }),
     async *Push(inputs) {
       pushes += 1;
       for await (const input of inputs) if (input.start) yield { there: {} };
@@ -118,6 +117,19 @@ test('a later covey up from a clone without .env keeps the settings and omits th
   expect(stdout).toContain('(1 file, 1 kB)');
   expect(stdout).toContain('Local changes in ./data are not uploaded');
   expect(requests.at(-1)).toMatchObject({ planOnly: false, project, master: '', variables: { files: [] } });
+});
+
+test('covey up stores no guessed path if only the cluster has the variable that names it', async () => {
+  const dir = await createProject({ 'compose.yaml': COMPOSE.replace('./data', '$DATA') });
+  const variables = ['PASSWORD', 'DATA'].map((name) => ({ name, file: '.env' }));
+  const settings = {
+    hasSettings: true,
+    source: { upload: 'a'.repeat(40) },
+    variables,
+    variablesVersion: '1',
+  };
+  const result = await run(['up', dir, '--yes'], { app: { name: 'shop' }, settings });
+  expect(result).toMatchObject({ stderr: '', requests: [{ planOnly: false, paths: [] }] });
 });
 
 const legacy = { app: { name: 'shop_main.ddb14', repo: 'covey:shop', branch: 'main' } };

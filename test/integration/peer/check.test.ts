@@ -76,7 +76,7 @@ test('accepts the GitLab runner example, but rejects it for a tenant', async () 
   const runner = fileURLToPath(new URL('../../../examples/gitlab/runner', import.meta.url));
   const { stdout, stderr, exitCode } = await check([runner]);
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
-  expect(stdout).toContain('runner: no problems found');
+  expect(stdout).toContain('runner: valid, but 2 data paths are not protected');
   const asTenant = await check([runner, '--as', 'tenant']);
   expect([asTenant.exitCode, asTenant.stdout]).toEqual([1, expect.stringContaining('privileged')]);
 });
@@ -88,7 +88,7 @@ test('prints the containers, sites, ports, volumes and checks of a valid app', a
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
   expect(
     stdout.replaceAll(/\.[0-9a-f]{5}/g, '.#').replaceAll(/shopmaster[0-9a-f]+/g, 'PROJECT'),
-  ).toBe(`shop_master.#: no problems found
+  ).toBe(`shop_master.#: valid, but 1 data path is not protected
 containers:
   web  PROJECT-web-1
 sites:
@@ -98,6 +98,8 @@ app ports:
 volumes:
   PROJECT_cache  not replicated (driver local)
   PROJECT_data  replicated every 5 min, snapshots every 90 s, retention 1h:1d
+not protected:
+  cache  web:/cache
 checks:
   GET http://shop.example.com
 warning: Volume PROJECT_cache is not replicated: its data stays behind when the app moves.
@@ -164,6 +166,8 @@ test('reports problems in CONSUL_CHECK_URLS and service.json', async () => {
       'service.json is not a valid Consul service definition: check.interval: must be a duration',
     ),
     expect.stringContaining('service web: CONSUL_CHECK_URLS "http://$CONTAINER/": '),
+    expect.stringMatching(/^warning: .*_cache is not replicated/),
+    expect.stringMatching(/^ *fix: /),
   ]);
   await writeFile(join(dir, 'compose.yaml'), validApp['compose.yaml']);
   const singleProblem = await check([dir]);
@@ -209,6 +213,8 @@ test('reports all problems at once and exits with 1', async () => {
     expect.stringContaining('service web: CADDYFILE line 2, column 5: the Caddy 1 directive "cgi"'),
     expect.stringContaining('service web: HAPROXY git-ssh.backends.0.peer_port: '),
     expect.stringContaining('volume data: label `covey.replicate`: '),
+    expect.stringMatching(/^warning: .*_cache is not replicated/),
+    expect.stringMatching(/^ *fix: /),
   ]);
 });
 
