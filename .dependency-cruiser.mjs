@@ -182,7 +182,7 @@ const forbidden = [
     to: {
       path: '^(src|lab|bench|test)/',
       pathNot:
-        '^src/(cli/(exit|program)|config/(cli-environment|load)|handlers/metrics/(metrics|node-gauges))[.]ts$',
+        '^src/(app/settings/extension|cli/(exit|program)|config/(cli-environment|load)|handlers/metrics/(metrics|node-gauges))[.]ts$',
     },
   },
   {

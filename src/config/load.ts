@@ -149,12 +149,25 @@ function readConfigFile(
     );
   }
   if (parsed === null || parsed === undefined) return {};
-  if (isJsonObject(parsed)) return structuredClone(parsed);
+  if (isJsonObject(parsed)) return withoutEmptyGroups(structuredClone(parsed), []);
   throw new CoveyError(
     'invalid',
     `The configuration file ${file} must contain a mapping of keys to values, but contains ${JSON.stringify(parsed)}.`,
     { hint: SETTINGS_HINT },
   );
+}
+
+/** YAML reads a group whose last key was removed as null. Such a group has its defaults. */
+function withoutEmptyGroups(values: JsonObject, prefix: readonly string[]): JsonObject {
+  const entries = Object.entries(values).flatMap(([name, value]) => {
+    const path = [...prefix, name];
+    const isGroup = peerSettings.some(
+      ({ key }) => key.length > path.length && path.every((part, index) => part === key[index]),
+    );
+    if (isGroup && value === null) return [];
+    return [[name, isGroup && isJsonObject(value) ? withoutEmptyGroups(value, path) : value]];
+  });
+  return Object.fromEntries(entries);
 }
 
 function readIfExists(file: string): string | undefined {

@@ -50,7 +50,7 @@ export interface Plan {
   readonly current?: string;
   readonly expected?: MoveEstimate;
   /** For a release of an app with settings. */
-  readonly summary?: AppSummary;
+  readonly summary?: AppSummary & Pick<AppRecord, 'master' | 'slave'>;
   /**
    * For a plan that commits a release: the sources of the images and snapshots in the release list.
    */

@@ -12,7 +12,6 @@ import { operationPlanText } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { dataRisksOf } from './data-risks.ts';
-import { nodesOfPlan } from './plan-nodes.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
 import { alignedSection, summaryLines } from './summary-text.ts';
 
@@ -149,6 +148,11 @@ function printPlanned(
   ];
   print(`\n${lines.join('\n')}\n`);
 }
+
+const nodesOfPlan = ({ summary }: Plan): { master: string; slave: string } => ({
+  master: summary?.master ?? '',
+  slave: summary?.slave ?? '',
+});
 
 function planSummaryLines(plan: Plan, { stored, isAdoption }: ReviewContext): string[] {
   const { app, summary } = plan;

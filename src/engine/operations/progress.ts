@@ -27,6 +27,8 @@ export const emitPlan = (emit: EmitProgress, plan: Plan): void =>
           paths: plan.summary.paths,
           needs: plan.summary.needs,
           suggestedDomains: plan.summary.suggestedDomains,
+          master: plan.summary.master,
+          slave: plan.summary.slave ?? '',
         },
       }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),

@@ -117,7 +117,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
       ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
     ],
     ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
-    ...(input.release.summary && { summary: input.release.summary }),
+    ...(input.release.summary && { summary: { ...input.release.summary, master, slave: record.slave } }),
     sources: { images: built, data: previousData },
   };
 }

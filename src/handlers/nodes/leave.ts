@@ -87,7 +87,7 @@ async function waitUntilLeft(
 }
 
 const FAILOVER_HINT =
-  'If the node is the master of an app, fail over with `covey deploy … --from-replica`, or remove the app with `covey destroy --lost`. ' +
+  'If the node is the master of an app, fail over with `covey move APP --to NODE --from-replica`, or remove the app with `covey destroy --lost`. ' +
   'If it is the slave of an app, run `covey deploy` with another slave or without one.';
 
 /**

@@ -48,7 +48,11 @@ const PLAN: Plan = {
     { id: 'fetch@node3', node: 'node3', title: 'fetch' },
     { id: 'build@node2', node: 'node2', title: 'build' },
   ],
-  summary: { sites: [{ url: 'https://shop.example.com', service: 'web', port: 80 }] },
+  summary: {
+    master: 'node2',
+    slave: 'node3',
+    sites: [{ url: 'https://shop.example.com', service: 'web', port: 80 }],
+  },
 };
 
 /** Runs a command against a peer with at most one app, and returns what the peer has received. */

@@ -20,6 +20,10 @@ function load(file: string | undefined, env: ConfigSources['env'] = {}) {
   return loadConfig({ env, readFile: () => file, hostname: 'node1', interfaces });
 }
 
+test('uses the defaults for a group without keys', () => {
+  expect(load('log:\n  # level: debug\n')).toEqual(load(''));
+});
+
 test('names the configuration file if it exists but cannot be read', () => {
   const sources = { env: { COVEY_CONFIG: '/proc/self' }, hostname: 'node1', interfaces };
   expect(() => loadConfig(sources)).toThrow('Cannot read the configuration file /proc/self: EISDIR');
