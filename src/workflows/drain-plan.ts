@@ -42,11 +42,12 @@ interface MultiNodeApp {
   name: string;
   balanced: readonly { node: string; members: readonly { service: string }[] }[];
 }
-type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters' | 'slaves'>;
+type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters' | 'slaves' | 'witness'>;
 
 /**
  * Plans the moves that drain a node. An app moves to its slave, which has its data. Apps without a
  * live slave move to the specified node, or else each to the node that has the fewest apps by then.
+ * Nothing moves to a witness, unless it is the specified node.
  * @throws CoveyError `not-found` for an unknown node, `refused` for one that is not alive,
  * `invalid`
  */
@@ -57,7 +58,8 @@ export function planDrain(
   const { node, to, replicas } = spec;
   assertDrainable(spec, nodes);
   assertQuorumSurvives(node, { apps, nodes });
-  const isAlive = (name: string) => nodes.some((each) => each.name === name && each.state === 'alive');
+  const canRunApps = (name: string) =>
+    nodes.some((each) => each.name === name && each.state === 'alive' && !each.witness);
   const loads = trackLoads(nodes, node);
   const sorted = apps.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const readable = sorted.filter(({ error }) => error === '');
@@ -67,7 +69,7 @@ export function planDrain(
   // Assign the apps with a fixed target first, so that the others are spread over the remaining
   // capacity.
   const masters = new Map<string, string>();
-  for (const { name, slave } of mastered) if (isAlive(slave)) masters.set(name, loads.assign(slave));
+  for (const { name, slave } of mastered) if (canRunApps(slave)) masters.set(name, loads.assign(slave));
   for (const { name } of mastered.filter((app) => !masters.has(app.name))) {
     const master = to === '' ? loads.idlest('masters') : to;
     if (master === undefined) throw noTargetError();
@@ -100,12 +102,13 @@ export function appsWithServicesOn(node: string, apps: readonly MultiNodeApp[]):
 }
 
 /**
- * Tracks the number of apps on the other nodes. A node whose peer is unreachable is never chosen
- * automatically.
+ * Tracks the number of apps on the other nodes. A witness, or a node whose peer is unreachable, is
+ * never chosen automatically.
  */
 function trackLoads(nodes: readonly NodeSummary[], drained: string) {
   const loads = nodes
     .filter(({ name, state, version }) => name !== drained && state === 'alive' && version !== '')
+    .filter(({ witness }) => !witness)
     .map(({ name, masters, slaves }) => ({ name, masters, slaves }));
   return {
     /** Counts one more app for the node, and returns the node. */
@@ -189,6 +192,6 @@ export function assertQuorumSurvives(
 
 function noTargetError(): CoveyError {
   return new CoveyError('refused', 'No other node is available to run the apps.', {
-    hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable.',
+    hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable. A witness is used only with `--to`.',
   });
 }

@@ -47,7 +47,7 @@ export function nodesFeature(
     rules: NODE_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Nodes: nodesHandler(cluster),
+        Nodes: nodesHandler({ memory, gossip }),
         Leave: leaveHandler({ ...cluster, membership }),
         RemoveNode: removeNodeHandler({ ...cluster, membership }),
       },

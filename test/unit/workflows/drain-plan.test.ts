@@ -20,6 +20,7 @@ const node = (name: string, masters = 0, slaves = 0, state = 'alive', version = 
   slaves,
   state,
   version,
+  witness: false,
 });
 const three = [node('n1', 5), node('n2', 2), node('n3', 1)];
 
@@ -197,4 +198,22 @@ it('for any cluster, no app stays on the node, no node has both roles, and no de
       },
     ),
   );
+});
+
+describe('a drain in a cluster with a witness', () => {
+  const witness = { ...node('n4'), witness: true };
+  const nodes = [...three, witness];
+
+  it.each<[string, AnApp, { to?: string; replicas?: boolean }, string]>([
+    ['moves no app to it', app('a', 'n1'), {}, 'a: n3/'],
+    ['moves no app to it that has its replica there', app('a', 'n1', 'n4'), {}, 'a: n3/n1'],
+    ['moves no replica to it', app('a', 'n2', 'n1'), { replicas: true }, 'a: n2/n3'],
+    ['uses it if it is specified', app('a', 'n1'), { to: 'n4' }, 'a: n4/'],
+  ])('%s', (_, given, options, placement) => {
+    expect(placements([given], nodes, options)).toEqual([placement]);
+  });
+
+  it('is refused if the witness is the only other node', () => {
+    expect(() => plan([app('a', 'n1')], [node('n1'), witness])).toThrow('No other node is available');
+  });
 });

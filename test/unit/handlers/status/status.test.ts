@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { NodeGossip } from '../../../../src/cluster/node-gossip.ts';
 import type { Quarantine } from '../../../../src/generated/covey/v1/Quarantine.ts';
 import { nodesHandler } from '../../../../src/handlers/nodes/list.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
@@ -147,7 +148,9 @@ it("the node list has each node's report, and includes nodes that have left", as
       }),
     },
   });
-  expect((await nodesHandler({ memory })({}, call)).nodes).toEqual([
+  const peer = { key: 'peer', value: JSON.stringify({ version: '1', address: '', witness: true }) };
+  const gossip = { states: () => new Map([['n2', { entries: [peer] }]]) } as unknown as NodeGossip;
+  expect((await nodesHandler({ memory, gossip })({}, call)).nodes).toEqual([
     {
       name: 'n1',
       address: '10.0.0.1',
@@ -159,6 +162,7 @@ it("the node list has each node's report, and includes nodes that have left", as
       servicesOf: 1,
       silent: false,
       load,
+      witness: false,
     },
     {
       name: 'n2',
@@ -171,6 +175,7 @@ it("the node list has each node's report, and includes nodes that have left", as
       servicesOf: 0,
       silent: true,
       load: null,
+      witness: true,
     },
   ]);
 });
