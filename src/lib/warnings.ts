@@ -27,6 +27,7 @@ export const WARNING_REASONS = {
     'secret-not-received',
     'secrets-unreadable',
     'variable-visible',
+    'variables-differ',
   ],
   volume: [
     'data-not-replicated',

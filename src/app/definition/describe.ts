@@ -24,6 +24,7 @@ import { parseCheckUrls } from './checks.ts';
 import { type ComposeConfig, composeSchema, containerName, serviceReplicas, volumeName } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
 import { parseCronJobs } from './cron.ts';
+import { changedCredentialWarnings } from './database-credentials.ts';
 import { parseFollowOptions } from './following.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
 import { collectFaults, readProxyRoutes } from './proxy-routes.ts';
@@ -141,6 +142,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
       files,
     }),
     ...swarmKeyWarnings(source.config),
+    ...(summary && !isOld ? changedCredentialWarnings(config, before) : []),
   ];
   if (problems.length > 0) return { problems, warnings };
   const balancing = parseBalanceSpec(config, { project, sites, ports, volumes });

@@ -62,7 +62,7 @@ async function* restoreFromBackup(
     yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
   }
   if (request.to === '' && backup.variables !== existing.record.settings?.variables?.version)
-    yield warningProgress(app, changedVariablesWarning(app));
+    yield warningProgress(app, changedVariablesWarning(existing));
   if (!planOnly)
     yield* streamMessages(async (emit) => {
       await download(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
@@ -73,12 +73,16 @@ async function* restoreFromBackup(
 }
 
 /** A database in the backup still has the password from the time of the backup. */
-const changedVariablesWarning = (app: string): Problem =>
-  createWarning('setting-unused', {
-    subject: 'variables',
+function changedVariablesWarning({ name: app, record }: ExistingRecord): Problem {
+  // A tenant's app cannot be restored once it is destroyed.
+  const completely = record.owner
+    ? ''
+    : ` To also restore the backup's code, settings and variables, run \`covey destroy ${app}\` first.`;
+  return createWarning('variables-differ', {
     message: `The variables of ${app} have changed since the backup. The restore replaces only the data, which may need the earlier passwords.`,
-    fix: `To also restore the backup's code, settings and variables, run \`covey destroy ${app}\` first.`,
+    fix: `Set the earlier passwords with \`covey env set\`.${completely}`,
   });
+}
 
 /** Adds the contents of a backup to what nodes report, so that a dry run can plan with them. */
 function withBackupContents(

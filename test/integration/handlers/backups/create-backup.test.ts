@@ -231,8 +231,10 @@ describe('a restore from a backup', () => {
     await useVersion('newer');
     for (const version of ['older', 'saved'])
       await vault.remove({ app: APP, name: `.variables-${version}` }, signal);
-    const warnings = (await restore({ planOnly: true })).flatMap(({ warning }) => warning ?? []);
+    const progress = await restore({ planOnly: true });
+    const warnings = progress.flatMap(({ warning }) => warning ?? []);
     expect(warnings).toContainEqual(expect.stringContaining('have changed since the backup'));
+    expect(progress.map(({ warningDetail }) => warningDetail?.reason)).toContain('variables-differ');
 
     const { id = '' } = (await deps.backups.list(APP, signal)).at(-1) ?? {};
     const request = { app: APP, id, volumes: [], whole: true };
