@@ -33,7 +33,7 @@ const SERVICE_STRUCTURE = [
   ...['image', 'pull_policy', 'platform', 'profiles', 'container_name', 'depends_on', 'links'],
   ...['external_links', 'network_mode', 'networks', 'ports', 'expose', 'volumes', 'volumes_from'],
   ...['secrets', 'configs', 'env_file', 'restart', 'stop_grace_period', 'cap_add', 'cap_drop'],
-  ...['security_opt', 'runtime', 'cpus', 'mem_limit', 'memswap_limit', 'mem_reservation'],
+  ...['security_opt', 'runtime', 'cpus', 'mem_limit', 'memswap_limit', 'mem_reservation', 'user'],
 ];
 const RESOURCE_STRUCTURE = ['name', 'driver', 'file', 'environment'];
 
