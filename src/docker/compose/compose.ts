@@ -130,6 +130,8 @@ export interface Compose {
    * not be pinned yet.
    */
   pin(dir: string, project: string, pinOptions: PinOptions, options?: ComposeOptions): Promise<void>;
+  /** Returns a function that removes the values of a release's variables from a text. */
+  redactor(dir: string, project: string, options?: DockerCallOptions): Promise<(text: string) => string>;
   /** Returns the version of the compose plugin, such as `2.26.1-4`. */
   version(options?: ComposeOptions): Promise<string>;
   /**
@@ -475,6 +477,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       }
       // If compose cannot load the pinned file, fail now, before the running release is stopped.
       await loadComposeModel(sourceOf(dir, project, signal, runnable));
+    },
+
+    async redactor(dir, project, options = {}) {
+      const release = await withSettings(dir, project, options);
+      return release ? release.redactor() : (text) => text;
     },
 
     async version({ signal } = {}) {

@@ -1,9 +1,12 @@
+import type { Compose } from '../../docker/compose/compose.ts';
 import type { ActionSchema, NodeStepKind } from './kind.ts';
 
 /** Step kinds, together with the dependencies that they run with on this node. */
 export interface BoundSteps {
   kinds: readonly object[];
   deps: unknown;
+  /** Set if the steps quote the output of a release. See `withRedactedOutput`. */
+  redactorOf?: Compose['redactor'];
 }
 
 type AnyNodeKind = { schema: ActionSchema; run: NodeStepKind<never, never>['run'] };

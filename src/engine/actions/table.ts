@@ -25,6 +25,7 @@ import { buildStep, pruneStep, retainStep } from './images.ts';
 import { importStep } from './import-volumes.ts';
 import { inspectStep } from './inspect.ts';
 import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
+import { withRedactedOutput } from './redacted-output.ts';
 import { adoptStep, cloneStep, restoreStep } from './restore.ts';
 import { certificatesStep, checkStep, registerStep } from './routes.ts';
 import { seedStep } from './seed.ts';
@@ -112,8 +113,8 @@ export interface NodeActions {
 
 /** @throws CoveyError `internal` if a step kind that runs on nodes is missing from `groups` */
 export function createActions(groups: readonly BoundSteps[]): NodeActions {
-  const depsOf = new Map(groups.flatMap(({ kinds, deps }) => kinds.map((kind) => [kind, deps] as const)));
-  const unbound = stepKinds.find((kind) => kind.by === 'node' && !depsOf.has(kind));
+  const groupOf = new Map(groups.flatMap((group) => group.kinds.map((kind) => [kind, group] as const)));
+  const unbound = stepKinds.find((kind) => kind.by === 'node' && !groupOf.has(kind));
   if (unbound)
     throw new CoveyError('internal', `The ${unbound.schema.shape.kind.value} step has no dependencies.`);
   const find = (action: Action): NodeStepKind<Action> => {
@@ -122,8 +123,17 @@ export function createActions(groups: readonly BoundSteps[]): NodeActions {
     throw new CoveyError('internal', `The ${action.kind} step must run on the coordinator, not on a node.`);
   };
   return {
-    run: async (action, options) => find(action).run(depsOf.get(stepKindOf(action)), action, options),
-    undo: async (action, result, options) =>
-      find(action).undo?.(depsOf.get(stepKindOf(action)), action, result, options),
+    run: async (action, options) => {
+      const kind = find(action);
+      const { deps, redactorOf } = groupOf.get(kind) ?? {};
+      return withRedactedOutput(redactorOf, action, options, async (each) => kind.run(deps, action, each));
+    },
+    undo: async (action, result, options) => {
+      const kind = find(action);
+      const { deps, redactorOf } = groupOf.get(kind) ?? {};
+      return withRedactedOutput(redactorOf, action, options, async (each) =>
+        kind.undo?.(deps, action, result, each),
+      );
+    },
   };
 }

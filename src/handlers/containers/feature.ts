@@ -15,6 +15,16 @@ export function containersFeature(
   { regainImage }: ImagesFeature,
 ): Feature {
   const { health, cutover } = config;
+  const steps = containerSteps.bind({
+    compose,
+    engine: docker,
+    store,
+    mounts,
+    regainImage,
+    dockerConfig: config.docker.config,
+    health,
+    cutover,
+  });
   return {
     rules: CONTAINER_ACCESS_RULES,
     handlers: {
@@ -24,17 +34,6 @@ export function containersFeature(
         ContainerExec: containerExecHandler({ ...cluster, engine: docker }),
       },
     },
-    steps: [
-      containerSteps.bind({
-        compose,
-        engine: docker,
-        store,
-        mounts,
-        regainImage,
-        dockerConfig: config.docker.config,
-        health,
-        cutover,
-      }),
-    ],
+    steps: [{ ...steps, redactorOf: compose.redactor }],
   };
 }

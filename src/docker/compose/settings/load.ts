@@ -141,7 +141,7 @@ async function loadThroughView(
       ...scan.composeFiles.map((file) => `--file=${posix.join(view.root, file)}`),
       ...profiles.map((name) => `--profile=${name}`),
     ];
-    const redactValues = createValueRedactor(variables);
+    const redactValues = createValueRedactor(variables, [project]);
     const redact = (text: string) => redactValues(view.toSource(text.replaceAll(`${view.root}/`, '')));
     const pwd = posix.resolve(view.root, release.settings.path);
     const config = () => runComposeConfig(call, { flags, home: view.home, pwd }, { redact });

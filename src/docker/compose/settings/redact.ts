@@ -4,13 +4,20 @@ import { CoveyError } from '../../../lib/errors.ts';
 /** Shorter values, such as `true` or `8080`, occur in any output by chance. */
 const MIN_REDACTED_LENGTH = 6;
 
-/** Returns a function that replaces each value in a program's output with `${NAME}`. */
-export function createValueRedactor(variables: readonly AppVariable[]): (text: string) => string {
+/**
+ * Returns a function that replaces each value in a program's output with `${NAME}`.
+ * @param publicNames names that users see anyway. A value such as `postgres` must not garble them.
+ */
+export function createValueRedactor(
+  variables: readonly AppVariable[],
+  publicNames: readonly string[],
+): (text: string) => string {
   // Output is processed line by line, and compose quotes a value in its errors.
   const names = new Map(
     variables.flatMap(({ name, value }) =>
       [...value.split(/[\r\n]+/), JSON.stringify(value).slice(1, -1)]
         .filter((part) => part.trim().length >= MIN_REDACTED_LENGTH)
+        .filter((part) => !publicNames.some((publicName) => publicName.includes(part)))
         .map((part) => [part, name] as const),
     ),
   );
@@ -27,6 +34,6 @@ export function createValueRedactor(variables: readonly AppVariable[]): (text: s
 /** Returns the error with a redacted message. It has no cause, which would contain the original. */
 export function withRedactedMessage(thrown: unknown, redact: (text: string) => string): unknown {
   if (!(thrown instanceof CoveyError) || redact(thrown.message) === thrown.message) return thrown;
-  const { code, message, hint } = thrown;
-  return new CoveyError(code, redact(message), { ...(hint && { hint }) });
+  const { code, message, hint, reason } = thrown;
+  return new CoveyError(code, redact(message), { reason, ...(hint && { hint }) });
 }

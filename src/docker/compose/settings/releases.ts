@@ -9,6 +9,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { serializeModel } from '../model.ts';
+import { declaredImagesOf } from '../pinned.ts';
 import { readPreviewHosts, toPreviewModel } from '../preview.ts';
 import {
   ENV_FILE,
@@ -71,6 +72,8 @@ export interface ReleaseWithSettings {
    * @returns the model that a start will use
    */
   pin(pinModel: (model: unknown) => Promise<unknown>): Promise<RunnableModel>;
+  /** Returns the filter for the output of the release's containers and scripts. */
+  redactor(): Promise<RunnableModel['redact']>;
   /** Runs `work` with the model for builds, whose secrets are files in memory. */
   whileBuilding<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
   /** Runs `work` with the model that starts the containers, after writing its files to memory. */
@@ -102,7 +105,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
 
   const runnable = (model: unknown, set: VariableSet | undefined): RunnableModel => ({
     model,
-    redact: createValueRedactor(set?.variables ?? []),
+    redact: createValueRedactor(set?.variables ?? [], [release.app, project, ...serviceAndImageNames(model)]),
   });
 
   async function loadSource(set: VariableSet | undefined) {
@@ -188,6 +191,10 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
       return runnable(model, set);
     },
 
+    async redactor() {
+      return runnable(await readPinnedModel(dir), await readVariables()).redact;
+    },
+
     async whileBuilding(work) {
       const { model, redact } = await declared();
       const readSecret = (name: string) => requireStore().readSecret(holder, name, call.signal);
@@ -216,6 +223,10 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     },
   };
 }
+
+/** Returns the names of a model's services and images. The model may be pinned or missing. */
+const serviceAndImageNames = (model: unknown): string[] =>
+  Object.entries(declaredImagesOf(model ?? {}, '')).flatMap(([service, { name }]) => [service, name]);
 
 /** The summary is not compose's business, and its sentences may contain `$`. */
 export function withoutSummary(model: unknown): unknown {
