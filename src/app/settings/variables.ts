@@ -75,6 +75,27 @@ export function changeVariables(
   return changed;
 }
 
+/** A new preview gets the value of its original's `COVEY_PREVIEW_NAME` as `NAME`. */
+export const PREVIEW_VARIABLE_PREFIX = 'COVEY_PREVIEW_';
+
+/** Returns the changes that give a new preview the values that its original has for previews. */
+export function previewVariableChanges(original: readonly AppVariable[]): RequestedVariableChanges {
+  // A variable that is set by name comes last, and so replaces one from a file.
+  const values = new Map(
+    original
+      .filter(({ name }) => name.startsWith(PREVIEW_VARIABLE_PREFIX))
+      .toSorted((one, other) => Number(one.file === '') - Number(other.file === ''))
+      .map(({ name, value }) => [name.slice(PREVIEW_VARIABLE_PREFIX.length), value]),
+  );
+  const set = [...values].map(([name, value]) => ({ name, value }));
+  // A service receives a variable of its `env_file` only if that file has the name.
+  const files = [...new Set(original.flatMap(({ file }) => file || []))].map((path) => ({
+    path,
+    variables: set.filter(({ name }) => variablesOfFile(original, path).has(name)),
+  }));
+  return { files, unset: [], set, generate: [] };
+}
+
 /** Returns the variables of one env file by name. An empty `file` selects those set by name. */
 export const variablesOfFile = (variables: readonly AppVariable[], file: string): Map<string, string> =>
   new Map(variables.flatMap((each) => (each.file === file ? [[each.name, each.value] as const] : [])));

@@ -5,6 +5,8 @@ import { APP_PREFIX, JOURNAL_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '
 import type { VariablesReference } from '../../app/settings/settings.ts';
 import {
   changeVariables,
+  PREVIEW_VARIABLE_PREFIX,
+  previewVariableChanges,
   type RequestedVariableChanges,
   type VariableSet,
 } from '../../app/settings/variables.ts';
@@ -58,6 +60,17 @@ export interface AppVariables {
     by: string,
     signal: AbortSignal,
   ): Promise<VariablesReference | undefined>;
+  /**
+   * Stores the first variables of a preview: the values that its original has for previews. Returns
+   * undefined if it has none. Errors: as `change`.
+   */
+  copyForPreview(
+    original: SecretHolder,
+    current: VariablesReference | undefined,
+    preview: SecretHolder,
+    by: string,
+    signal: AbortSignal,
+  ): Promise<VariablesReference | undefined>;
 }
 
 /**
@@ -105,19 +118,26 @@ export function createAppVariables(deps: {
         await vault.remove({ ...holder, name }, signal);
   }
 
+  const change: AppVariables['change'] = async (holder, current, changes, by, signal) => {
+    const before = current && changes ? await read(holder, current.version, signal) : undefined;
+    const variables = changes && changeVariables(before?.variables ?? [], changes, randomValue);
+    await removeUnreferenced(holder, current?.version, signal);
+    if (!variables || isDeepStrictEqual(variables, before?.variables)) return current;
+    if (variables.length === 0) return undefined;
+    const version = randomBytes(12).toString('hex');
+    // With the same key, an unchanged file keeps its name, and its container keeps running.
+    const key = before?.key ?? randomBytes(32).toString('base64');
+    const value = Buffer.from(JSON.stringify({ format: 1, key, variables }));
+    await vault.set({ ...holder, name: secretNameOfVersion(version) }, value, by, signal);
+    return { version, names: variables.map(({ name, file }) => ({ name, file })) };
+  };
+
   return {
-    async change(holder, current, changes, by, signal) {
-      const before = current && changes ? await read(holder, current.version, signal) : undefined;
-      const variables = changes && changeVariables(before?.variables ?? [], changes, randomValue);
-      await removeUnreferenced(holder, current?.version, signal);
-      if (!variables || isDeepStrictEqual(variables, before?.variables)) return current;
-      if (variables.length === 0) return undefined;
-      const version = randomBytes(12).toString('hex');
-      // With the same key, an unchanged file keeps its name, and its container keeps running.
-      const key = before?.key ?? randomBytes(32).toString('base64');
-      const value = Buffer.from(JSON.stringify({ format: 1, key, variables }));
-      await vault.set({ ...holder, name: secretNameOfVersion(version) }, value, by, signal);
-      return { version, names: variables.map(({ name, file }) => ({ name, file })) };
+    change,
+    async copyForPreview(original, current, preview, by, signal) {
+      if (!current?.names.some(({ name }) => name.startsWith(PREVIEW_VARIABLE_PREFIX))) return undefined;
+      const { variables } = await read(original, current.version, signal);
+      return change(preview, undefined, previewVariableChanges(variables), by, signal);
     },
   };
 }

@@ -1,4 +1,3 @@
-import type { Tenant } from '../../../access/people.ts';
 import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity, nameInAddress } from '../../../app/identity.ts';
 import { describePreview } from '../../../app/preview.ts';
@@ -14,15 +13,14 @@ import {
 } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { FenceAction } from '../../../engine/actions/coordinator.ts';
-import { runOperation } from '../../../engine/operations/operation.ts';
-import { type EmitProgress, streamMessages } from '../../../engine/operations/progress.ts';
+import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
+import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { warningProgress } from '../../../lib/warnings.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
 import { resolveAppIdentity } from '../../tenants/ownership.ts';
@@ -81,13 +79,13 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
           newest,
           ...(await resolveTarget(existing, alive)),
           ...(request.trial &&
-            resolvePreview(request.trial, {
+            (await resolvePreview(deps, request.trial, {
               records: lockedRecords,
               identity,
               existing,
-              tenant: call.caller.tenant,
-              emit,
-            })),
+              operation,
+              by: baseRequest.by,
+            }))),
           data: { from: fromReplica ? 'replicas' : 'volumes' },
         }));
       });
@@ -106,17 +104,19 @@ function assertCreatable({ name, repoUrl }: Identity): void {
  * Describes a preview, and gives a new one the settings of its original. A tenant may only preview
  * their own apps. Errors: `not-found`, and those of `describePreview`.
  */
-function resolvePreview(
+async function resolvePreview(
+  deps: DeployDeps,
   requested: TrialRequest,
   options: {
     records: AppRecords;
     identity: Identity;
     existing: ExistingRecord | undefined;
-    tenant: Tenant | undefined;
-    emit: EmitProgress;
+    operation: AppOperation;
+    by: string;
   },
-): Pick<ReleaseSpec, 'trial' | 'settings'> {
-  const { records, identity, existing, tenant, emit } = options;
+): Promise<Pick<ReleaseSpec, 'trial' | 'settings'>> {
+  const { records, identity, existing, operation, by } = options;
+  const { tenant } = operation;
   const source = findApp(records, requested.of);
   if (tenant && source.record.owner !== tenant.name) throw appNotFoundError(requested.of);
   const labels = records.readable.flatMap(({ record: { trial } }) =>
@@ -129,9 +129,9 @@ function resolvePreview(
     Date.now(),
   );
   // An existing preview keeps its settings, because they name its own variables and data paths.
-  const inherited = existing ? undefined : inheritedSettings(source, identity.branch);
-  for (const warning of inherited?.warnings ?? []) emit(warningProgress(identity.name, warning));
-  return { trial, settings: inherited?.settings };
+  if (existing) return { trial };
+  const { branch } = identity;
+  return { trial, settings: await inheritedSettings(deps, operation, { original: source, branch, by }) };
 }
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */

@@ -30,13 +30,13 @@ function cluster() {
       'alice',
       signal,
     );
-  const read = async (reference: VariablesReference | undefined) => {
-    const id = { ...holder, name: secretNameOfVersion(reference?.version ?? '') };
+  const read = async (reference: VariablesReference | undefined, app = holder.app) => {
+    const id = { app, name: secretNameOfVersion(reference?.version ?? '') };
     const stored = await vault.find(id, signal);
     const set = stored && parseVariableSet(holder.app, await vault.open(id, stored, signal));
     return set?.variables.map(({ file, name, value }) => `${file}:${name}=${value}`);
   };
-  return { kv, vault, change, read };
+  return { kv, vault, variables, change, read };
 }
 
 it('a change creates a new version, and leaves the previous one as it was', async () => {
@@ -105,4 +105,17 @@ it('repeated plans leave at most nine versions', async () => {
   const { vault, change } = cluster();
   for (let count = 0; count < 20; count += 1) await change(undefined, { generate: ['A'] });
   expect((await vault.list(holder, signal)).size).toBe(9);
+});
+
+it('gives a preview only the values that are meant for previews, in the files of the originals', async () => {
+  const { variables, change, read } = cluster();
+  const original = await change(undefined, {
+    files: [{ path: 'db.env', variables: pairs({ PASSWORD: 'live', TOKEN: 'live' }) }],
+    set: pairs({ COVEY_PREVIEW_PASSWORD: 'test', COVEY_PREVIEW_BANNER: 'on' }),
+  });
+  const preview = { app: 'shop_cart.12345' };
+  const copy = await variables.copyForPreview(holder, original, preview, 'alice', signal);
+  expect(await read(copy, preview.app)).toEqual([':BANNER=on', ':PASSWORD=test', 'db.env:PASSWORD=test']);
+  const plain = await change(undefined, dotEnv({ PASSWORD: 'live' }));
+  expect(await variables.copyForPreview(holder, plain, preview, 'alice', signal)).toBeUndefined();
 });
