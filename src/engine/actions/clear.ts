@@ -14,8 +14,9 @@ import {
   isVolumeUnchangedSince,
   removeSavedVolume,
 } from '../../volumes/unchanged.ts';
-import { removeContainers } from './containers.ts';
+import { stopInDependencyOrder } from './containers.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { findUnmanagedVolumes, isManagedContainer } from './unmanaged.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
 interface ClearDeps extends VolumeDeps {
@@ -63,19 +64,23 @@ export const clearStep = defineNodeStep({
     unnamed: z.boolean().optional(),
     /** The user did not ask to delete the data, so save `local` volumes as snapshots first. */
     copies: z.boolean().optional(),
+    /** A project that covey has not started may have the same name. Nothing of it is removed. */
+    onlyManaged: z.boolean().optional(),
   }),
   app: 'leaves',
-  run: async (
-    deps: ClearDeps,
-    { name, project, folder, everything, volumes, leftTo, past = [], spared = [], unnamed = false, copies },
-    { signal, report },
-  ) => {
+  run: async (deps: ClearDeps, action, { signal, report }) => {
+    const { name, project, folder, everything, volumes, leftTo } = action;
+    const { past = [], spared = [], unnamed = false, copies, onlyManaged } = action;
     const { engine, store, registration, deployRoot } = deps;
     const anonymous = unnamed ? exclusiveAnonymousVolumes(await engine.containers({ signal }), project) : [];
+    const containers = everything || onlyManaged ? await engine.containers({ project, signal }) : [];
+    const managed = containers.filter((each) => !onlyManaged || isManagedContainer(each, deployRoot));
+    const unmanaged = containers.filter((each) => !managed.includes(each));
     if (everything) {
       report(-1, 'removing the containers');
-      await removeContainers(engine, project, signal);
-      await engine.removeNetworks(project, { signal });
+      await stopInDependencyOrder(engine, managed, { signal });
+      for (const { id } of managed) await engine.removeContainer(id, { signal });
+      if (unmanaged.length === 0) await engine.removeNetworks(project, { signal });
       for (const service of await registration.registered(signal)) {
         if (service.app === name) await registration.deregister(service.id, signal);
       }
@@ -85,15 +90,21 @@ export const clearStep = defineNodeStep({
     const ownProvisional = provisional.filter((volume) => volume.startsWith(`${project}_`));
     const others = everything ? [...(await engine.volumes({ project, signal })), ...ownProvisional] : [];
     const local: Problem[] = [];
-    for (const volume of new Set([...volumes, ...others, ...anonymous])) {
-      if (spared.includes(volume)) continue;
+    const unneeded = [...new Set([...volumes, ...others, ...anonymous])];
+    const doubtful = onlyManaged ? unneeded.filter((volume) => present.has(volume)) : [];
+    const foreign = await findUnmanagedVolumes(deps, doubtful, { managed, unmanaged }, signal);
+    // A foreign volume stays in Docker, but the store may have the app's volume of the same name.
+    for (const volume of foreign) present.delete(volume);
+    for (const volume of unneeded) {
+      if (spared.includes(volume) || (foreign.includes(volume) && !(await store.exists(volume)))) continue;
       report(-1, `removing volume ${volume}`);
       const isData = (await store.exists(volume)) && !provisional.includes(volume);
       // Docker cannot remove a volume that a container references, even a stopped one.
       const users = present.has(volume) ? await engine.containers({ volume, signal }) : [];
       if (isData) await saveVolumeState(deps, volume, { leftTo, isHeld: users.length > 0, signal });
       if (users.length > 0) throw volumeInUseError(volume, users);
-      const copied = copies && !isData ? await saveLocalVolume(deps, volume, signal) : undefined;
+      const isCopied = copies && !isData && !foreign.includes(volume);
+      const copied = isCopied ? await saveLocalVolume(deps, volume, signal) : undefined;
       if (copied) local.push(copied.warning);
       if (copied?.stays) continue;
       if (present.has(volume)) await removeSavedVolume(volume, () => engine.removeVolume(volume, { signal }));

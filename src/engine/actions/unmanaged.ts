@@ -1,5 +1,47 @@
+import { isCacheVolume } from '../../app/definition/compose.ts';
+import { nameInAddress } from '../../app/identity.ts';
+import type { AppRecord } from '../../app/record.ts';
+import type { Container } from '../../docker/containers.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { VolumeDeps } from './volume-undo.ts';
+
+/**
+ * Whether the app's compose project is only its name, without a hash. Any node may then have a project
+ * of that name that someone has started by hand.
+ */
+export const hasPlainProject = ({ repo_url: repo, trial }: Pick<AppRecord, 'repo_url' | 'trial'>): boolean =>
+  nameInAddress(repo) !== undefined && !trial;
+
+/** Returns the field that makes a `clear` step spare such a project. */
+export const clearScopeOf = (record: AppRecord): { onlyManaged?: true } =>
+  hasPlainProject(record) ? { onlyManaged: true } : {};
+
+export const isManagedContainer = (
+  { workingDir }: Pick<Container, 'workingDir'>,
+  deployRoot: string,
+): boolean => workingDir.startsWith(`${deployRoot}/`);
+
+/**
+ * Returns those of the Docker volumes that may belong to a project that covey has not started. A local
+ * volume is the app's only if it is a cache or one of the app's containers mounts it.
+ */
+export async function findUnmanagedVolumes(
+  { engine, store }: VolumeDeps,
+  volumes: readonly string[],
+  { managed, unmanaged }: Record<'managed' | 'unmanaged', readonly Container[]>,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const volume of volumes) {
+    const mountsIt = ({ mounts }: Container) => mounts.some(({ name }) => name === volume);
+    if (managed.some(mountsIt)) continue;
+    const local = await engine.localVolume(volume, { signal });
+    // The store's volumes are always covey's, unless a local volume of the same name hides them.
+    if (local === undefined && (await store.exists(volume))) continue;
+    if (unmanaged.some(mountsIt) || (local && !isCacheVolume(local.labels))) found.push(volume);
+  }
+  return found;
+}
 
 /**
  * Checks that a node has nothing of a compose project with the app's name that someone has started by
@@ -14,7 +56,7 @@ export async function assertProjectUnused(
 ): Promise<void> {
   const containers = (await engine.containers({ project, signal }))
     // A container that is started by hand from a built image inherits the project's label.
-    .filter(({ workingDir }) => workingDir !== '' && !workingDir.startsWith(`${deployRoot}/`))
+    .filter((container) => container.workingDir !== '' && !isManagedContainer(container, deployRoot))
     .map((container) => `container ${container.name}`);
   const existing = volumes ? [...(await engine.volumes({ signal })), ...(await store.list())] : [];
   const taken = new Set([

@@ -4,6 +4,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
+import { clearScopeOf } from '../actions/unmanaged.ts';
 import { createPlanBuilder, type Plan, registerAction } from '../plan.ts';
 import { notCleanedWarning } from './warnings.ts';
 
@@ -49,6 +50,7 @@ export function planDestroy(input: DestroyInput): Plan {
       // ones.
       ...(record.outside && { unnamed: true }),
       ...(retained.length > 0 && { spared: retained }),
+      ...clearScopeOf(record),
     });
   // Any node may have images, since a node that was down when its role ended has not removed them.
   for (const node of [...input.live].sort())

@@ -6,6 +6,7 @@ import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../..
 import { isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
+import { clearScopeOf } from '../actions/unmanaged.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
@@ -164,6 +165,7 @@ export function addCleanupOn(
     past: stays && existing ? pastDirectoriesAfter(input, existing.record) : [],
     ...(spared.length > 0 && { spared }),
     ...(everything && { copies: true }),
+    ...clearScopeOf(record),
   });
 }
 

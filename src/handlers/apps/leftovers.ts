@@ -5,6 +5,7 @@ import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
 import { type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
+import { clearScopeOf } from '../../engine/actions/unmanaged.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { isFromOlderBackup, loadLastKnown } from '../../engine/operations/known-record.ts';
 import { type AppOperation, runAutomaticOperation } from '../../engine/operations/operation.ts';
@@ -59,6 +60,7 @@ export async function removeLeftovers(deps: EngineContext, app: string, signal: 
       copies: true,
       past: isSlave ? rollbackDirectoriesOf(app, record, releases) : [],
       ...(spared.length > 0 && { spared }),
+      ...clearScopeOf(record),
     });
     const hasNoRole = !isSlave && !additionalNodes(record).includes(node);
     // Without a stored release, the needed images are unknown.

@@ -2,6 +2,7 @@ import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balance
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import type { RecordedApp, ViewedApp } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
+import { hasPlainProject, isManagedContainer } from '../../engine/actions/unmanaged.ts';
 
 export interface ReconcileSituation {
   node: string;
@@ -117,7 +118,17 @@ export function decideReconciliation(
     return situation.isDue && !isUp(situation)
       ? { verdict: 'wait', soon: false, why: "the app's record cannot be read" }
       : { verdict: 'settled' };
-  return app.record.master === node ? decideAsMaster(situation, app) : decideForOtherMaster(situation, app);
+  if (app.record.master === node) return decideAsMaster(situation, app);
+  return decideForOtherMaster({ ...situation, containers: containersOfApp(situation, app) }, app);
+}
+
+/** Omits the containers of a compose project that only has the same name as the app. */
+function containersOfApp(
+  { containers, deployRoot }: ReconcileSituation,
+  { record }: RecordedApp,
+): readonly Container[] {
+  if (!hasPlainProject(record)) return containers;
+  return containers.filter((container) => isManagedContainer(container, deployRoot));
 }
 
 /**
@@ -253,8 +264,8 @@ export const masterOfViewedApp = (app: ViewedApp | undefined): string | undefine
  */
 const isActiveIn =
   ({ deployRoot }: ReconcileSituation) =>
-  ({ workingDir, state }: Container): boolean =>
-    workingDir.startsWith(`${deployRoot}/`) && state !== 'exited' && state !== 'created';
+  (container: Container): boolean =>
+    isManagedContainer(container, deployRoot) && !['exited', 'created'].includes(container.state);
 
 /** Returns true if some container runs, and all others are tasks that have succeeded since boot. */
 function isUp({ containers, bootedAt }: ReconcileSituation): boolean {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { namedAppSource } from '../../../../src/app/identity.ts';
 import {
   decideReconciliation,
   type ReconcilePreconditions,
@@ -264,4 +265,17 @@ describe('an app that an uncommitted operation has started on a partitioned node
   ])('%s', (_what, overrides, verdict) => {
     expect(decideReconciliation({ ...partitioned, ...overrides })).toMatchObject({ verdict });
   });
+});
+
+describe('an app of another master that is identified by its name', () => {
+  const { repo, branch } = namedAppSource('shop');
+  const named = { app: app('shop', 'n2', { commit: 'c', repo_url: repo, branch }) };
+  testVerdicts([
+    [
+      'leaves a compose project of that name alone that covey has not started',
+      { ...named, containers: [web({ workingDir: '/home/ann/shop' }), web({ workingDir: '' })] },
+      'settled',
+    ],
+    ['removes the containers of its own earlier release', { ...named, containers: [web(old)] }, 'clear'],
+  ]);
 });
