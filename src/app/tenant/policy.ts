@@ -1,6 +1,5 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { type ComposeService, serviceReplicas } from '../definition/compose.ts';
-import { maxRetainedSnapshots } from '../definition/schedules.ts';
 import { APPLIED_SETTINGS_KEYS } from '../settings/apply.ts';
 import { buildRule, filesOfBuild, inRepositoryRule } from './build-rules.ts';
 import type { ComposeSourceFile } from './compose-files.ts';
@@ -12,7 +11,6 @@ import {
   eachItemRule,
   forbid,
   formatSettingValue,
-  ignoreInvalid,
   isUnsetValue,
   mappingRule,
   type PolicyFault,
@@ -21,6 +19,7 @@ import {
   type PolicyScope,
   ruleForKeys,
 } from './rule.ts';
+import { scheduleRule } from './schedule-rule.ts';
 import { labelsRule, tenantServiceRules } from './service-rules.ts';
 import { routeFaults } from './sites.ts';
 import type { PolicyViolation } from './violation.ts';
@@ -69,22 +68,10 @@ const network: PolicyRule = (value, path, scope) => {
   })(value, path, scope);
 };
 
-/** More snapshots slow down every write to the volume store, for all apps. */
-const MAX_SNAPSHOTS = 500;
-
-const schedule: PolicyRule = (value, path) => {
-  const count = ignoreInvalid(() => [maxRetainedSnapshots((value ?? {}) as Record<string, string>)])[0] ?? 0;
-  if (count <= MAX_SNAPSHOTS) return [];
-  const what = `the schedule would retain more than ${MAX_SNAPSHOTS} snapshots`;
-  const instead =
-    'Use fewer or shorter ages in `covey.retention`, such as "1h:1d:1w", or longer intervals in `covey.replicate` and `covey.snapshot`.';
-  return [{ path, what, instead }];
-};
-
 const volume: PolicyRule = (value, path, scope) => {
   const { driver = 'local', external } = (value ?? {}) as Record<string, unknown>;
   return mappingRule({
-    labels: allRules(labelsRule, schedule),
+    labels: allRules(labelsRule, scheduleRule),
     name: external ? allowAny : projectNameRule(NAME_HINT),
     external: forbid('Remove it. An app can use only its own volumes.'),
     driver: allowOneOf(['local', scope.driver]),
@@ -97,12 +84,20 @@ const volume: PolicyRule = (value, path, scope) => {
 
 const IN_REPOSITORY = forbid('Use `file` with a file in the repository.');
 
+/**
+ * Compose would read the variable from its own environment on the node. With settings, covey fills
+ * in the app's variable instead, and a missing one stops the deploy.
+ */
+const fromVariable: PolicyRule = (value, path, scope) =>
+  scope.hasSettings ? [] : IN_REPOSITORY(value, path, scope);
+
 const file = {
   name: allowAny,
   content: allowAny,
   labels: labelsRule,
   file: inRepositoryRule,
-  ...ruleForKeys('driver driver_opts environment external template_driver', IN_REPOSITORY),
+  environment: fromVariable,
+  ...ruleForKeys('driver driver_opts external template_driver', IN_REPOSITORY),
 };
 
 const topRules: PolicyRules = {
@@ -144,7 +139,7 @@ export function checkTenantPolicy(
   } = (config ?? {}) as {
     services?: Record<string, ComposeService & { networks?: object; profiles?: readonly string[] }>;
     networks?: Record<string, { name?: string }>;
-    secrets?: Record<string, { file?: string } | null>;
+    secrets?: Record<string, { file?: string; environment?: string; external?: boolean } | null>;
   };
   const isClusterNetwork = (network: string) => (networks?.[network]?.name ?? network) === CLUSTER_NETWORK;
   const proxied = Object.entries(declared).filter(([, each]) =>
@@ -153,7 +148,9 @@ export function checkTenantPolicy(
   const fullScope: PolicyScope = {
     ...scope,
     services: Object.keys(declared),
-    fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) => (each?.file ? [name] : [])),
+    fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) =>
+      each?.file || (scope.hasSettings && (each?.environment || each?.external)) ? [name] : [],
+    ),
     proxiedServices: proxied.map(([name]) => name.toLowerCase()),
     proxiedNetworks: [CLUSTER_NETWORK, ...Object.keys(networks ?? {})].filter(isClusterNetwork),
     upstreamServices: proxied.flatMap(([name, each]) =>

@@ -16,7 +16,7 @@ export interface PolicyScope {
   readonly proxiedServices: readonly string[];
   /** The services on that network that start by default, with their names as written. */
   readonly upstreamServices: readonly string[];
-  /** The secrets that are files in the repository. */
+  /** The secrets that a build gets as files: from the repository, or written by covey. */
   readonly fileSecrets: readonly string[];
   /** The container names of apps that do not belong to the tenant. */
   readonly taken: readonly string[];

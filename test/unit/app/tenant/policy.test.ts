@@ -118,3 +118,40 @@ it('checks very long strings without excessive regex backtracking', () => {
   expect(dockerfileFault('\n'.repeat(250_000))).toBeUndefined();
   expect(performance.now() - startedAt).toBeLessThan(2_000);
 });
+
+const checkWithSettings = (config: object) => checkTenantPolicy(config, { ...scope, hasSettings: true }, []);
+
+it.each([{ environment: 'TOKEN' }, { external: true }])(
+  'allows the build secret %j only in an app with settings',
+  (token) => {
+    const build = { context: '/deploy/own', secrets: [{ source: 'token' }] };
+    const config = { services: { web: { build } }, secrets: { token } };
+    expect(checkWithSettings(config)).toEqual([]);
+    expect(check(config).map(({ what }) => what)).toContainEqual(expect.stringContaining('is not a file'));
+  },
+);
+
+it('rejects a build secret without a source, also in an app with settings', () => {
+  const build = { context: '/deploy/own', secrets: [{ source: 'token' }] };
+  expect(checkWithSettings({ services: { web: { build } }, secrets: { token: {} } })).toHaveLength(1);
+});
+
+it('allows `environment` on a config only in an app with settings', () => {
+  const config = { configs: { motd: { environment: 'MOTD' } } };
+  expect(checkWithSettings(config)).toEqual([]);
+  expect(check(config)).toHaveLength(1);
+});
+
+it.each<[Record<string, string>, string | undefined]>([
+  [{ 'covey.replicate': '30s', 'covey.retention': '1d:1w:4w' }, undefined],
+  [{ 'covey.replicate': '10s' }, undefined],
+  [{ 'covey.replicate': 'off' }, undefined],
+  [{ 'covey.replicate': '9s' }, 'shorter than 10s'],
+  [{ 'covey.replicate': '30s', 'covey.snapshot': 'off', 'covey.retention': 'off' }, 'more than 500'],
+  [{ 'covey.replicate': '30s', 'covey.snapshot': 'off', 'covey.retention': '1y:2y' }, 'more than 500'],
+  [{ 'covey.replicate': '30s', 'covey.snapshot': '30s', 'covey.retention': '1d:1w' }, 'more than 500'],
+])('counts the thinned replication snapshots of an app with settings: %j', (labels, fault) => {
+  expect(checkWithSettings({ volumes: { data: { name: 'own_data', labels } } })).toMatchObject(
+    fault === undefined ? [] : [{ what: expect.stringContaining(fault) }],
+  );
+});
