@@ -67,8 +67,12 @@ export function parseYamlNodes(source: string): YamlNode[] {
         `the tag ${tag} is not allowed for tenants`,
         'Write the value without the tag.',
       );
+    const anchor = event.anchorStart < 0 ? undefined : source.slice(event.anchorStart, event.anchorEnd);
+    // The loader renames variables in the text, which could give two anchors the same name.
+    if (anchor?.includes('$'))
+      throw fail(event.anchorStart, `the anchor &${anchor} contains "$"`, 'Rename the anchor.');
     // An anchor is registered only once its node is complete, so no node can contain itself.
-    if (event.anchorStart >= 0) anchors.set(source.slice(event.anchorStart, event.anchorEnd), node);
+    if (anchor !== undefined) anchors.set(anchor, node);
     open.at(-1)?.items.push(node);
   };
   for (const [index, event] of events.entries()) {

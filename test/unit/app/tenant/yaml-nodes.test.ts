@@ -22,6 +22,7 @@ it.each([
   ['a: 1\n%TAG ! tag:x,2000:\n---\nb: 1', /^\d: /],
   ['%TAG ! tag:x,2000:\n---\nb: 1', /^1: %TAG is not allowed for tenants$/],
   ['a: 1\nb: *all', /^2: the alias \*all has no preceding anchor$/],
+  ['a: 1\nb: &x$HOME c', /^2: the anchor &x\$HOME contains "\$"$/],
   ['a: &all [*all]', /^1: the alias \*all has no preceding anchor$/],
   ['a: 1\n!!binary YQ==: 1', /^2: the tag !!binary is not allowed for tenants$/],
   ['a: 1 # \u0085b: 2', /^1: the line contains an unsupported line break or byte order mark$/],
