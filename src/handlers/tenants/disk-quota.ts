@@ -58,9 +58,7 @@ export function createTenantDisks(deps: {
     const tenantProjects = projects().get(tenant) ?? [];
     const quotas = await limits(tenant, signal);
     const mounts = containers().flatMap((each) => (tenantProjects.includes(each.project) ? each.mounts : []));
-    const directories = new Set(
-      mounts.flatMap(({ volume, writable, source }) => (volume && writable ? [source] : [])),
-    );
+    const directories = new Set(mounts.flatMap(({ volume, source }) => (volume ? [source] : [])));
     const sizes = new Map<string, number>();
     for (const project of tenantProjects)
       for (const [id, size] of await engine.imageSizes(retainedImageRepository(project), { signal }))

@@ -122,6 +122,20 @@ it('the disk quota counts each writable volume of a tenant once, regardless of i
   await disks('blog').assertWithinQuota('alice', signal);
 });
 
+it('the disk quota counts a volume that is only mounted read-only, such as a seeded one', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-tenant-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'seed'), randomBytes(300_000));
+  const disks = createTenantDisks({
+    projects: () => new Map([['alice', ['shop']]]),
+    limits: async () => limitsSchema.parse({ disk: 100_000 }),
+    containers: () => [{ project: 'shop', mounts: [{ volume: true, source: directory, writable: false }] }],
+    engine: { imageSizes: async () => new Map(), writtenBytes: async () => 0 },
+    logger,
+  });
+  await expect(disks.assertWithinQuota('alice', AbortSignal.timeout(10_000))).rejects.toThrow('over quota');
+});
+
 it("finds the aliases that conflict with another app's container name, and keeps the others", () => {
   const container = (name: string, project: string, network: string, aliases: string[]) => ({
     id: name,
