@@ -5,9 +5,9 @@ const APP_NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/;
 
 /**
  * The compose projects of covey's own containers, networks and test restores. An app's project is
- * its name without hyphens.
+ * its name without hyphens. An app is also a Consul service, which must not be Consul's own.
  */
-const RESERVED_PROJECTS = ['covey', 'cluster', 'coveyproof'];
+const RESERVED_PROJECTS = ['covey', 'cluster', 'coveyproof', 'consul'];
 
 const isReserved = (name: string): boolean => RESERVED_PROJECTS.includes(name.replaceAll('-', ''));
 

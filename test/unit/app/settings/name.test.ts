@@ -16,7 +16,7 @@ test.each(['', 'Shop', '-shop', 'shop-', 'my_shop', 'a.b', 'a/b', 'shop\n', 'a'.
   },
 );
 
-test.each(['covey', 'co-vey', 'cluster', 'covey-proof'])('the app name %s is reserved', (name) => {
+test.each(['covey', 'co-vey', 'cluster', 'covey-proof', 'consul'])('the app name %s is reserved', (name) => {
   expect(() => assertNewAppName(name)).toThrow('is reserved');
 });
 
