@@ -57,7 +57,10 @@ function findCopySource(input: DeployInput, path: SummaryPath): CopySource | und
   const mounts = ((input.oldSurvey ?? input.survey).mounted ?? []).flatMap(
     ({ service, imageId, mounts: all }) => all.map((mount): RunningMount => ({ ...mount, service, imageId })),
   );
-  const candidates = [...directorySources(input, path, mounts), ...replacedVolumes(input, path, mounts)];
+  // A tenant can write to no bind mount. One with data belongs to a container that someone else has
+  // started with the same project name.
+  const readable = mounts.filter(({ type }) => type === 'volume' || !input.record.owner);
+  const candidates = [...directorySources(input, path, readable), ...replacedVolumes(input, path, readable)];
   const [closest] = candidates.sort((one, other) => one.subpath.length - other.subpath.length);
   if (closest === undefined) return undefined;
   const { type, source, imageId } = closest.mount;
