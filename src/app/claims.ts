@@ -191,7 +191,7 @@ function isGeneratedFor({ name }: NamedRecord, value: string): boolean {
 }
 
 /** Whether the name has the form that compose generates: `project_data` or `project-web-1`. */
-function hasProjectPrefix(project: string, value: string): boolean {
+export function hasProjectPrefix(project: string, value: string): boolean {
   return project !== '' && (value.startsWith(`${project}_`) || value.startsWith(`${project}-`));
 }
 

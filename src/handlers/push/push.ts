@@ -16,13 +16,14 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
-import { formerOwnerWrite } from '../../engine/operations/ownership.ts';
+import { assertTenantOwnsApp, formerOwnerWrite } from '../../engine/operations/ownership.ts';
 import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
 import type { BranchUpdate } from '../../git/pushed-repositories.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { liveMember, resolvePlacement } from '../operations/placement.ts';
+import { assertAppNameVacant } from '../tenants/app-names.ts';
 import { resolveAppIdentity } from '../tenants/ownership.ts';
 
 /** This node's copies of the commits from `covey push`. */
@@ -45,7 +46,9 @@ export interface PushedHere {
   give(app: string, commit: string, known: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
-type PushDeps = Pick<ClusterContext, 'node' | 'kv' | 'members' | 'logger'> & { pushed: PushedHere };
+type PushDeps = Pick<ClusterContext, 'node' | 'kv' | 'members' | 'logger' | 'peer' | 'timeouts'> & {
+  pushed: PushedHere;
+};
 
 /** How long a push waits for other nodes to fetch the commit before it reports them as lacking. */
 const DISTRIBUTION_TIMEOUT_MS = 60_000;
@@ -83,6 +86,8 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
       yield* pack;
     }
     const recordPush = async () => {
+      // The client decides how long a push takes, so the name may have another owner by now.
+      if (caller.tenant) await assertTenantOwnsApp(kv, app, caller.tenant, signal);
       const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
       const next = { commit, at: Date.now(), by: caller.name, wanted: keepers, ...(upload && { upload }) };
       await changePushed(
@@ -161,15 +166,12 @@ async function readStart(
 /**
  * Returns the app, which may be new, and the nodes that must store its commits: master and slave.
  */
-async function resolvePushTarget(
-  { kv, members: list }: PushDeps,
-  start: Start,
-  { caller, signal }: CallContext,
-) {
+async function resolvePushTarget(deps: PushDeps, start: Start, { caller: { tenant }, signal }: CallContext) {
+  const { kv } = deps;
   const records = await loadRecords(kv, signal);
-  const { name: app } = resolveAppIdentity(caller.tenant, start, records);
+  const { name: app } = resolveAppIdentity(tenant, start, records);
   assertRecordReadable(records, app);
-  const members = await list();
+  const members = await deps.members();
   for (const role of ['master', 'slave'] as const)
     if (start[role] !== '') liveMember(role, start[role], members);
   const existing = records.readable.find(({ name }) => name === app);
@@ -177,7 +179,10 @@ async function resolvePushTarget(
   if (existing && !isUpload) assertDeploysItsBranch(app, existing.record);
   // The request that follows an upload chooses and validates the nodes.
   const { master, slave } = isUpload ? start : resolvePlacement({ ...start, fromReplica: false }, existing);
-  if (caller.tenant && !existing) await assertAppLimit(kv, caller.tenant, { app, records }, signal);
+  if (tenant && !existing) {
+    await assertAppLimit(kv, tenant, { app, records }, signal);
+    if (isUpload) await assertAppNameVacant(deps, { app, tenant, records }, signal);
+  }
   // An existing app uses its current nodes. If the next deploy moves it, the new nodes fetch the
   // commits from them.
   const keepers = existing ? [existing.record.master, existing.record.slave ?? ''] : [master, slave];

@@ -1,6 +1,7 @@
 import type { NodeTenants } from '../../engine/actions/admit.ts';
 import { tenantSteps } from '../../engine/actions/table.ts';
 import type { Core, Feature } from '../feature.ts';
+import { projectNamesHandler } from './app-names.ts';
 import { createTenantNetworks } from './networks.ts';
 import { createNodeTenants } from './node-tenants.ts';
 
@@ -14,6 +15,7 @@ export interface TenantsFeature extends Feature {
 export function tenantsFeature({
   config,
   docker,
+  store,
   peers,
   proxies,
   watched,
@@ -30,6 +32,7 @@ export function tenantsFeature({
   return {
     tenants,
     diskUsage: tenants.disks.measured,
+    handlers: { Peer: { ProjectNames: projectNamesHandler({ store, engine: docker }) } },
     steps: [tenantSteps.bind({ engine: docker, tenants })],
     tasks: {
       'tenant networks': (signal) => networks.reconcile(containers, signal),

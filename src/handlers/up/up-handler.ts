@@ -18,6 +18,7 @@ import { deployRelease } from '../apps/deploy/deploy-release.ts';
 import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
 import { assertMaster, liveMember } from '../operations/placement.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
+import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { defaultHostFor } from './base-domain.ts';
 import { chooseNodes } from './choose-nodes.ts';
@@ -77,6 +78,8 @@ async function deployWithSettings(
     const addresses = members.flatMap(({ address, state }) => (state === 'left' ? [] : address));
     const dnsWarnings = await domainDnsWarnings(deps.resolveHost, newHosts, addresses);
     const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
+    const { tenant, dryRun, signal } = operation;
+    if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, request.app, tenant, signal);
     await operation.execute({ ...plan, warnings: allWarnings }, existing, change, deployId);
   };
   await deployRelease(deps, { ...operation, execute }, async ({ records }) => {
@@ -106,6 +109,7 @@ async function resolveUp(
   const members = await deps.members();
   const nodes = reportedNodes(deps, members);
   assertSettingsSupported(nodes, records);
+  if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)
     if (request[role]) liveMember(role, request[role], members);

@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { projectOf } from '../../../src/app/identity.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
 import {
   composeFile,
@@ -167,7 +166,6 @@ describe('a tenant', () => {
   beforeAll(async () => {
     await startRegistry('node1');
     await push('node1', 'debian:trixie-slim', BASE);
-    await must('node1', 'consul', 'kv', 'delete', `covey/left/${projectOf('customer')}`);
     await covey('node1', 'user', 'remove', TENANT);
     const limits = ['--repo', 'covey:*', '--domain', '*.agency.lab', '--apps', '1', '--memory', '1G'];
     await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);

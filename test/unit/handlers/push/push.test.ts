@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Tenant } from '../../../../src/access/people.ts';
+import { limitsSchema, type Tenant } from '../../../../src/access/people.ts';
 import { identify } from '../../../../src/app/identity.ts';
 import { formatPushed, parsePushed } from '../../../../src/app/pushed.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
@@ -10,6 +10,7 @@ import { createLogger } from '../../../../src/lib/logger.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
 import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const { name: APP, project } = identify('covey:shop', 'master');
 const [old, tip] = ['a'.repeat(40), 'b'.repeat(40)];
@@ -45,6 +46,10 @@ function node(overrides: Partial<PushedHere> = {}) {
     kv,
     pushed,
     members,
+    peer: fakePeers({
+      ProjectNames: async (_, { project }) => ({ names: project === 'db' ? ['db_data'] : [] }),
+    }),
+    timeouts: { examine: 1_000 },
     logger: createLogger({ level: 'silent' }),
   });
   const say = (inputs: object[], caller = alice) => {
@@ -131,4 +136,29 @@ it('a tenant owns a pushed branch, which counts toward their app limit', async (
     'anna has reached the app limit: 1 of 1 in use.',
   );
   await send({ repo: 'covey:other' }, tenant('ben'));
+});
+
+const anna: Caller = {
+  name: 'anna',
+  role: 'tenant',
+  tenant: { name: 'anna', limits: limitsSchema.parse({}) },
+};
+
+it("rejects a tenant's upload under a name that a node's volumes start with", async () => {
+  const { kv, added, send } = node();
+  await expect(send({ repo: 'covey://apps/db', branch: 'covey-up' }, anna)).rejects.toThrow('already taken');
+  expect([added, kv.entries.size]).toEqual([[], 0]);
+});
+
+it("a tenant's upload does not take a name that another owner got while it was in progress", async () => {
+  const { kv, send } = node({
+    add: async (...[, , , settle]) => {
+      kv.write('covey/left/shop', 'ben');
+      await settle();
+    },
+  });
+  await expect(send({ repo: 'covey://apps/shop', branch: 'covey-up' }, anna)).rejects.toThrow(
+    'already taken',
+  );
+  expect([...kv.entries.values()].map(({ value }) => value)).toEqual(['ben']);
 });

@@ -12,7 +12,9 @@ import { baseDomainHandler, defaultHostFor } from '../../../../src/handlers/up/b
 import { settingsHandler } from '../../../../src/handlers/up/settings-handler.ts';
 import { type UpDeps, upHandler } from '../../../../src/handlers/up/up-handler.ts';
 import { GIB } from '../../../../src/lib/bytes.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import type { Caller } from '../../../../src/rpc/handler.ts';
 import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
@@ -38,11 +40,13 @@ interface ClusterOptions {
   older?: string[];
   unknown?: string[];
   down?: string[];
+  /** The names on each node that start with the app's project. */
+  leftovers?: Record<string, string[]>;
 }
 
 /** Returns three fake nodes with the given records, and the steps that ran on them. */
 function createCluster(records: Record<string, object>, options: ClusterOptions = {}) {
-  const { older = [], unknown = [], down = [] } = options;
+  const { older = [], unknown = [], down = [], leftovers = {} } = options;
   const kv = fakeKv();
   for (const [name, record] of Object.entries(records)) kv.write(`app/${name}`, JSON.stringify(record));
   const names = ['n1', 'n2', 'n3'];
@@ -52,7 +56,8 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
   const run = async (step: { node: string; action: Action }) => {
     steps.push(step);
     const { action } = step;
-    if (action.kind === 'fetch') return { commit: action.commit || UPLOADED, hasSettings: true };
+    if (action.kind === 'fetch')
+      return { commit: action.commit || UPLOADED, hasSettings: true, isBounded: true };
     if (action.kind === 'survey')
       return {
         volumes: [],
@@ -63,6 +68,8 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         creates: false,
         replicas: {},
       };
+    if (action.kind === 'image-volumes') return { ids: {}, origins: {}, volumes: [] };
+    if (action.kind === 'build') throw new CoveyError('failed', 'The build failed.');
     if (action.kind !== 'inspect') return undefined;
     const { project, commit } = action;
     const config = { services: { web: { image: 'web' } } };
@@ -75,7 +82,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
       isOld: false,
       nodes: [],
     };
-    return { ...describeRelease(source), domains: ['new.example.com'] };
+    return { ...describeRelease(source), domains: ['new.example.com'], takes: { cpus: 1, memory: GIB } };
   };
   const load = { memoryAvailableBytes: GIB, storeFreeBytes: 10 * GIB };
   const context = fakeContext({
@@ -92,9 +99,9 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
       names.map((name) => ({ name, address: '10.0.0.1', state: down.includes(name) ? 'failed' : 'alive' })),
     memory: { nodes: () => names.map((name) => ({ name, reachable: !down.includes(name), load })) },
     performerFor: () => ({ run, undo: async () => undefined }),
-    peer: fakePeers({}),
+    peer: fakePeers({ ProjectNames: async (node) => ({ names: leftovers[node] ?? [] }) }),
     faults: { reach: async () => undefined },
-    timeouts: { undo: 1_000, observe: 1_000 },
+    timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
   const stateOf = (name: string) => {
     const capabilities = older.includes(name) ? undefined : ['app-settings'];
@@ -116,8 +123,10 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     locked,
     fetched: () =>
       steps.flatMap(({ node, action }) => (action.kind === 'fetch' ? { node, ...action } : []))[0],
-    up: (request: Partial<UpRequest>) =>
-      Array.fromAsync(upHandler(deps)({ ...flags, app: 'shop', ...request } as UpRequest, call)),
+    up: (request: Partial<UpRequest>, caller: Caller = call.caller) =>
+      Array.fromAsync(
+        upHandler(deps)({ ...flags, app: 'shop', ...request } as UpRequest, { signal, caller }),
+      ),
     deploy: (request: Partial<DeployRequest>) =>
       Array.fromAsync(deployHandler(deps)({ ...flags, ...request } as DeployRequest, call)),
   };
@@ -324,5 +333,48 @@ describe('BaseDomain', () => {
     const owner = { name: 'agency', limits: limitsSchema.parse({ domains }) };
     const records = { readable: [], unreadable: [] };
     expect(await defaultHostFor(kv, { app: 'shop', owner, records }, signal)).toBe(host);
+  });
+});
+
+describe("the name of a tenant's new app", () => {
+  const tenant = { name: 'agency', limits: limitsSchema.parse({}) };
+  const agency: Caller = { name: 'agency', role: 'tenant', tenant };
+  const leftovers = { n3: ['shop_data'] };
+  const outside = { volumes: [], external: [], networks: [], folders: [] };
+
+  test('is taken if any node has a volume or a snapshot with its prefix', async () => {
+    const cluster = createCluster({}, { leftovers });
+    await expect(cluster.up({ source: git }, agency)).rejects.toThrow('The app name shop is already taken.');
+    expect(cluster.locked).toEqual([]);
+  });
+
+  test.each([
+    { volumes: ['shop_data'] },
+    { ct: { db: 'shop-db' } },
+    { outside: { ...outside, networks: ['shop_back'] } },
+    { outside: { ...outside, external: [{ name: 'shop_media', use: 'read' }] } },
+  ])('is taken if another app has %j', async (fields) => {
+    const cluster = createCluster({ [BLOG]: { ...blog, ...fields } });
+    cluster.kv.write('covey/left/shop', 'agency');
+    await expect(cluster.up({ source: git }, agency)).rejects.toThrow('The app name shop is already taken.');
+  });
+
+  test("may have the snapshots of the tenant's own destroyed app", async () => {
+    const cluster = createCluster({}, { leftovers });
+    cluster.kv.write('covey/left/shop', 'agency');
+    await cluster.up({ source: git }, agency);
+    expect(cluster.fetched()).toMatchObject({ settings: { owner: 'agency' } });
+  });
+
+  test('is not reserved by a plan, and is not checked on a node that is down', async () => {
+    const cluster = createCluster({}, { leftovers, down: ['n3'] });
+    await cluster.up({ source: git }, agency);
+    expect(cluster.kv.entries.has('covey/left/shop')).toBe(false);
+  });
+
+  test('is reserved before the first deploy runs, because a failed one leaves snapshots', async () => {
+    const cluster = createCluster({});
+    await expect(cluster.up({ source: git, planOnly: false }, agency)).rejects.toThrow('build failed');
+    expect(cluster.kv.entries.get('covey/left/shop')?.value).toBe('agency');
   });
 });
