@@ -31,6 +31,8 @@ export const imageVolumesStep = defineNodeStep({
     kind: z.literal('image-volumes'),
     ...releaseLocationFields,
     newest: z.boolean().optional(),
+    /** Images by name that are used instead of pulled, if this node has them. Builds still run. */
+    reuse: imageIdsSchema.optional(),
     /** The tenant who owns the app. */
     owner: z.string().optional(),
   }),
@@ -43,8 +45,19 @@ export const imageVolumesStep = defineNodeStep({
     if (release === undefined) throw new CoveyError('internal', `The release in ${folder} has no settings.`);
     await unpinRelease(folder);
     const declared = await compose.images(folder, project, { signal });
-    const request = { declared, others: Object.keys(declared), tenant: owner };
-    const { ids, origins } = await pullOrBuild(deps, action, request, options);
+    const reused: Record<string, string> = {};
+    for (const [service, { name, isBuilt }] of Object.entries(declared)) {
+      const id = isBuilt ? undefined : action.reuse?.[name];
+      if (id !== undefined && (await engine.imageId(id, { signal })) !== undefined) reused[service] = id;
+    }
+    const others = Object.keys(declared).filter((service) => !(service in reused));
+    const { ids: fresh, origins } = await pullOrBuild(
+      deps,
+      action,
+      { declared, others, tenant: owner },
+      options,
+    );
+    const ids = { ...reused, ...fresh };
     const { services } = projectModelSchema.parse(await compose.config(folder, project, { signal }));
     const volumes = [...release.settings.image_volumes];
     for (const [service, id] of Object.entries(ids)) {

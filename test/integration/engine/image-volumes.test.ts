@@ -67,3 +67,11 @@ it('open questions fail the inspection together, unless the release has already 
   const { warningDetails = [] } = releaseSchema.parse(await run(inspect(true), options));
   expect(warningDetails.filter(({ reason }) => reason === 'no-longer-allowed')).toHaveLength(2);
 });
+
+it('a changed variable keeps the running image of a service, instead of pulling its name again', async () => {
+  const image = 'covey-test/never-pulled:1';
+  const { run } = await releaseWithSettings(`services:\n  db: {image: "${image}", pull_policy: never}\n`);
+  const id = (await engine.imageId(TINY_IMAGE)) ?? '';
+  const prepare: Action = { kind: 'image-volumes', folder: dir, project, reuse: { [image]: id } };
+  expect(await run(prepare, options)).toMatchObject({ ids: { db: id } });
+});

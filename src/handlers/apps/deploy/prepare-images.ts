@@ -12,13 +12,24 @@ export function imageVolumesAction(deploy: PlacedDeploy) {
   const { operation, spec, settings, course, fetch, owner } = deploy;
   if (!settings || operation.dryRun || course.isRollback || course.isTakeover) return undefined;
   if (spec.images || runningImages(deploy)) return undefined;
+  const reuse = imagesOfRunningCommit(deploy);
   return {
     kind: 'image-volumes',
     folder: fetch.folder,
     project: fetch.project,
     ...(spec.newest && { newest: true }),
+    ...(reuse && { reuse }),
     ...(owner && { owner: owner.name }),
   } as const;
+}
+
+/**
+ * Returns the running images by name if only the settings change. A new variable must not upgrade a
+ * database whose tag has moved in the registry.
+ */
+function imagesOfRunningCommit({ spec, old, releases }: PlacedDeploy): Record<string, string> | undefined {
+  if (!old || spec.newest || spec.commit !== old.commit || spec.master !== old.master) return undefined;
+  return releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images.ids;
 }
 
 /**

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
+import { imageVolumesAction } from '../../../../../src/handlers/apps/deploy/prepare-images.ts';
+import type { PlacedDeploy } from '../../../../../src/handlers/apps/deploy/stages.ts';
+
+const settingsOf = (version: string) => appSettingsSchema.parse({ variables: { version, names: [] } });
+const ids = { postgres: 'sha256:running' };
+const old = { commit: 'running', master: 'n1', deploy_id: 'first', settings: settingsOf('v1') };
+
+it.each<[string, { commit: string; master?: string; newest?: boolean }, object | undefined]>([
+  ['reuses the running images for the running commit', { commit: 'running' }, ids],
+  ['pulls the images of another commit', { commit: 'other' }, undefined],
+  ['pulls the images if the newest are requested', { commit: 'running', newest: true }, undefined],
+  ['pulls the images on another node', { commit: 'running', master: 'n2' }, undefined],
+])('a deploy with changed variables %s', (_, spec, reuse) => {
+  const deploy = {
+    operation: { dryRun: false },
+    course: {},
+    spec: { master: 'n1', ...spec },
+    fetch: { folder: '/deploy/shop-second', project: 'shop' },
+    settings: settingsOf('v2'),
+    old,
+    releases: [{ record: old, images: { node: 'n1', ids } }],
+  } as unknown as PlacedDeploy;
+  const action = imageVolumesAction(deploy);
+  expect([action?.kind, action?.reuse]).toEqual(['image-volumes', reuse]);
+});
