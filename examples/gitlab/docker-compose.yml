@@ -1,8 +1,11 @@
-# GitLab and its image registry, from the official image. Set ${SITE} in .env.
+# GitLab and its image registry, from the official image.
 services:
   web:
     image: gitlab/gitlab-ce:18.0.0-ce.0
     restart: unless-stopped
+    ports:
+      - "127.0.0.1:8080:80"
+      - "2222:22"
     shm_size: 256m
     # The database runs in the same container and needs time to shut down.
     stop_grace_period: 2m
@@ -10,7 +13,7 @@ services:
       GITLAB_OMNIBUS_CONFIG: |
         external_url 'https://${SITE}'
         registry_external_url 'https://registry.${SITE}'
-        # Caddy terminates TLS.
+        # A reverse proxy terminates TLS.
         nginx['listen_port'] = 80
         nginx['listen_https'] = false
         registry_nginx['listen_port'] = 80
@@ -19,14 +22,6 @@ services:
         gitlab_rails['gitlab_shell_ssh_port'] = 2222
         gitlab_rails['initial_root_password'] = File.read('/run/secrets/root-password').strip
         prometheus_monitoring['enable'] = false
-      CADDYFILE: |
-        https://${SITE}, https://registry.${SITE} {
-            reverse_proxy http://$CONTAINER:80
-        }
-      HAPROXY: |
-        gitlab-ssh:
-          frontend: { mode: tcp, bind: ["*:2222"] }
-          backends: [{ name: gitlab-ssh, port: 22, peer_port: 2222 }]
     volumes:
       - config:/etc/gitlab
       - data:/var/opt/gitlab
@@ -39,26 +34,16 @@ services:
       # GitLab reconfigures itself at every start, which takes minutes.
       start_period: 15m
       retries: 6
-    networks:
-      - cluster_default
 
 volumes:
   # Contains the keys that decrypt the encrypted values in the database.
   config:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
   # Repositories, the database, images and uploads.
   data:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
   # Logs are not replicated and do not move with the app.
   logs:
+    labels:
+      covey.cache: "true"
 
 secrets:
-  root-password: { external: true }
-
-networks:
-  cluster_default:
-    external: true
+  root-password: { environment: ROOT_PASSWORD }

@@ -1,15 +1,12 @@
-# A guest book: a small web app with its own PostgreSQL, written as for a single machine.
-# The settings for covey are CADDYFILE, the network cluster_default and the volume's driver.
+# A guest book: a small web app with its own PostgreSQL. Nothing in this file is specific to covey.
 services:
   web:
     build: web
     restart: unless-stopped
+    ports:
+      - "8000:8000"
     environment:
-      CADDYFILE: |
-        http://guestbook.lab, https://guestbook.lab {
-            reverse_proxy http://$CONTAINER:8000
-        }
-      DATABASE: postgresql://guestbook:guestbook@db/guestbook
+      DATABASE: postgresql://guestbook:${DB_PASSWORD:-guestbook}@db/guestbook
     depends_on:
       db:
         condition: service_healthy
@@ -24,31 +21,17 @@ services:
       interval: 2s
       timeout: 3s
       retries: 30
-    networks:
-      - default
-      - cluster_default
 
   db:
     build: db
     restart: unless-stopped
     environment:
       POSTGRES_USER: guestbook
-      POSTGRES_PASSWORD: guestbook
+      POSTGRES_PASSWORD: ${DB_PASSWORD:-guestbook}
     volumes:
-      - dbdata:/var/lib/postgresql
+      - ./data:/var/lib/postgresql
     healthcheck:
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "guestbook"]
       interval: 2s
       timeout: 3s
       retries: 30
-
-volumes:
-  dbdata:
-    driver: anybox/buttervolume:latest
-    labels:
-      # Replicate to the slave every 10 seconds. The default is every hour.
-      covey.replicate: 10s
-
-networks:
-  cluster_default:
-    external: true

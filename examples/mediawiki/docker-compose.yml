@@ -1,14 +1,12 @@
-# MediaWiki on PostgreSQL, both from Debian packages. Set ${SITE} in .env.
+# MediaWiki on PostgreSQL, both from Debian packages.
 services:
   web:
     build: web
     restart: unless-stopped
+    ports:
+      - "127.0.0.1:8080:80"
     environment:
       SITE: ${SITE}
-      CADDYFILE: |
-        https://${SITE} {
-            reverse_proxy http://$CONTAINER:80
-        }
     volumes:
       - images:/var/lib/mediawiki/images
       - secret:/secret
@@ -31,9 +29,6 @@ services:
       # The first start initializes the database.
       start_period: 90s
       retries: 6
-    networks:
-      - default
-      - cluster_default
 
   db:
     build: db
@@ -51,22 +46,9 @@ services:
 
 volumes:
   dbdata:
-    driver: anybox/buttervolume:latest
-    labels:
-      # Replicate to the slave every five minutes. The default is every hour.
-      covey.replicate: 5m
   images:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
   # The database password and the session key, generated at the first start.
   secret:
-    driver: anybox/buttervolume:latest
     labels:
-      covey.replicate: 5m
-      # The volume moves with the app, but `covey migrate` does not copy it to another branch.
+      # The volume moves with the app, but `covey migrate` does not copy it to another app.
       com.github.mlfmonde.cluster.nonmigrable: "true"
-
-networks:
-  cluster_default:
-    external: true

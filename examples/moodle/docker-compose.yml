@@ -1,15 +1,12 @@
 # Moodle on PostgreSQL, with Debian's Apache and PHP and Moodle from its upstream repository.
-# Set ${SITE} in .env.
 services:
   web:
     build: web
     restart: unless-stopped
+    ports:
+      - "127.0.0.1:8080:80"
     environment:
       SITE: ${SITE}
-      CADDYFILE: |
-        https://${SITE} {
-            reverse_proxy http://$CONTAINER:80
-        }
     volumes:
       - files:/var/moodledata
     secrets: [db-password, admin-password]
@@ -23,9 +20,6 @@ services:
       # The first start initializes the database. A start with a newer Moodle version upgrades it.
       start_period: 15m
       retries: 12
-    networks:
-      - default
-      - cluster_default
 
   db:
     image: postgres:17
@@ -56,20 +50,9 @@ x-covey:
 
 volumes:
   dbdata:
-    driver: anybox/buttervolume:latest
-    labels:
-      # Replicate to the slave every five minutes. The default is every hour.
-      covey.replicate: 5m
   # Files that teachers and students upload.
   files:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
 
 secrets:
-  db-password: { external: true }
-  admin-password: { external: true }
-
-networks:
-  cluster_default:
-    external: true
+  db-password: { environment: DB_PASSWORD }
+  admin-password: { environment: ADMIN_PASSWORD }

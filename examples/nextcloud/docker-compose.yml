@@ -1,8 +1,10 @@
-# Nextcloud on PostgreSQL, from the official images. Set ${SITE} in .env.
+# Nextcloud on PostgreSQL, from the official images.
 services:
   web:
     image: nextcloud:31-apache
     restart: unless-stopped
+    ports:
+      - "127.0.0.1:8080:80"
     environment:
       SITE: ${SITE}
       POSTGRES_HOST: db
@@ -13,19 +15,13 @@ services:
       NEXTCLOUD_ADMIN_USER: admin
       NEXTCLOUD_ADMIN_PASSWORD_FILE: /run/secrets/admin-password
       NEXTCLOUD_TRUSTED_DOMAINS: ${SITE}
-      # Caddy terminates TLS and connects from an address in a Docker network.
+      # A reverse proxy terminates TLS and connects from an address in a Docker network.
       OVERWRITEPROTOCOL: https
       OVERWRITECLIURL: https://${SITE}
       TRUSTED_PROXIES: 172.16.0.0/12 192.168.0.0/16
       # Allow 10 GB per request. Nextcloud's clients upload larger files in chunks.
       PHP_UPLOAD_LIMIT: 10G
       APACHE_BODY_LIMIT: "0"
-      CADDYFILE: |
-        https://${SITE} {
-            redir /.well-known/carddav /remote.php/dav/ 301
-            redir /.well-known/caldav /remote.php/dav/ 301
-            reverse_proxy http://$CONTAINER:80
-        }
     volumes:
       - html:/var/www/html
     secrets: [db-password, admin-password]
@@ -40,9 +36,6 @@ services:
       # The first start and every upgrade copy the code into the volume and set up the database.
       start_period: 15m
       retries: 12
-    networks:
-      - default
-      - cluster_default
 
   db:
     image: postgres:17
@@ -78,20 +71,9 @@ x-covey:
 
 volumes:
   dbdata:
-    driver: anybox/buttervolume:latest
-    labels:
-      # Replicate to the slave every five minutes. The default is every hour.
-      covey.replicate: 5m
   # Nextcloud's code, its configuration and all user files.
   html:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
 
 secrets:
-  db-password: { external: true }
-  admin-password: { external: true }
-
-networks:
-  cluster_default:
-    external: true
+  db-password: { environment: DB_PASSWORD }
+  admin-password: { environment: ADMIN_PASSWORD }

@@ -1,8 +1,12 @@
-# Odoo on PostgreSQL, from the official images. Set ${SITE} in .env.
+# Odoo on PostgreSQL, from the official images.
 services:
   web:
     image: odoo:18
     restart: unless-stopped
+    ports:
+      - "127.0.0.1:8069:8069"
+      # The chat's WebSocket, under /websocket.
+      - "127.0.0.1:8072:8072"
     # Workers handle requests in parallel. Use two per CPU, plus one. A separate process serves
     # long-lived connections, such as the chat. Odoo creates the database at the first start.
     command:
@@ -17,11 +21,6 @@ services:
       HOST: db
       USER: odoo
       PASSWORD_FILE: /run/secrets/db-password
-      CADDYFILE: |
-        https://${SITE} {
-            reverse_proxy /websocket* http://$CONTAINER:8072
-            reverse_proxy http://$CONTAINER:8069
-        }
     volumes:
       - data:/var/lib/odoo
     secrets: [db-password]
@@ -34,9 +33,6 @@ services:
       # The first start initializes the database.
       start_period: 5m
       retries: 12
-    networks:
-      - default
-      - cluster_default
 
   db:
     image: postgres:17
@@ -58,19 +54,8 @@ services:
 
 volumes:
   dbdata:
-    driver: anybox/buttervolume:latest
-    labels:
-      # Replicate to the slave every five minutes. The default is every hour.
-      covey.replicate: 5m
   # Attachments and login sessions.
   data:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
 
 secrets:
-  db-password: { external: true }
-
-networks:
-  cluster_default:
-    external: true
+  db-password: { environment: DB_PASSWORD }

@@ -1,14 +1,12 @@
-# WordPress on MariaDB, both from Debian packages. Set ${SITE} in .env.
+# WordPress on MariaDB, both from Debian packages.
 services:
   web:
     build: web
     restart: unless-stopped
+    ports:
+      - "127.0.0.1:8080:80"
     environment:
       SITE: ${SITE}
-      CADDYFILE: |
-        https://${SITE} {
-            reverse_proxy http://$CONTAINER:80
-        }
     volumes:
       - uploads:/var/lib/wordpress/wp-content/uploads
       - secret:/secret
@@ -21,9 +19,6 @@ services:
       interval: 5s
       timeout: 5s
       retries: 12
-    networks:
-      - default
-      - cluster_default
 
   db:
     build: db
@@ -41,22 +36,9 @@ services:
 
 volumes:
   dbdata:
-    driver: anybox/buttervolume:latest
-    labels:
-      # Replicate to the slave every five minutes. The default is every hour.
-      covey.replicate: 5m
   uploads:
-    driver: anybox/buttervolume:latest
-    labels:
-      covey.replicate: 5m
   # The database password and the session cookie key, generated at the first start.
   secret:
-    driver: anybox/buttervolume:latest
     labels:
-      covey.replicate: 5m
-      # The volume moves with the app, but `covey migrate` does not copy it to another branch.
+      # The volume moves with the app, but `covey migrate` does not copy it to another app.
       com.github.mlfmonde.cluster.nonmigrable: "true"
-
-networks:
-  cluster_default:
-    external: true

@@ -18,6 +18,7 @@ import {
   requestVia,
   runOn,
 } from '../e2e/support.ts';
+import { copyExampleWithCaddyfile } from '../support/caddyfile-examples.ts';
 import { startS3 } from '../support/s3.ts';
 import { startSshd } from '../support/sshd.ts';
 
@@ -38,7 +39,10 @@ beforeAll(async () => {
   outside = await mkdtemp(join(tmpdir(), 'covey-fire-'));
   stack.defer(() => rm(outside, { recursive: true }));
   address = (await lab.address('node1')).replace(/\d+$/, '1');
-  const published = await lab.publish('examples/guestbook', 'fire', 'master');
+  const source = await mkdtemp(join(tmpdir(), 'covey-guestbook-'));
+  stack.defer(() => rm(source, { recursive: true }));
+  await copyExampleWithCaddyfile('guestbook', source);
+  const published = await lab.publish(source, 'fire', 'master');
   app = { ...identify(published.http, 'master'), ...published };
   const clean = async () => {
     await destroy(app.http);

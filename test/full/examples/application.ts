@@ -1,9 +1,10 @@
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
 import { covey, type NodeName, type PublishedApp } from '../../e2e/support.ts';
+import { copyExampleWithCaddyfile } from '../../support/caddyfile-examples.ts';
 import type { Browser } from './browser.ts';
 
 /** A page that a user has published on a site. */
@@ -48,7 +49,7 @@ export async function publishExample(
 ): Promise<PublishedApp> {
   const directory = await mkdtemp(join(tmpdir(), 'covey-example-'));
   try {
-    await cp(new URL(`../../../examples/${name}`, import.meta.url).pathname, directory, { recursive: true });
+    await copyExampleWithCaddyfile(name, directory);
     await edit(join(directory, '.env'), /^SITE=.*$/m, `SITE=${host}`);
     if (release === 'second')
       await edit(

@@ -1,27 +1,14 @@
-import { readdir, readFile } from 'node:fs/promises';
-import path from 'node:path';
 import { expect, it } from 'vitest';
-import { checkAsTenant, type Files, useCheckout } from './checkout-fixture.ts';
+import { copyExampleWithCaddyfile } from '../../support/caddyfile-examples.ts';
+import { checkAsTenant, dir, type Files, useCheckout } from './checkout-fixture.ts';
 
 useCheckout();
 
-const examples = path.join(import.meta.dirname, '../../../examples');
-
-/** Reads all files of an example app. */
-async function readExample(name: string): Promise<Files> {
-  const top = path.join(examples, name);
-  const entries = await readdir(top, { recursive: true, withFileTypes: true });
-  const files = entries
-    .filter((entry) => entry.isFile())
-    .map((entry) => path.join(entry.parentPath, entry.name));
-  const texts = await Promise.all(files.map((file) => readFile(file, 'utf8')));
-  return Object.fromEntries(files.map((file, index) => [path.relative(top, file), texts[index] ?? '']));
-}
-
 it.each([...['guestbook', 'wordpress', 'mediawiki', 'nextcloud', 'odoo', 'gitlab']])(
-  'the example %s passes the tenant policy unchanged',
+  'the example %s with a CADDYFILE passes the tenant policy',
   async (name) => {
-    const { problems, release } = await checkAsTenant(await readExample(name), { ports: [2_222, 2_222] });
+    await copyExampleWithCaddyfile(name, dir);
+    const { problems, release } = await checkAsTenant({}, { ports: [2_222, 2_222] });
     expect(problems).toEqual([]);
     expect(release?.urls.length).toBeGreaterThan(0);
   },
@@ -156,7 +143,7 @@ networks:
 };
 
 it.each(Object.entries(apps))('a typical compose file for %s passes the tenant policy', async (_, files) => {
-  const limits = { domain: ['*.example.com'], ports: [20_000, 20_099] as [number, number], cpus: 8 };
+  const limits = { allowDomain: ['*.example.com'], ports: [20_000, 20_099] as [number, number], cpus: 8 };
   const { problems, release } = await checkAsTenant(files, limits);
   expect(problems).toEqual([]);
   expect(release?.domains).toHaveLength(1);
