@@ -1,7 +1,8 @@
+import { projectOf } from '../../src/app/identity.ts';
 import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
-import { deploy, expectNotes, type GuestBook, postNote } from './deploys.ts';
-import { covey, expect, measureLongestWait, queryJson, runStep, SITE, until } from './steps.ts';
+import { expectNotes, type GuestBook, postNote } from './deploys.ts';
+import { covey, expect, measureLongestWait, queryJson, runStep, SITE, until, waitForSite } from './steps.ts';
 
 interface Volume {
   app: string;
@@ -36,17 +37,17 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
 
   await runStep('Read the note through node3', async () => {
     await expectNotes('node3', book.notes);
-    return `GET http://${SITE}/ through node3: 200, with the note`;
+    return `GET https://${SITE}/ through node3: 200, with the note`;
   });
 
-  await runStep('Write another note and wait until it is replicated to node1', async () => {
+  await runStep('Write another note and wait up to 30 s for its replication to node1', async () => {
     const output = await postNote('node3', book, `Hello again at ${new Date().toISOString()}`);
     const writtenAt = Date.now();
     await until(
       'a replica on node1',
       () => queryJson<{ volumes: Volume[] }>('node3', 'volumes'),
       (found) => {
-        const appVolumes = found?.volumes.filter(({ app }) => app.startsWith(book.name)) ?? [];
+        const appVolumes = found?.volumes.filter(({ app }) => app === book.name) ?? [];
         return appVolumes.length > 0 && appVolumes.every((each) => each.lastReplicatedAt > writtenAt);
       },
     );
@@ -58,16 +59,17 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
     await postNote('node3', book, unreplicatedNote);
     await kill('node2');
     await until('Consul to report node2 as failed', stateOf('node2'), (state) => state === 'failed');
-    const rejected = await deploy('node3', book, 'node1');
-    expect(rejected.exitCode !== 0, 'a deploy without `--from-replica` to be rejected');
-    return 'Consul reports node2 as failed. covey rejects a deploy without `--from-replica`.';
+    const rejected = await moveToNode1(book);
+    expect(rejected.exitCode !== 0, 'a move without `--from-replica` to be rejected');
+    return 'Consul reports node2 as failed. covey rejects a move without `--from-replica`.';
   });
 
   await runStep('Fail over to the replica on node1', async () => {
-    const { exitCode, output } = await deploy('node3', book, 'node1', '--from-replica', '--yes');
+    const { exitCode, output } = await moveToNode1(book, '--from-replica', '--yes');
     expect(exitCode === 0, 'the failover to succeed');
     const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(output) ?? [];
     const replicatedNotes = book.notes.filter((note) => note !== unreplicatedNote);
+    await waitForSite('node3');
     await expectNotes('node3', replicatedNotes);
     return `The app runs on node1 with data that is ${age} old. Later writes are only on node2.`;
   });
@@ -79,17 +81,19 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
       'a notice about the diverged data on node2',
       async () => {
         const status = await queryJson<{ details?: Problem[] }>('node3', 'status');
-        return status?.details?.find(
-          ({ reason, app }) => reason === 'diverged-data' && app?.startsWith(`${book.name}_`),
-        )?.message;
+        return status?.details?.find(({ reason, app }) => reason === 'diverged-data' && app === book.name)
+          ?.message;
       },
       (found) => found !== undefined,
     );
     const running = await exec('node2', ['docker', 'ps', '--format', '{{.Names}}']);
-    expect(!running.stdout.includes(book.name.replace(/[^a-z0-9]/g, '')), 'the app to run only on node1');
+    expect(!running.stdout.includes(projectOf(book.name)), 'the app to run only on node1');
     return `covey status: ${notice}`;
   });
 }
+
+const moveToNode1 = ({ name }: GuestBook, ...flags: string[]) =>
+  covey('node3', 'move', name, '--to', 'node1', '--no-slave', ...flags);
 
 function stateOf(node: string) {
   return async () => {

@@ -28,12 +28,20 @@ export function expect(condition: boolean, description: string, page?: Page): vo
 }
 
 /** Runs `covey` on a node and prints each line of its output as it arrives. */
-export async function covey(node: string, ...args: string[]): Promise<{ exitCode: number; output: string }> {
+export const covey = (node: string, ...args: string[]) => coveyIn(node, '/', ...args);
+
+/** Like `covey`, but runs the command in a directory of the node. */
+export async function coveyIn(
+  node: string,
+  directory: string,
+  ...args: string[]
+): Promise<{ exitCode: number; output: string }> {
+  log(`   ${node}$ covey ${args.join(' ')}`);
   const lines: string[] = [];
-  const { exitCode } = await exec(node, ['covey', ...args], {
+  const { exitCode } = await exec(node, ['env', '--chdir', directory, 'covey', ...args], {
     onLine: (line) => {
       lines.push(line);
-      log(`   ${node}$ ${line}`);
+      log(`     ${line}`);
     },
   });
   return { exitCode, output: lines.join('\n') };
@@ -48,9 +56,33 @@ export async function queryJson<T>(node: string, ...args: string[]): Promise<T |
   return exitCode === 0 || exitCode === 1 ? (JSON.parse(stdout) as T) : undefined;
 }
 
-/** Sends an HTTP request to the guest book through a machine. */
+/** The root certificate of the cluster's internal CA, which signs the site's certificate. */
+let rootCertificate: Promise<string> | undefined;
+
+/** A new cluster publishes its root certificate a moment after it has started. */
+async function fetchRootCertificate(node: string): Promise<string> {
+  const { stdout } = await until(
+    "the cluster's root certificate",
+    () => exec(node, ['env', '--chdir', '/root', 'covey', 'ca', 'root']),
+    ({ exitCode }) => exitCode === 0,
+  );
+  return stdout;
+}
+
+/** Sends an HTTPS request to the guest book through a machine. */
 export async function requestVia(node: string, path: string, form?: Record<string, string>): Promise<Page> {
-  return requestSite({ via: await address(node), host: SITE, path, ...(form && { form }) });
+  rootCertificate ??= fetchRootCertificate(node);
+  const ca = await rootCertificate;
+  return requestSite({ via: await address(node), host: SITE, path, ca, ...(form && { form }) });
+}
+
+/** Waits until the guest book responds through a machine. Its certificate may not be issued yet. */
+export async function waitForSite(node: string): Promise<void> {
+  await until(
+    `a response from https://${SITE} through ${node}`,
+    () => requestVia(node, '/health').then(({ status }) => status, String),
+    (result) => result === 200,
+  );
 }
 
 /** Polls until the result satisfies the condition, and returns that result. */
@@ -104,7 +136,7 @@ Explore the lab, and remove it with the last command:
   npm run lab -- exec node2 -- covey status
   npm run lab -- exec node3 -- covey volumes
   npm run lab -- exec node1 -- docker ps
-  npm run lab -- exec node3 -- curl -s -H 'Host: ${SITE}' http://127.0.0.1/notes
+  npm run lab -- exec node3 -- curl -sk --connect-to ::127.0.0.1: https://${SITE}/notes
   npm run lab -- exec node1 -- btrfs subvolume list /var/lib/buttervolume
   npm run lab -- down
 The web UI is at ${url}. Accept the lab's certificate and sign in with this token:
