@@ -12,7 +12,7 @@ useCheckout();
 
 describe('the tenant policy for ports, domains, checks and quotas', () => {
   const allowed = {
-    domain: ['shop.example.com', '*.shop.example'],
+    allowDomain: ['shop.example.com', '*.shop.example'],
     ports: [20_000, 20_009] as [number, number],
   };
   const onClusterNetwork = (...environment: string[]) =>
