@@ -20,6 +20,20 @@ export interface AppOwner extends Tenant {
 }
 
 /**
+ * Returns the app whose owner a deploy has: the app itself or, for a new preview, its original. A
+ * tenant's branch must not escape the tenant policy because an operator previews it. The previews
+ * of apps without settings belong to whoever creates them.
+ */
+export function appWithOwnerOf(deploy: {
+  existing: ExistingRecord | undefined;
+  records: AppRecords;
+  spec: { trial?: { of: string } | undefined };
+}): ExistingRecord | undefined {
+  const { existing, records, spec } = deploy;
+  return existing ?? records.readable.find(({ name, record }) => name === spec.trial?.of && record.settings);
+}
+
+/**
  * Returns the app's owner: the tenant who first deployed it, regardless of who deploys it now.
  * Returns undefined if the app belongs to the operators.
  * @param tenant the caller, if they are a tenant

@@ -9,6 +9,7 @@ import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { appWithOwnerOf } from '../../tenants/ownership.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { recordUpdateFor } from './commit.ts';
@@ -92,7 +93,8 @@ async function resolveRequest(
       hint: 'Choose a name that differs in its lowercase letters or digits, or destroy the other app.',
     });
   const settings = await settingsOfDeploy(operation, spec, existing?.record);
-  const owner = existing ? existing.record.owner : tenant?.name;
+  const owned = appWithOwnerOf({ existing, records, spec });
+  const owner = owned ? owned.record.owner : tenant?.name;
   const releaseSettings = releaseSettingsOf(app, { settings, owner });
   const source = gitSourceOf({ repo_url: repoUrl, branch, settings });
   // A later upload may have failed to deploy, so an uploaded app has no "newest" commit.

@@ -9,7 +9,12 @@ import { warningProgress } from '../../../lib/warnings.ts';
 import { liveMember } from '../../operations/placement.ts';
 import { surveyNode } from '../../operations/survey.ts';
 import { withChangedSecrets } from '../../secrets/changed-secrets.ts';
-import { admittedCommitsOf, foreignContainerNames, loadAppOwner } from '../../tenants/ownership.ts';
+import {
+  admittedCommitsOf,
+  appWithOwnerOf,
+  foreignContainerNames,
+  loadAppOwner,
+} from '../../tenants/ownership.ts';
 import { withArchitecture } from './architectures.ts';
 import { withResourcesAcrossNodes } from './next-record.ts';
 import { findReleaseOfCommit, nodesInFetchOrder, obtainRelease } from './obtain.ts';
@@ -48,7 +53,7 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
       live,
       commit: fetch.commit || old?.commit,
     });
-  const owner = await loadAppOwner(deps, existing, operation.tenant, signal);
+  const owner = await loadAppOwner(deps, appWithOwnerOf(deploy), operation.tenant, signal);
   const admittedCommits = owner ? admittedCommitsOf(owner, existing, releases) : [];
   const { commit } = await obtainRelease({
     operation,

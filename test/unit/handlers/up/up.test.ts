@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { BASE_DOMAIN_KEY } from '../../../../src/app/keys.ts';
+import { BASE_DOMAIN_KEY, USER_PREFIX } from '../../../../src/app/keys.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../../../src/app/settings/change.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
@@ -260,6 +260,14 @@ describe('Deploy', () => {
     expect(messages).toContainEqual(
       expect.objectContaining({ warning: expect.stringContaining('PASSWORD') }),
     );
+  });
+
+  test("gives an operator's preview of a tenant's app to that tenant, so the policy applies", async () => {
+    const cluster = createCluster({ shop: { ...shop, owner: 'agency' } });
+    const limits = { repositories: [git.repo] };
+    cluster.kv.write(`${USER_PREFIX}agency`, JSON.stringify({ role: 'tenant', limits }));
+    await cluster.deploy(preview);
+    expect(cluster.fetched()).toMatchObject({ settings: { owner: 'agency' }, bounds: limits });
   });
 
   test("rejects a preview of an upload, and of the original's own branch", async () => {
