@@ -8,6 +8,7 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
+import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import { DIVERGED_LABEL, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import {
   isSnapshotOfCurrentVolume,
@@ -205,7 +206,9 @@ async function saveVolumeState(
     isHeld ? isSnapshotOfCurrentVolume(store, volume, name, { signal }) : hasCurrentState(name);
   const newest = await store.newest(volume);
   if (leftTo === '') {
-    if (newest === null || !(await isEnough(newest.name))) await store.snapshot(volume, { signal });
+    // If a volume of this name is created again, replication's snapshots are thinned out in minutes.
+    const isSaved = newest !== null && !isReplicationSnapshot(newest) && (await isEnough(newest.name));
+    if (!isSaved) await store.snapshot(volume, { signal });
     return;
   }
   if (newest !== null && isShared(newest.name, leftTo) && (await hasCurrentState(newest.name))) return;

@@ -1,9 +1,15 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { clearStep } from '../../../../src/engine/actions/clear.ts';
+import { formatSnapshotName, parseSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
 import type { StepFakes } from '../../../support/steps.ts';
+
+vi.mock('../../../../src/volumes/unchanged.ts', async (original) => ({
+  ...(await original<object>()),
+  isVolumeUnchangedSince: async () => true,
+}));
 
 /**
  * Clears the app `shop` on a node with these volumes and containers. Returns the remaining volumes.
@@ -12,6 +18,7 @@ async function volumesAfter(
   present: readonly string[],
   containers: readonly { id: string; project: string; mounts: readonly object[] }[],
   more: object,
+  store: object = {},
 ): Promise<string[]> {
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-clear-'));
   onTestFinished(() => rm(deployRoot, { recursive: true }));
@@ -33,7 +40,12 @@ async function volumesAfter(
       removeVolume: async (volume: string) => void volumes.delete(volume),
       removeNetworks: async () => undefined,
     },
-    store: { provisional: async () => [], exists: async () => false, remove: async () => undefined },
+    store: {
+      provisional: async () => [],
+      exists: async () => false,
+      remove: async () => undefined,
+      ...store,
+    },
     registration: { registered: async () => [] },
     deployRoot,
   } as unknown as StepFakes;
@@ -69,4 +81,14 @@ it('removes anonymous volumes only if the app is destroyed, and never those that
   const containers = [mounting('1', 'shop', own, shared), mounting('2', 'blog', shared, others)];
   expect(await volumesAfter([own, shared, others], containers, { unnamed: true })).toEqual([shared, others]);
   expect(await volumesAfter([own, shared, others], containers, {})).toEqual([own, shared, others]);
+});
+
+it.each([
+  ['gets a snapshot if only replication has saved its state, because that one is thinned out', 0, 1],
+  ['gets no snapshot if an operation has saved its state', 1, 0],
+])('an unchanged volume that is removed %s', async (_, microseconds, count) => {
+  const name = formatSnapshotName('shop_db', Date.UTC(2026, 0, 2) * 1000 + microseconds);
+  const store = { exists: async () => true, newest: async () => parseSnapshotName(name), snapshot: vi.fn() };
+  await volumesAfter(['shop_db'], [], {}, store);
+  expect(store.snapshot).toHaveBeenCalledTimes(count);
 });
