@@ -4,7 +4,7 @@ import { createWarning } from '../../lib/warnings.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { type NewDataVolume, newDataVolumes } from './volume-filling.ts';
 
-/** Returns warnings about the data paths of an app with settings that start or stop being replicated. */
+/** Returns warnings about the data that an app with settings starts or stops replicating, or loses. */
 export function dataPathWarnings(input: DeployInput): Problem[] {
   return [
     ...newDataVolumes(input).flatMap((each) => [
@@ -12,6 +12,7 @@ export function dataPathWarnings(input: DeployInput): Problem[] {
       ...earlierDataWarnings(each, input),
     ]),
     ...lostProtectionWarnings(input),
+    ...unprotectedDataWarnings(input),
   ];
 }
 
@@ -34,11 +35,14 @@ function newVolumeWarnings({
   return [createWarning('volume-starts-empty', { volume, message, fix })];
 }
 
-function earlierDataWarnings({ volume: { name: volume } }: NewDataVolume, input: DeployInput): Problem[] {
+function earlierDataWarnings(
+  { volume: { name: volume }, copy }: NewDataVolume,
+  input: DeployInput,
+): Problem[] {
   const { identity, record, survey, target } = input;
   const snapshot = survey.replicas[volume]?.snapshot;
-  // A rollback has its own warning.
-  if (snapshot === undefined || target) return [];
+  // A rollback has its own warning, and a copy has newer data than any snapshot.
+  if (snapshot === undefined || target || copy) return [];
   return [
     createWarning('volume-starts-empty', {
       volume,
@@ -64,6 +68,30 @@ function lostProtectionWarnings({ existing, identity, record, release }: DeployI
       subject: path,
       message: `${path} was stored as data, and is no longer replicated or backed up. ${effect}. A snapshot of volume ${volume} stays.`,
       fix: `To undo this, run \`covey rollback ${identity.name}\`.`,
+    });
+  });
+}
+
+/** Names the unprotected files and directories that this deploy replaces or leaves on the old master. */
+function unprotectedDataWarnings({ existing, record, release }: DeployInput): Problem[] {
+  if (existing === undefined) return [];
+  const { master: from } = existing.record;
+  // Volumes have warnings of their own.
+  const paths = (release.summary?.paths ?? []).filter(
+    ({ path, unprotected }) => unprotected && isFilesystemPath(path),
+  );
+  return paths.flatMap(({ path, protection }) => {
+    if (protection === 'release')
+      return createWarning('release-directory-writable', {
+        subject: path,
+        message: `The path ${path} is part of the release, so it is replaced by the copy in the source. The app no longer sees what it has written there.`,
+        fix: 'To keep the data, store it in a directory of its own, and mount that directory.',
+      });
+    if (from === record.master) return [];
+    return createWarning('volume-not-moved', {
+      node: from,
+      subject: path,
+      message: `${path} is not replicated: its data stays on ${from}, and the app uses that path on ${record.master} instead.`,
     });
   });
 }

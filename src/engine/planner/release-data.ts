@@ -76,7 +76,9 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   // The import removes containers, and the undo of the copy makes up for that, so it must run later.
   addMountCopy(steps, input);
   addVolumeImport(steps, input);
-  const all = [...new Set([...old.volumes, ...record.volumes])];
+  // A seeded volume has nothing of the previous release, and an undo removes it.
+  const seeded = volumesToSeed(input).map(({ name }) => name);
+  const all = [...new Set([...old.volumes, ...record.volumes])].filter((volume) => !seeded.includes(volume));
   const shared = all.filter((volume) => ofBoth.includes(volume));
   // Another app keeps writing to them, so their snapshot is only for users. No undo restores it.
   if (shared.length > 0)

@@ -34,10 +34,11 @@ type RunningMount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number]
 
 /** Returns the volumes that neither exist on the master nor get their data from a snapshot or a node. */
 export function newDataVolumes(input: DeployInput): NewDataVolume[] {
-  const { existing, record, release, survey, data } = input;
-  if (data.from === 'replicas') return [];
+  const { existing, record, release, survey, data, spared = [] } = input;
   const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
-  const taken = [...survey.volumes, ...restored, ...(existing?.record.volumes ?? [])];
+  // A failover also restores the volumes that the app shares with others.
+  const shared = data.from === 'replicas' ? spared : [];
+  const taken = [...survey.volumes, ...restored, ...shared, ...(existing?.record.volumes ?? [])];
   const paths = release.summary?.paths ?? [];
   return paths.flatMap((path) => {
     const { volume: name, seed } = path;

@@ -82,14 +82,15 @@ function imageWarnings({
   ];
 }
 
-/** Returns the volumes that do not move to the new master. */
+/** Returns the volumes that do not move to the new master, except for caches. */
 function volumesLeftBehind({ record, oldSurvey, release, data }: DeployInput, old: AppRecord): string[] {
   const others =
     data.from === 'replicas'
       ? release.volumes.filter((volume) => !volume.replicated).map((volume) => volume.full)
       : (oldSurvey?.volumes ?? []).filter((volume) => !old.volumes.includes(volume));
   const staying = perNodeVolumesOn(old.master, record);
-  return others.filter((volume) => !staying.includes(volume));
+  const caches = record.outside?.caches ?? [];
+  return others.filter((volume) => !staying.includes(volume) && !caches.includes(volume));
 }
 
 function volumeLossWarnings(

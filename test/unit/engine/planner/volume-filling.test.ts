@@ -67,6 +67,16 @@ describe('a new data directory', () => {
     expect(ids(planDeploy(planWith(['./data'], more)))).not.toContain('seed@n1');
   });
 
+  it('is seeded in a failover to a commit that adds it', () => {
+    const plan = planDeploy(planWith(['./data'], { before: { master: 'n2' }, replicas: [] }));
+    expect(ids(plan)).toContain('seed@n1');
+  });
+
+  it('gets no snapshot, which a retry after a failure would report as earlier data', () => {
+    const plan = planDeploy(planWith(['./data', './files'], { before: withData }));
+    expect(actionOf(plan, 'snapshot@n1')?.volumes).toEqual([nameOf('./data')]);
+  });
+
   it('gets a warning if an earlier volume of its name has left snapshots', () => {
     const base = planWith(['./data']);
     const replicas = { [nameOf('./data')]: { snapshot: 'old@then', at: 1 } };
@@ -100,6 +110,13 @@ describe('data that the running release has elsewhere', () => {
     expect(ids(planDeploy(planWith([path], { before, mounts: [running] })))).not.toContain('copy@n1');
   });
 
+  it('is not reported as missing because of the snapshot of a failed attempt', () => {
+    const base = planWith(['./data'], { before, mounts: [mount(`${OLD}/data`, '/data')] });
+    const replicas = { [nameOf('./data')]: { snapshot: 'old@then', at: 1 } };
+    const { warnings } = planDeploy({ ...base, survey: { ...base.survey, replicas } });
+    expect(warnings.map(({ reason }) => reason)).toEqual(['volume-imported']);
+  });
+
   it('prevents a move', () => {
     const moving = planWith(['./data'], {
       before: { master: 'n2' },
@@ -118,4 +135,31 @@ it('warns if a path is no longer data, and takes a snapshot of its volume', () =
   const plan = planDeploy({ ...base, record: { ...base.record, outside } });
   expect(plan.warnings).toMatchObject([{ reason: 'data-not-replicated', subject: './data' }]);
   expect(actionOf(plan, 'snapshot@n1')?.volumes).toEqual([nameOf('./data')]);
+});
+
+describe('data that is not protected', () => {
+  const file = { path: './app.db', protection: 'release' };
+  const directory = { path: '/srv/media', protection: 'host' };
+  const moved = { before: { master: 'n2' } };
+
+  it.each<[string, object, Partial<Case>, string[]]>([
+    ['in the release gets no warning in the first deploy', file, {}, []],
+    ['in the release gets a warning in each later deploy', file, { before }, ['release-directory-writable']],
+    ['on the node gets no warning if the app stays', directory, { before }, []],
+    ['on the node gets a warning in a move', directory, moved, ['volume-not-moved']],
+    ['on the node gets a warning in a failover', directory, { ...moved, replicas: [] }, ['volume-not-moved']],
+  ])('%s', (_, path, more, reasons) => {
+    const base = planWith([], more);
+    const summary = appSummarySchema.parse({ paths: [{ ...path, unprotected: true }] });
+    const { warnings } = planDeploy({ ...base, release: { ...base.release, summary } });
+    expect(warnings.filter(({ kind }) => kind === 'volume').map(({ reason }) => reason)).toEqual(reasons);
+  });
+});
+
+it('does not warn that a move leaves a cache behind', () => {
+  const local = ['cache', 'files'];
+  const base = planWith([], { before: { master: 'n2', local }, after: { master: 'n1', local } });
+  const outside = { volumes: full(local), caches: full(['cache']), external: [], networks: [], folders: [] };
+  const { warnings } = planDeploy({ ...base, record: { ...base.record, outside } });
+  expect(warnings).toMatchObject([{ reason: 'volume-not-moved', volume: full(['files'])[0] }]);
 });
