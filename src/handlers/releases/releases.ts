@@ -137,7 +137,12 @@ async function findImagesByNode(
 ): Promise<ImagesByNode> {
   const images = ids.filter((id) => !here.includes(id));
   const others = deps.insecure || images.length === 0 ? [] : live.filter((node) => node !== master);
-  const found = await queryNodes(deps, others, { project: projectOf(app), volumes: [], images }, signal);
+  const found = await queryNodeSnapshots(
+    deps,
+    others,
+    { project: projectOf(app), volumes: [], images },
+    signal,
+  );
   signal.throwIfAborted();
   return new Map([
     [master, here],
@@ -146,7 +151,7 @@ async function findImagesByNode(
 }
 
 /** Sends the request to each node. The reply of an unreachable node is empty. */
-function queryNodes(
+export function queryNodeSnapshots(
   { peer, timeouts }: Pick<ClusterContext, 'peer' | 'timeouts'>,
   nodes: readonly string[],
   request: ReturnType<typeof releaseInventoryRequest>,
@@ -237,7 +242,12 @@ export async function assertSnapshotsOnMaster(
   const missing = choices.filter(({ snapshot }) => !held.snapshots?.includes(snapshot.name));
   if (missing.length === 0) return;
   const others = live.filter((node) => node !== master);
-  const elsewhere = await queryNodes(deps, others, releaseInventoryRequest(existing.name, [target]), signal);
+  const elsewhere = await queryNodeSnapshots(
+    deps,
+    others,
+    releaseInventoryRequest(existing.name, [target]),
+    signal,
+  );
   const lines = missing.map(({ volume, snapshot: { name } }) => {
     const holders = elsewhere.filter(({ snapshots }) => snapshots?.includes(name)).map(({ node }) => node);
     const where = holders.length > 0 ? `found on ${holders.join(', ')}` : 'not found on any live node';

@@ -11,6 +11,7 @@ import { surveyAdditionalNodes } from '../../operations/survey.ts';
 import { locateImages } from '../../releases/releases.ts';
 import { secretWarnings } from '../../secrets/secret-warnings.ts';
 import { withArchitecture } from './architectures.ts';
+import { earlierDataElsewhereWarnings } from './earlier-data.ts';
 import { estimateMove } from './move-estimate.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 
@@ -67,6 +68,7 @@ export async function planRelease(
       ...deploy.quotaWarnings,
       ...deploy.claimWarnings,
       ...deploy.architectureWarnings,
+      ...(await earlierDataElsewhereWarnings(deps, deploy)),
       ...sharedDirectoryWarnings({ name, record }, others),
       ...failoverWarnings(release, record.slave),
       ...majorityWarnings(record, deploy.members),

@@ -11,7 +11,7 @@ import type { DeployDeps, ReleaseSpec } from '../../../../../src/handlers/apps/d
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
-import { release, running } from '../../../engine/planner/cases.ts';
+import { full, release, running } from '../../../engine/planner/cases.ts';
 
 const { repo: repoUrl, branch } = namedAppSource('shop');
 const EMPTY = appSettingsSchema.parse({});
@@ -26,16 +26,20 @@ interface Scenario {
   declared?: object[];
   /** The number of the `inspect` step that fails, starting at 1. */
   rejectedAt?: number;
+  /** The release's replicated volumes, and the snapshots on the other node. */
+  volumes?: string[];
+  snapshots?: string[];
 }
 
 /** Deploys `shop` to fake nodes, and returns the steps before the plan, the plan and the record. */
-async function deploy({ old, spec, dryRun = false, declared = [], rejectedAt }: Scenario) {
+async function deploy(scenario: Scenario) {
+  const { old, spec, dryRun = false, declared = [], rejectedAt, volumes = [], snapshots = [] } = scenario;
   const steps: string[] = [];
   const executed: { plan?: Plan; settings?: unknown } = {};
   const survey = { volumes: [], images: {}, running: true, replicas: {}, holds: false, creates: false };
   const results: Record<string, unknown> = {
     fetch: { commit: 'c', hasSettings: true },
-    inspect: release({ master: 'n1' }),
+    inspect: release({ master: 'n1', volumes }),
     survey: { ...survey, containers: old ? [running('db')] : [], unnamed: old ? ['db:/db'] : [] },
     'image-volumes': { ids: { db: 'sha256:1' }, origins: {}, volumes: declared },
   };
@@ -65,7 +69,8 @@ async function deploy({ old, spec, dryRun = false, declared = [], rejectedAt }: 
     vault: { list: async () => new Map() },
     kv: { list: async (prefix: string) => (prefix === 'app/' ? entries : []), get: async () => undefined },
     members: async () => ['n1', 'n2'].map((name) => ({ name, address: '10.0.0.1', state: 'alive' })),
-    peer: fakePeers({ Hello: async () => ({}) }),
+    peer: fakePeers({ Hello: async () => ({}), Snapshots: async () => ({ snapshots }) }),
+    timeouts: { observe: 1_000 },
   });
   const identity = { name: 'shop', project: 'shop', repoUrl, branch };
   const defaults = { commit: 'c', master: 'n1', slave: '', update: false, images: null, settings: EMPTY };
@@ -96,6 +101,14 @@ describe('the first deploy of an app with settings', () => {
   it('removes the images and the release if it is then rejected', async () => {
     const { steps } = await deploy({ declared: [DB_VOLUME], rejectedAt: 2 });
     expect(steps.slice(-2)).toEqual(['undo image-volumes', 'undo fetch']);
+  });
+
+  it('warns if another node has the last state of a destroyed app of that name', async () => {
+    const snapshots = ['01', '02'].map((day) => `${full(['db'])}@2026-01-${day}T00:00:00.000001`);
+    const { plan } = await deploy({ volumes: ['db'], snapshots });
+    expect(plan?.warnings).toMatchObject([
+      { reason: 'volume-starts-empty', node: 'n2', subject: snapshots[1] },
+    ]);
   });
 
   it('checks both nodes for a project of the same name, but gets no images, in a dry run', async () => {
