@@ -3,6 +3,7 @@ import { type HostNeeds, hostNeedsForServices } from '../../app/definition/host-
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
+import { hasPlainProject } from '../../engine/actions/unmanaged.ts';
 import type { AppOperation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -72,7 +73,8 @@ export async function surveyAdditionalNodes(options: {
   first?: NewAppOrigin;
 }): Promise<Record<string, NodeSurvey>> {
   const { operation, name, old, record, volumes, live, host, first } = options;
-  const nodes = new Set([...additionalNodes(record), ...(old ? additionalNodes(old) : [])]);
+  const before = old ? additionalNodes(old) : [];
+  const nodes = new Set([...additionalNodes(record), ...before]);
   const surveys: Record<string, NodeSurvey> = {};
   for (const node of nodes) {
     if (!live.includes(node)) continue;
@@ -84,6 +86,7 @@ export async function surveyAdditionalNodes(options: {
         volumes,
         answers: true,
         first,
+        unused: hasPlainProject(record) && !before.includes(node) ? 'containers' : undefined,
         host: host && services.length > 0 ? hostNeedsForServices(services, host) : undefined,
       });
     } catch (thrown) {
