@@ -150,8 +150,8 @@ async function reloadSources({ log, signal }: LabOptions): Promise<void> {
 }
 
 /**
- * Commits a directory's contents to a branch, and creates the repository if it is new. If the
- * directory's Dockerfiles use an on-demand base image, loads that image into the machines.
+ * Commits a directory's contents to a branch, and creates the repository if it is new. Also
+ * loads the base images that it needs.
  */
 export async function publish(
   directory: string,
@@ -160,9 +160,17 @@ export async function publish(
   options: LabOptions = { log: () => undefined },
 ): Promise<Published> {
   const published = await publishDirectory(directory, name, branch);
+  await loadBaseImages(directory, options);
+  return published;
+}
+
+/** Loads the on-demand base images that a directory's Dockerfiles use into the machines. */
+export async function loadBaseImages(
+  directory: string,
+  options: LabOptions = { log: () => undefined },
+): Promise<void> {
   for (const base of [images.bookworm, images.forky])
     if (await usesBaseImage(base, directory)) await loadImage(base, options);
-  return published;
 }
 
 async function usesBaseImage(image: string, directory: string): Promise<boolean> {

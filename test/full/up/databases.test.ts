@@ -113,6 +113,7 @@ beforeAll(async () => {
     '.env': `DB_PASSWORD=${PASSWORD}\n`,
     '.gitignore': '.env\ndata/\n',
   });
+  await lab.loadBaseImages(laptop.pathOf(BLOG));
   await run(['git', 'init', '--quiet'], { cwd: laptop.pathOf(BOOK) });
 });
 afterAll(async () => {
