@@ -79,7 +79,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     certificates,
     tenants,
     maintenanceFeature(core),
-    cronFeature(core, images),
+    cronFeature(core, releases, images),
     routesFeature(core),
     push,
     follow,

@@ -1,8 +1,14 @@
 import { z } from 'zod';
+import type { Compose } from '../../docker/compose/compose.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { runInService } from '../../docker/run-in-service.ts';
+import { commandOutputFilter, runInService } from '../../docker/run-in-service.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { defineNodeStep } from './kind.ts';
+
+interface CommandDeps {
+  engine: Engine;
+  compose: Pick<Compose, 'redactor'>;
+}
 
 const commandFields = { service: z.string(), command: z.array(z.string()) };
 
@@ -21,18 +27,26 @@ export const commandStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('command'),
     project: z.string(),
+    /** The directory of the release whose variables are removed from the output, if it has any. */
+    variablesOf: z.string().optional(),
     /** The command's name in messages. */
     name: z.string(),
     ...commandFields,
     ends: z.object({ name: z.string(), ...commandFields }).optional(),
   }),
-  run: async ({ engine }: { engine: Engine }, { kind: _, ends: __, ...job }, { signal }) => {
-    await runInService(engine, job, { signal, timeoutMs: COMMAND_TIMEOUT_MS });
+  run: async ({ engine, compose }: CommandDeps, action, { signal }) => {
+    const filter = await commandOutputFilter(
+      compose,
+      { folder: action.variablesOf, project: action.project },
+      signal,
+    );
+    await runInService(engine, action, { signal, timeoutMs: COMMAND_TIMEOUT_MS, filter });
   },
-  undo: async ({ engine }, { project, ends }, _result, { signal }) => {
+  undo: async ({ engine, compose }, { project, variablesOf, ends }, _result, { signal }) => {
     if (ends === undefined) return [];
+    const filter = await commandOutputFilter(compose, { folder: variablesOf, project }, signal);
     try {
-      await runInService(engine, { project, ...ends }, { signal, timeoutMs: END_COMMAND_TIMEOUT_MS });
+      await runInService(engine, { project, ...ends }, { signal, timeoutMs: END_COMMAND_TIMEOUT_MS, filter });
       return [];
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);

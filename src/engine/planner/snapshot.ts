@@ -1,6 +1,6 @@
 import type { AppBackupSettings } from '../../app/definition/backup.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
-import { deploymentOf } from '../../app/record.ts';
+import { deployDirectory, deploymentOf } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -41,10 +41,14 @@ export function planSnapshot(
   // An app that an operator has stopped stays stopped.
   const stops = input.stop && input.survey.running;
   if (stops) app.stop();
+  const release = {
+    project,
+    ...(record.settings?.variables && { variablesOf: deployDirectory(input.root, name, record) }),
+  };
   const postCommand = after && { name: 'The post-backup command', ...after };
   if (before) {
     const preCommand = {
-      project,
+      ...release,
       name: 'The pre-backup command',
       ...before,
       ...(postCommand && { ends: postCommand }),
@@ -59,7 +63,7 @@ export function planSnapshot(
     steps.add(
       record.master,
       'run the post-backup command',
-      { kind: 'command', project, ...postCommand },
+      { kind: 'command', ...release, ...postCommand },
       'after',
     );
   if (to !== undefined)

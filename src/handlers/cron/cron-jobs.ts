@@ -4,11 +4,12 @@ import { type CronJob, nextRun } from '../../app/definition/cron.ts';
 import { cronOperation, withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
-import { parseDeployDate } from '../../app/record.ts';
+import { deployDirectory, parseDeployDate } from '../../app/record.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { runInService } from '../../docker/run-in-service.ts';
+import { commandOutputFilter, runInService } from '../../docker/run-in-service.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
 import {
   type AppFinding,
@@ -33,6 +34,8 @@ interface CronJobDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'cas' | 'transaction'>;
   engine: Pick<Engine, 'containers' | 'exec'>;
+  compose: Pick<Compose, 'redactor'>;
+  deployRoot: string;
   logger: Logger;
   update: RunScheduledUpdate;
 }
@@ -62,11 +65,14 @@ const RETRY_MS = { first: 5_000, longest: 60_000 };
  * app's containers. Each run is stored in Consul before it starts, so that neither another node nor
  * this one starts it a second time.
  */
-export function cronJobs({ node, kv, engine, logger, update }: CronJobDeps): JobKind & { checks: Check[] } {
+export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
+  const { node, kv, engine, compose, deployRoot, logger, update } = deps;
   /** The stored runs of the apps whose master is this node. */
   let runsByApp = new Map<string, StoredRuns>();
   /** The jobs that those apps currently declare. */
   let declared: { app: string; command: NamedSchedule | CronJob }[] = [];
+  /** The release directories of those apps that have variables. */
+  let releasesWithVariables = new Map<string, string>();
 
   async function load(app: string): Promise<StoredRuns> {
     const key = `${CRON_PREFIX}${app}`;
@@ -101,8 +107,14 @@ export function cronJobs({ node, kv, engine, logger, update }: CronJobDeps): Job
   }
 
   async function run(app: string, { name, service, command }: CronJob, signal: AbortSignal): Promise<string> {
-    const invocation = { project: projectOf(app), name, service, command };
-    return runInService(engine, invocation, { signal, timeoutMs: CRON_JOB_TIMEOUT_MS });
+    const project = projectOf(app);
+    const filter = await commandOutputFilter(
+      compose,
+      { folder: releasesWithVariables.get(app), project },
+      signal,
+    );
+    const invocation = { project, name, service, command };
+    return runInService(engine, invocation, { signal, timeoutMs: CRON_JOB_TIMEOUT_MS, filter });
   }
 
   async function runCronJob(
@@ -199,6 +211,11 @@ export function cronJobs({ node, kv, engine, logger, update }: CronJobDeps): Job
       );
       const found = own.map(async ({ name }) => [name, runsByApp.get(name) ?? (await load(name))] as const);
       runsByApp = new Map(await Promise.all(found));
+      releasesWithVariables = new Map(
+        own
+          .filter(({ record }) => record.settings?.variables)
+          .map(({ name, record }) => [name, deployDirectory(deployRoot, name, record)]),
+      );
       declared = own.flatMap(({ name: app, record }) =>
         [...(record.cron ?? []), ...(record.update ? [{ ...record.update, name: UPDATE_JOB }] : [])].map(
           (command) => ({ app, command }),

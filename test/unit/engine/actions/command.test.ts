@@ -22,7 +22,8 @@ function node(outcome: { exitCode: number; stdout?: string } | CoveyError, servi
       return { stdout: '', stderr: '', ...outcome };
     },
   };
-  return { ran, deps: { engine } as unknown as StepFakes };
+  const compose = { redactor: async () => (text: string) => text.replaceAll('horse', 'HIDDEN') };
+  return { ran, deps: { engine, compose } as unknown as StepFakes };
 }
 
 it('runs the command in its service, and runs the end command on an undo', async () => {
@@ -51,4 +52,19 @@ it('reports a failed end command as a remark, and fails the undo only if Docker 
   await expect(commandStep.undo?.(withoutDocker.deps, action, undefined, options)).rejects.toThrow(
     'Docker is away',
   );
+});
+
+it("removes the values of the release's variables from the output of both commands", async () => {
+  const { deps } = node({ exitCode: 1, stdout: 'wrong password horse' });
+  const withVariables = { ...action, variablesOf: '/deploy/shop-1' };
+  await expect(commandStep.run(deps, withVariables, options)).rejects.toThrow('wrong password HIDDEN');
+  expect(await commandStep.undo?.(deps, withVariables, undefined, options)).toEqual([
+    expect.stringContaining('wrong password HIDDEN'),
+  ]);
+});
+
+it('removes a value that the limit of the output would cut', async () => {
+  const { deps } = node({ exitCode: 1, stdout: `horse${'.'.repeat(1_997)}` });
+  const withVariables = { ...action, variablesOf: '/deploy/shop-1' };
+  await expect(commandStep.run(deps, withVariables, options)).rejects.toThrow(/ DEN\.+$/);
 });

@@ -21,10 +21,10 @@ const deployDate = (at: number) =>
     .replace(/(T..):(..):/, '$1$2')
     .replace('Z', '000');
 
-function viewOf(at: number, schedule = '* * * * *', names = ['mail']): ClusterView {
+function viewOf(at: number, schedule = '* * * * *', names = ['mail'], more = {}): ClusterView {
   const cron = names.map((name) => ({ name, schedule, timezone: 'UTC', service: 'web', command: ['send'] }));
   const fields = { repo_url: 'r', branch: 'b', master: 'node1', deploy_date: deployDate(at), cron };
-  const record = parseRecord(APP, JSON.stringify(fields));
+  const record = parseRecord(APP, JSON.stringify({ ...fields, ...more }));
   return { apps: [{ name: APP, index: 1, record }], maintenance: new Set(), members: [] };
 }
 
@@ -50,6 +50,13 @@ function cluster(
       node,
       kv,
       update,
+      deployRoot: '/deploy',
+      compose: {
+        redactor: async (dir) => {
+          if (dir !== `/deploy/${APP}-1`) throw new Error('The key is missing.');
+          return (text) => text.replaceAll('correct horse', 'HIDDEN');
+        },
+      },
       logger: createLogger({ level: 'silent' }),
       engine: {
         containers: async () => containers,
@@ -242,4 +249,19 @@ it.each([
   await (await onlyJob(on('node1'), view)).run(signal);
   expect(failedUpdateIn(stored())?.error).toBe('update: unhealthy');
   expect((await onlyJob(on('node1'), view)).due).toBeGreaterThan(Date.now() + 24 * 60 * MINUTE);
+});
+
+it.each([
+  ['succeeds', 0, '1', 'HIDDEN'],
+  ['fails', 1, '1', 'HIDDEN'],
+  ['runs while the variables cannot be read', 0, '2', 'The output is hidden'],
+])('stores no value of a variable if a cron job %s', async (_, exitCode, release, expected) => {
+  const stdout = 'wrong password: correct horse';
+  const { on, ran, history, stored } = cluster(async () => ({ exitCode, stdout, stderr: '' }));
+  const more = { deploy_id: release, settings: { variables: { version: 'v', names: [] } } };
+  const job = await onlyJob(on('node1'), viewOf(Date.now() - 5 * MINUTE, undefined, undefined, more));
+  await job.run(signal);
+  expect(ran).toHaveLength(1);
+  expect(JSON.stringify(history())).toContain(expected);
+  expect(JSON.stringify([history(), stored()])).not.toContain('horse');
 });

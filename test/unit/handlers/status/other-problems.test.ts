@@ -37,6 +37,8 @@ it('each failed cron job and update is a problem, and a tenant sees only those o
     engine: { containers: async () => [], exec: () => expect.unreachable() },
     logger: createLogger({ level: 'silent' }),
     update: () => expect.unreachable(),
+    compose: { redactor: () => expect.unreachable() },
+    deployRoot: '/deploy',
   });
   await scheduler.jobs(fakeMemory({ records }).view());
   const [finding] = await runChecks(scheduler.checks, signal);
