@@ -29,6 +29,25 @@ export function findNameConflicts(
 }
 
 /**
+ * Returns the names of other apps that start with the project of a new app, which would own them
+ * from then on. All nodes count, because a move or a failover may bring the apps together.
+ */
+export function findNamesUnderProject(app: NamedRecord, others: readonly NamedRecord[]): NameConflict[] {
+  return others.flatMap((other) => {
+    const { record } = other;
+    // A restored app may get back a volume that another app reads.
+    const read = externalOf(record, 'read').filter((name) => !ownedVolumes(app).includes(name));
+    const conflicts = (kind: NameConflict['kind'], names: readonly string[]): NameConflict[] =>
+      names.filter((name) => isGeneratedFor(app, name)).map((value) => ({ kind, value, other }));
+    return [
+      ...conflicts('volume', [...writtenVolumes(record), ...read]),
+      ...conflicts('container', Object.values(record.ct)),
+      ...conflicts('network', record.outside?.networks ?? []),
+    ];
+  });
+}
+
+/**
  * Whether the deployed app already uses the network or volume. Docker allows such sharing even if
  * the app does not declare it.
  */

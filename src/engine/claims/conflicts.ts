@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   findMoveObstacle,
   findNameConflicts,
+  findNamesUnderProject,
   isExistingClaim,
   type NameConflict,
   type OperationCourse,
@@ -35,6 +36,7 @@ export function checkClaimConflicts(
   seen: NodeSurvey['others'] = [],
   course: OperationCourse = { before: undefined, isTakeover: false },
 ): Problem[] {
+  if (course.before === undefined && app.record.settings) assertProjectUnused(app, others);
   const claims = others.flatMap((other) => tryProxyClaimsOf(other) ?? []);
   const proxyConflicts = describeProxyConflicts(proxyClaimsOf(app), claims);
   const recorded = findNameConflicts(app, others, course.before);
@@ -55,6 +57,21 @@ export function checkClaimConflicts(
       ? `Remove or change the name in the compose file. ${sharingHint}`
       : 'Change CADDYFILE or HAPROXY in one of the apps. If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.';
   throw new CoveyError('conflict', message, { hint });
+}
+
+/**
+ * Checks the chosen name of a new app. Otherwise the older app's next deploy would be rejected.
+ * @throws CoveyError `conflict`
+ */
+function assertProjectUnused(app: NamedRecord, others: readonly NamedRecord[]): void {
+  const found = findNamesUnderProject(app, others);
+  if (found.length === 0) return;
+  const names = found.map(({ kind, value, other }) => `${kind} ${value} of ${other.name}`);
+  throw new CoveyError(
+    'conflict',
+    `The app name ${app.name} is not available, because the app would own these names: ${names.join(', ')}.`,
+    { hint: 'Choose another name with `--name`. To convert the existing app instead, run `covey adopt`.' },
+  );
 }
 
 /** Returns whether a record may claim anything that the previous record does not. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
+import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { checkClaimConflicts } from '../../../../src/engine/claims/conflicts.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
@@ -131,4 +132,36 @@ it('lets an app keep writing to an external volume that an app with an older rec
   expect(conflict({})).toContain('volume office belongs to other');
   expect(conflict({ volumes: ['office'] }, mine.record)).toBe('');
   expect(conflict({ volumes: ['office'] })).toContain('volume office belongs to other');
+});
+
+describe('the name of a new app', () => {
+  const outside = { volumes: [], external: [], networks: [], folders: [] };
+  const immich = app('immich', { settings: appSettingsSchema.parse({}), volumes: ['immich_db'] });
+  const older = (fields: Partial<AppRecord>) => [app('photos_m.12345', { master: 'n2', ...fields })];
+  const reading = (name: string) => older({ outside: { ...outside, external: [{ name, use: 'read' }] } });
+
+  it.each([
+    ['container immich_server', older({ ct: { server: 'immich_server' } })],
+    ['volume immich_db', older({ volumes: ['immich_db'] })],
+    ['volume immich-cache', older({ outside: { ...outside, volumes: ['immich-cache'] } })],
+    ['volume immich_photos', reading('immich_photos')],
+    ['network immich_net', older({ outside: { ...outside, networks: ['immich_net'] } })],
+  ])('is rejected if an app on any node has the %s', (name, others) => {
+    expect(() => checkClaimConflicts(immich, others)).toThrow(
+      expect.objectContaining({
+        message: expect.stringContaining(`${name} of photos_m.12345`),
+        hint: expect.stringContaining('--name'),
+      }),
+    );
+  });
+
+  it('is accepted if other names only resemble it, or another app reads a volume that it restores', () => {
+    expect(checkClaimConflicts(immich, older({ ct: { a: 'immich', b: 'immich2_server' } }))).toEqual([]);
+    expect(checkClaimConflicts(immich, reading('immich_db'))).toEqual([]);
+  });
+
+  it('is not checked again when the app exists', () => {
+    const course = { before: immich.record, isTakeover: true };
+    expect(checkClaimConflicts(immich, older({ ct: { server: 'immich_server' } }), [], course)).toEqual([]);
+  });
 });
