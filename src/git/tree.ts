@@ -15,7 +15,7 @@ import {
 import { RAW_ATTRIBUTES } from './committed-files.ts';
 import { fetchLfs, LFS_DISABLED_CONFIG, moveLfsObjects } from './lfs.ts';
 import { redactUrl } from './names.ts';
-import { applyUploadManifest } from './upload-files.ts';
+import { applyUploadManifest, restrictUploadRepository } from './upload-files.ts';
 
 interface Source {
   url: string;
@@ -185,6 +185,7 @@ async function checkOutUpload(
   await checkoutGit(['read-tree', '-u', '--reset', commit]);
   await rm(scratch, { recursive: true });
   await applyUploadManifest(workTree);
+  await restrictUploadRepository(workTree);
 }
 
 /** Matches the errors of a server that may have a commit but does not serve it by its hash. */

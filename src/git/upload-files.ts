@@ -1,6 +1,7 @@
-import { chmod, lchown, lstat, mkdir, readFile } from 'node:fs/promises';
+import { chmod, lchown, lstat, mkdir, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
 import {
+  RELEASE_MANIFEST_FILE,
   UPLOAD_MANIFEST_FILE,
   type UploadManifest,
   uploadManifestSchema,
@@ -56,6 +57,18 @@ export async function applyUploadManifest(dir: string): Promise<void> {
   }
   // Change the content before its directory, which may become inaccessible.
   for (const [file, entry] of changes.reverse()) await applyEntry(file, entry);
+}
+
+/**
+ * Moves the manifest into `.git`, and lets only root read the names and contents that are stored
+ * there. `.git` itself stays readable, because a tmpfs that covers it gets its mode.
+ */
+export async function restrictUploadRepository(dir: string): Promise<void> {
+  const manifest = path.join(dir, RELEASE_MANIFEST_FILE);
+  await ifExists(rename(path.join(dir, UPLOAD_MANIFEST_FILE), manifest));
+  await ifExists(chmod(manifest, 0o600));
+  await chmod(path.join(dir, '.git', 'index'), 0o600);
+  await chmod(path.join(dir, '.git', 'objects'), 0o700);
 }
 
 async function readManifestEntries(dir: string): Promise<ManifestEntry[]> {

@@ -30,16 +30,18 @@ export async function scanReleaseDirs(root: string): Promise<(name: string) => s
       .sort();
 }
 
+/** Returns an unused path next to a release directory. `sweepReleaseDirs` cleans it after a crash. */
+export function temporaryPathBeside(dir: string, purpose: 'cloning' | 'replaced' | 'building'): string {
+  return path.join(path.dirname(dir), `.${path.basename(dir)}.${purpose}-${randomBytes(4).toString('hex')}`);
+}
+
 /**
  * Creates a release directory by calling `fill` with a new staging path next to it. The directory
  * appears only when it is complete and synced to disk, and replaces an existing one. After an
  * error, everything is as it was before.
  */
 export async function createReleaseDir(dir: string, fill: (staging: string) => Promise<void>): Promise<void> {
-  const unique = randomBytes(4).toString('hex');
-  const hiddenPath = (purpose: string) =>
-    path.join(path.dirname(dir), `.${path.basename(dir)}.${purpose}-${unique}`);
-  const [staging, replaced] = [hiddenPath('cloning'), hiddenPath('replaced')];
+  const [staging, replaced] = [temporaryPathBeside(dir, 'cloning'), temporaryPathBeside(dir, 'replaced')];
   let isInstalled = false;
   const undo = async () => {
     if (isInstalled) await rename(dir, staging);
@@ -104,7 +106,9 @@ export async function removeDirAtomically(root: string, dir: string): Promise<vo
  */
 export async function sweepReleaseDirs(root: string): Promise<string[]> {
   const entries = (await entriesOf(root)).map(({ name }) => name);
-  const leftovers = entries.filter((name) => /^\..+\.(cloning|replaced|leaving)-[0-9a-f]{8}$/.test(name));
+  const leftovers = entries.filter((name) =>
+    /^\..+\.(cloning|replaced|leaving|building)-[0-9a-f]{8}$/.test(name),
+  );
   for (const name of leftovers) {
     const [, replaced] = /^\.(.+)\.replaced-[0-9a-f]{8}$/.exec(name) ?? [];
     if (replaced !== undefined && !entries.includes(replaced))

@@ -6,6 +6,9 @@ import { z } from 'zod';
  */
 export const UPLOAD_MANIFEST_FILE = '.covey-files.json';
 
+/** The manifest's path in a release. It lists the names of data files, so no container may see it. */
+export const RELEASE_MANIFEST_FILE = '.git/covey-files.json';
+
 export const uploadManifestSchema = z.object({
   version: z.literal(1),
   entries: z.array(

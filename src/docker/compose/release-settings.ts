@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { withoutUrlCredentials } from '../../access/repositories.ts';
 import {
   RELEASE_SETTINGS_FILE,
   type ReleaseSettings,
@@ -7,11 +8,18 @@ import {
 } from '../../app/settings/settings.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 
-/** Stores the settings with which a release directory's compose model is loaded from now on. */
-export async function writeReleaseSettings(dir: string, settings: ReleaseSettings): Promise<void> {
-  await writeIfChanged(posix.join(dir, RELEASE_SETTINGS_FILE), `${JSON.stringify(settings)}\n`, {
-    sync: true,
-  });
+/**
+ * Stores the settings with which a release directory's compose model is loaded from now on. A
+ * container may mount the file, so the URL of a git source loses its credentials.
+ */
+export async function writeReleaseSettings(dir: string, release: ReleaseSettings): Promise<void> {
+  const { source } = release.settings;
+  const settings = {
+    ...release.settings,
+    ...(source?.kind === 'git' && { source: { ...source, repo: withoutUrlCredentials(source.repo) } }),
+  };
+  const text = `${JSON.stringify({ ...release, settings })}\n`;
+  await writeIfChanged(posix.join(dir, RELEASE_SETTINGS_FILE), text, { sync: true });
 }
 
 /** Makes a copy of a release load like one without settings, from its pinned file alone. */

@@ -5,6 +5,7 @@ import { isPlaceholderFile } from '../../app/settings/data/classify.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
 import { projectModelSchema } from '../../app/settings/model.ts';
 import {
+  RELEASE_MANIFEST_FILE,
   UPLOAD_MANIFEST_FILE,
   type UploadManifest,
   uploadManifestSchema,
@@ -85,7 +86,10 @@ async function userOfVolume(folder: string, volume: string): Promise<ReturnType<
 
 /** Returns the entries of a directory with paths relative to it, parents first. Its own path is `.`. */
 async function manifestEntriesIn(folder: string, directory: string): Promise<ManifestEntry[]> {
-  const text = await readReleaseFile(folder, UPLOAD_MANIFEST_FILE, MAX_MANIFEST_BYTES);
+  // Only the checkout of an upload moves the manifest. A git repository may have one too.
+  const text =
+    (await readReleaseFile(folder, RELEASE_MANIFEST_FILE, MAX_MANIFEST_BYTES)) ??
+    (await readReleaseFile(folder, UPLOAD_MANIFEST_FILE, MAX_MANIFEST_BYTES));
   if (text === undefined) return [];
   return parseManifest(text)
     .entries.flatMap((entry) => {

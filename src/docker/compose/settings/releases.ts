@@ -22,6 +22,7 @@ import {
 import { withBuildSecretFiles } from './build-secrets.ts';
 import { concealValues, keyOfVariables, type RevealedRelease, revealValues } from './concealed.ts';
 import type { DockerCall } from './config-command.ts';
+import { withGitDirectoryCovered, withSourceOnlyContexts } from './covey-files.ts';
 import { formatEnvFile } from './env-texts.ts';
 import { type OpenedProject, openProject } from './load.ts';
 import { createValueRedactor } from './redact.ts';
@@ -87,6 +88,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
   const directory = valueDirectoryOf(secretsFolder ?? '/run/covey-secrets', project);
   /** The complete model, for a manual `docker compose` and for the release's scripts. */
   const modelPath = `${directory}/${createHash('sha256').update(dir).digest('hex').slice(0, 32)}.yml`;
+  const releaseRoot = { root: dir, settings: release.settings };
   const isPinned = async () => !isLocal && (await isPinnedRelease(dir));
 
   function requireStore(): VariableStore {
@@ -145,7 +147,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     if (await isPinned()) return revealValues(await readPinnedModel(dir), set);
     const { active, fileContext } = await loadSource(set);
     const { model, files } = withValueFiles(active, fileContext);
-    return { model, files, declared: active };
+    return { model: withGitDirectoryCovered(model, releaseRoot), files, declared: active };
   }
 
   const declared: ReleaseWithSettings['declared'] = async ({ allProfiles = false } = {}) => {
@@ -175,7 +177,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
       const set = await readVariables();
       const { opened, fileContext, active, all } = await loadSource(set);
       const mounted = withValueFiles(await all(), fileContext);
-      const model = await pinModel(mounted.model);
+      const model = await pinModel(withGitDirectoryCovered(mounted.model, releaseRoot));
       const concealed = concealValues(
         { model, files: mounted.files, declared: active },
         set,
@@ -199,7 +201,11 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
       const { model, redact } = await declared();
       const readSecret = (name: string) => requireStore().readSecret(holder, name, call.signal);
       return withScratchDirectory(async (scratch) =>
-        work({ model: await withBuildSecretFiles(withoutSummary(model), scratch, readSecret), redact }),
+        withSourceOnlyContexts(
+          await withBuildSecretFiles(withoutSummary(model), scratch, readSecret),
+          { ...releaseRoot, signal: call.signal },
+          (buildable) => work({ model: buildable, redact }),
+        ),
       );
     },
 

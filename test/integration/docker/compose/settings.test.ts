@@ -1,5 +1,5 @@
-import { readdir, symlink } from 'node:fs/promises';
-import { join } from 'node:path';
+import { chmod, readdir, readFile, symlink } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { summaryOf } from '../../../../src/app/settings/summary.ts';
@@ -212,5 +212,43 @@ secrets: {a: {environment: TOKEN}, b: {external: true}}`,
     await runCommand('docker', ['image', 'rm', `${project}-web`]);
     expect(lines).toContainEqual(expect.stringMatching(/\d \$\{TOKEN\}$/));
     expect(lines.join('\n')).not.toContain('horse');
+  });
+});
+
+describe("covey's files in a release", () => {
+  async function releaseFrom(source: object) {
+    await chmod(dir, 0o755);
+    await write('.git/objects/pack', 'all files');
+    await writeReleaseSettings(dir, { app: 'shop', settings: settingsOf({ source }) });
+    return createCompose({ dockerConfig, driver: 'ours', env: { COMPOSE_BAKE: 'false' } });
+  }
+  const upload = { kind: 'upload', commit: 'c' };
+  const git = { kind: 'git', repo: 'https://anna:horse@git.example.com/shop', branch: 'main' };
+
+  it("are hidden from a container that mounts an upload's root, and any user can scan the mount", async () => {
+    const settings = ['user: "1000"', 'network_mode: none', 'volumes: [".:/site:ro", ".:/app"]'];
+    await write('compose.yml', service(settings.map((line) => `    ${line}\n`).join('')));
+    const compose = await releaseFrom(upload);
+    await compose.pin(dir, project, { images: {}, logLimits: undefined });
+    const list = 'for d in /site /app; do test -r $d/.git && echo $d/*.yml $d/.git/* || exit 1; done';
+    const run = ['compose', 'run', '--rm', '-T', '--entrypoint=sh', 'web', '-c', list];
+    const { stdout } = await runCommand('docker', run, { cwd: dir, env: env() });
+    expect(stdout).toContain('/site/compose.yml');
+    expect(stdout).not.toMatch(/\.git\/\w/);
+  });
+
+  it.each([
+    ['an upload', upload, '! -e /site/.git'],
+    ['a git source', git, '-e /site/.git/objects/pack -a ! -e /site/.git/covey-settings.json'],
+  ])('are not in the build context of %s', async (_, source, condition) => {
+    await write('compose.yml', 'services: {web: {build: .}}');
+    await write(
+      'Dockerfile',
+      `FROM ${TINY_IMAGE}\nCOPY . /site\nRUN test -e /site/compose.yml -a ${condition}\n`,
+    );
+    await (await releaseFrom(source)).build(dir, project);
+    await runCommand('docker', ['image', 'rm', `${project}-web`]);
+    expect(await readFile(join(dir, '.git/covey-settings.json'), 'utf8')).not.toContain('horse');
+    expect((await readdir(dirname(dir))).filter((name) => name.includes(basename(dir)))).toHaveLength(1);
   });
 });

@@ -72,9 +72,11 @@ it('delivers the exact bytes, names and modes, also in a copy, and the cleanup r
   await cp(join(first, '.git'), join(folder, 'saved'), { recursive: true });
   await git.restore(join(folder, 'saved'), { branch: 'master', commit }, second);
   for (const release of [first, second]) {
-    const compare = ['-r', '--no-dereference', '-x', '.git', '-x', '.covey-files.json', source, release];
+    const compare = ['-r', '--no-dereference', '-x', '.git', source, release];
     expect((await runCommand('diff', compare, { accept: [0, 1] })).stdout).toBe('');
     expect(await readlink(join(release, 'a b', 'link'))).toBe('../lib/code.js');
+    for (const name of ['objects', 'index', 'covey-files.json'])
+      expect((await stat(join(release, '.git', name))).mode & 0o077).toBe(0);
     const modes = ['private.conf', 'run.sh', 'shared'].map(
       async (name) => (await stat(join(release, name))).mode & 0o777,
     );

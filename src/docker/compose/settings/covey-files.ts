@@ -1,0 +1,86 @@
+import { rm } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
+import { type AppSettings, RELEASE_SETTINGS_FILE } from '../../../app/settings/settings.ts';
+import { runCommand } from '../../../lib/command.ts';
+import { MINUTE_MS } from '../../../lib/durations.ts';
+import { isJsonObject } from '../../../lib/json.ts';
+import { temporaryPathBeside } from '../../../lib/release-dirs.ts';
+import { escapeText, mapModelStrings, unescapeText } from '../model.ts';
+import { PINNED_FILE } from '../pinned.ts';
+import { VALUES_LINK } from '../release-files.ts';
+
+/**
+ * A release contains files that the source does not have. The `.git` of an upload has a copy of every
+ * file, including data and files that others may not read, so no container or image may get it.
+ */
+
+interface ReleaseRoot {
+  root: string;
+  settings: AppSettings;
+}
+
+const isUpload = ({ source }: AppSettings): boolean => source?.kind === 'upload';
+
+const isRootPath = (modelPath: unknown, root: string): boolean =>
+  typeof modelPath === 'string' &&
+  posix.isAbsolute(modelPath) &&
+  posix.relative(root, unescapeText(modelPath)) === '';
+
+/** Covers the `.git` of an upload with an empty directory in each mount of the release's root. */
+export function withGitDirectoryCovered(model: ProjectModel, { root, settings }: ReleaseRoot): ProjectModel {
+  if (!isUpload(settings)) return model;
+  const services = Object.entries(model.services).map(([name, service]) => {
+    const mounts = service.volumes ?? [];
+    const targets = [...mounts.map(({ target }) => target), ...[service.tmpfs ?? []].flat()];
+    const used = targets.map((target) => posix.resolve('/', `${target}`.replace(/:.*/, '')));
+    const covers = mounts.flatMap(({ type, source, target, read_only: readOnly }) => {
+      const gitDirectory = posix.resolve('/', target ?? '', '.git');
+      if (type !== 'bind' || !isRootPath(source, root) || used.includes(gitDirectory)) return [];
+      // A writable mount stays writable throughout, because entrypoints run `chown -R` on it.
+      return { type: 'tmpfs', target: gitDirectory, read_only: readOnly === true };
+    });
+    return [name, covers.length === 0 ? service : { ...service, volumes: [...mounts, ...covers] }];
+  });
+  return { ...model, services: Object.fromEntries(services) };
+}
+
+const COPY_TIMEOUT_MS = 10 * MINUTE_MS;
+
+/**
+ * Runs `work` with a model whose builds get none of covey's files. If the release's root is a build
+ * context, a temporary tree of hard links replaces it.
+ */
+export async function withSourceOnlyContexts<T>(
+  model: unknown,
+  { root, settings, signal }: ReleaseRoot & { signal: AbortSignal | undefined },
+  work: (model: unknown) => Promise<T>,
+): Promise<T> {
+  const declared = projectModelSchema.parse(model);
+  const copy = temporaryPathBeside(root, 'building');
+  const replace = (path: string) => (isRootPath(path, root) ? escapeText(copy) : path);
+  let isNeeded = false;
+  const services = Object.entries(declared.services).map(([name, service]) => {
+    if (!isJsonObject(service.build)) return [name, service];
+    const { context, additional_contexts: others } = service.build;
+    isNeeded ||= [context, ...Object.values(others ?? {})].some((path) => isRootPath(path, root));
+    const build = {
+      ...service.build,
+      ...(typeof context === 'string' && { context: replace(context) }),
+      ...(isJsonObject(others) && { additional_contexts: mapModelStrings(others, replace) }),
+    };
+    return [name, { ...service, build }];
+  });
+  if (!isNeeded) return work(model);
+  try {
+    await runCommand('cp', ['--archive', '--link', '--', `${root}/.`, copy], {
+      signal,
+      timeoutMs: COPY_TIMEOUT_MS,
+    });
+    for (const name of [isUpload(settings) ? '.git' : RELEASE_SETTINGS_FILE, PINNED_FILE, VALUES_LINK])
+      await rm(posix.join(copy, name), { recursive: true, force: true });
+    return await work({ ...declared, services: Object.fromEntries(services) });
+  } finally {
+    await rm(copy, { recursive: true, force: true });
+  }
+}
