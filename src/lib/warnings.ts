@@ -17,6 +17,7 @@ export const WARNING_REASONS = {
     'host-network',
     'service-unreachable',
     'port-on-master',
+    'port-forwarded',
     'database-port-open',
     'setting-unused',
   ],

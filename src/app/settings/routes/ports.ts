@@ -65,10 +65,13 @@ export function routePorts(model: ProjectModel, options: PortOptions): PortPlan 
   return { ...plan, problems: [...new Set(plan.problems)] };
 }
 
-/** Returns the HAPROXY value for the ports of one service. The names are unique in the cluster. */
+/** Returns the name of the HAPROXY entry for a node port. It is unique in the cluster. */
+export const proxiedPortName = (project: string, published: number): string => `${project}-port-${published}`;
+
+/** Returns the HAPROXY value for the ports of one service. */
 export function generateHaproxy(project: string, ports: readonly ProxiedPort[]): string {
   const entries = ports.map(({ published, target }) => {
-    const name = `${project}-port-${published}`;
+    const name = proxiedPortName(project, published);
     const frontend = { mode: 'tcp', bind: [`*:${published}`] };
     return [name, { frontend, backends: [{ name, port: target, peer_port: published }] }];
   });

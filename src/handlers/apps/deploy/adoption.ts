@@ -1,11 +1,14 @@
 import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { parseServiceMount } from '../../../app/settings/data/mount-paths.ts';
+import { proxiedPortName } from '../../../app/settings/routes/ports.ts';
 import { type AppSettings, appSettingsSchema } from '../../../app/settings/settings.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
 import { surveyNode } from '../../operations/survey.ts';
-import type { ReleaseSpec } from './stages.ts';
+import type { AdmittedDeploy, ReleaseSpec } from './stages.ts';
 
 /**
  * Returns the settings of a deploy. If it adopts the app, they include the volumes that the app's
@@ -45,6 +48,20 @@ export async function settingsOfDeploy(
     paths: [...(old.settings?.paths ?? []), ...settings.paths],
     image_volumes: [...new Map(volumes.map((each) => [`${each.service}:${each.target}`, each])).values()],
   };
+}
+
+/** Warns about each port that Docker has published on the master, and that an adoption gives to HAProxy. */
+export function forwardedPortWarnings({ spec, old, record, release }: AdmittedDeploy): Problem[] {
+  if (!old || (old.settings && !old.settings.data_only)) return [];
+  return (release.summary?.ports ?? []).flatMap(({ service, published, protocol, reach }) => {
+    const first = Number.parseInt(published, 10);
+    if (reach !== 'every-node' || !record.haproxy?.[proxiedPortName(spec.identity.project, first)]) return [];
+    return createWarning('port-forwarded', {
+      subject: `${service}:${published}/${protocol}`,
+      message: `Port ${published} of service ${service} becomes reachable on every node, not only on ${old.master}. HAProxy opens it instead of Docker, so the nodes' firewall rules, such as those of ufw, now apply to it, and rules in DOCKER-USER no longer do. The container no longer sees the client's address.`,
+      fix: `On every node, allow the port for its clients and for the other nodes only. To close it instead, add \`--unpublish ${first}\`.`,
+    });
+  });
 }
 
 /**

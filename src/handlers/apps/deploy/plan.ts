@@ -10,6 +10,7 @@ import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { surveyAdditionalNodes } from '../../operations/survey.ts';
 import { locateImages } from '../../releases/releases.ts';
 import { secretWarnings } from '../../secrets/secret-warnings.ts';
+import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { earlierDataElsewhereWarnings } from './earlier-data.ts';
 import { estimateMove } from './move-estimate.ts';
@@ -68,6 +69,7 @@ export async function planRelease(
       ...deploy.quotaWarnings,
       ...deploy.claimWarnings,
       ...deploy.architectureWarnings,
+      ...forwardedPortWarnings(deploy),
       ...(await earlierDataElsewhereWarnings(deps, deploy)),
       ...sharedDirectoryWarnings({ name, record }, others),
       ...failoverWarnings(release, record.slave),
