@@ -1,4 +1,5 @@
 import type { ClusterContext } from '../cluster/context.ts';
+import type { PeerReports } from '../cluster/node-support.ts';
 import type { AcquireLock, Locks } from '../consul/lock.ts';
 import type { Faults } from '../lib/faults.ts';
 import type { joinObservers } from './operations/log.ts';
@@ -7,6 +8,8 @@ import type { Performer } from './runner.ts';
 
 /** Everything that the engine needs to coordinate operations. */
 export interface EngineContext extends ClusterContext {
+  /** The other peers' reports, which list the features that they support. */
+  gossip: PeerReports;
   acquire: AcquireLock;
   fenceWithoutLock: Locks['fenceWithoutLock'];
   /** Returns the performer for an operation's steps on nodes. See `remotePerformer`. */

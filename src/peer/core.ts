@@ -168,6 +168,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     cluster,
     engine: {
       ...cluster,
+      gossip,
       acquire: locks.acquire,
       fenceWithoutLock: locks.fenceWithoutLock,
       performerFor: (operation) => remotePerformer(cluster.peer, operation),

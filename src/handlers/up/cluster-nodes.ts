@@ -1,45 +1,30 @@
 import type { Tenant } from '../../access/people.ts';
 import type { Memory } from '../../cluster/memory.ts';
-import type { NodeGossip } from '../../cluster/node-gossip.ts';
+import {
+  assertSupportedByAllNodes,
+  type PeerReports,
+  type ReportedPeer,
+  reportedPeers,
+} from '../../cluster/node-support.ts';
 import type { AppRecords } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import { APP_SETTINGS_CAPABILITY, type Fact } from '../../observed/facts.ts';
-import { publishedFactsOf } from '../../observed/node-facts.ts';
 import type { NodeCandidate } from './choose-nodes.ts';
 
-/** A member of the cluster with its last report. Gossip retains the report of a node that is down. */
-export interface ReportedNode {
-  member: Member;
+export interface ReportedNode extends ReportedPeer {
   status: NodeStatus | undefined;
-  peer: Fact<'peer'> | undefined;
-  /** Consul reports the node as failed, or this node has tried to reach its peer and failed. */
-  isDown: boolean;
-}
-
-export interface NodeReportDeps {
-  memory: Pick<Memory, 'nodes'>;
-  gossip: Pick<NodeGossip, 'states' | 'contacts'>;
 }
 
 /** Returns the members that have not left the cluster. */
 export function reportedNodes(
-  { memory, gossip }: NodeReportDeps,
+  { memory, gossip }: { memory: Pick<Memory, 'nodes'>; gossip: PeerReports },
   members: readonly Member[],
 ): ReportedNode[] {
   const statuses = memory.nodes();
-  return members
-    .filter(({ state }) => state !== 'left')
-    .map((member) => {
-      const state = gossip.states().get(member.name);
-      return {
-        member,
-        status: statuses.find(({ name }) => name === member.name),
-        peer: state && publishedFactsOf(state).peer,
-        isDown: member.state !== 'alive' || gossip.contacts().get(member.name)?.reached === false,
-      };
-    });
+  return reportedPeers(gossip, members).map((node) => ({
+    ...node,
+    status: statuses.find(({ name }) => name === node.member.name),
+  }));
 }
 
 /**
@@ -48,26 +33,8 @@ export function reportedNodes(
  * @throws CoveyError `refused`, naming the nodes
  */
 export function assertSettingsSupported(nodes: readonly ReportedNode[], records: AppRecords): void {
-  const namesOf = (some: readonly ReportedNode[]) => some.map(({ member }) => member.name).join(', ');
-  const older = nodes.filter(({ peer }) => peer && !peer.capabilities?.includes(APP_SETTINGS_CAPABILITY));
-  if (older.length > 0)
-    throw new CoveyError(
-      'refused',
-      `\`covey up\` needs a newer version of covey on ${namesOf(older)}, because every node must support app settings.`,
-      { hint: 'Finish the upgrade of the cluster. Until then, use `covey deploy` or `covey push`.' },
-    );
-  // Reports are lost if all other peers restart while a node is down. An app with settings shows
-  // that the cluster has passed this check before.
-  const hasPassed = records.readable.some(({ record }) => record.settings);
-  const unknown = nodes.filter(({ peer, isDown }) => !peer && !(isDown && hasPassed));
-  if (unknown.length > 0)
-    throw new CoveyError(
-      'refused',
-      `The version of covey on ${namesOf(unknown)} is unknown, and every node must support app settings.`,
-      {
-        hint: 'If a node has just started, try again. Otherwise start it, or remove it from the cluster. Run `covey nodes` to list the nodes.',
-      },
-    );
+  const meanwhile = 'Until then, use `covey deploy` or `covey push`.';
+  assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
 }
 
 /** Describes the nodes for `chooseNodes`. */

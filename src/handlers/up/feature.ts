@@ -14,7 +14,7 @@ export interface UpFeature extends Feature {
 
 /** `covey up`: the settings of apps, the choice of their nodes, and the base domain. */
 export function upFeature(
-  { cluster, engine, gossip }: Core,
+  { cluster, engine }: Core,
   { withProgressLog }: OperationsFeature,
   { vault, variables }: SecretsFeature,
 ): UpFeature {
@@ -23,7 +23,7 @@ export function upFeature(
     rules: UP_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Up: withProgressLog(upHandler({ ...engine, vault, variables, gossip, resolveHost })),
+        Up: withProgressLog(upHandler({ ...engine, vault, variables, resolveHost })),
         Settings: settingsHandler(cluster),
         BaseDomain: baseDomainHandler(cluster),
       },

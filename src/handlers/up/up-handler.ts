@@ -22,16 +22,11 @@ import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { defaultHostFor } from './base-domain.ts';
 import { chooseNodes } from './choose-nodes.ts';
-import {
-  assertSettingsSupported,
-  type NodeReportDeps,
-  nodeCandidates,
-  reportedNodes,
-} from './cluster-nodes.ts';
+import { assertSettingsSupported, nodeCandidates, reportedNodes } from './cluster-nodes.ts';
 import { domainDnsWarnings, type ResolveHost } from './domain-dns.ts';
 import { requestedRelease } from './requested-settings.ts';
 
-export interface UpDeps extends DeployDeps, Pick<NodeReportDeps, 'gossip'> {
+export interface UpDeps extends DeployDeps {
   variables: Pick<SecretsFeature['variables'], 'change'>;
   resolveHost: ResolveHost;
 }

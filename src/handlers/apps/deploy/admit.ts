@@ -1,6 +1,7 @@
 import { jointlyWrittenVolumes } from '../../../app/claims.ts';
 import { parseGitApiUrl } from '../../../app/follow.ts';
 import { assertNoVolumeLost } from '../../../app/record.ts';
+import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
 import {
   assertNoSwarmConflicts,
   checkClaimConflicts,
@@ -9,6 +10,7 @@ import {
   tryProxyClaimsOf,
 } from '../../../engine/claims/conflicts.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
+import { isWildcardHost } from '../../../render/wildcards.ts';
 import { assertReplicas } from '../../operations/placement.ts';
 import { checkOwnerQuotas } from '../../tenants/ownership.ts';
 import { checkArchitectures } from './architectures.ts';
@@ -37,12 +39,31 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
+  assertWildcardsSupported(deps, deploy);
   if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
   // A failover waits for no other node, and builds the images that its node cannot run.
   const architectureWarnings = course.isTakeover
     ? []
     : await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
   return { ...deploy, record, quotaWarnings, architectureWarnings };
+}
+
+/** An older peer would quarantine an app that has a wildcard host. Errors: `refused`. */
+function assertWildcardsSupported(
+  { gossip }: DeployDeps,
+  { release, old, members, records }: InspectedDeploy,
+): void {
+  const added = release.domains.find((host) => isWildcardHost(host) && !old?.domains.includes(host));
+  if (added === undefined) return;
+  assertSupportedByAllNodes(
+    {
+      subject: `The host ${added}`,
+      feature: 'wildcards',
+      meanwhile: 'Until then, list each host in CADDYFILE.',
+    },
+    reportedPeers(gossip, members),
+    records,
+  );
 }
 
 /** Checks that the record claims nothing of another app, and that the app loses no volume. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { namedAppSource } from '../../../../../src/app/identity.ts';
 import { recordSchema } from '../../../../../src/app/record.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
+import { appSummarySchema } from '../../../../../src/app/settings/summary.ts';
 import { recordUpdateOf } from '../../../../../src/engine/operations/change.ts';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
 import type { Action, Plan } from '../../../../../src/engine/plan.ts';
@@ -29,6 +30,10 @@ interface Scenario {
   /** The release's replicated volumes, and the snapshots on the other node. */
   volumes?: string[];
   snapshots?: string[];
+  /** Further fields of the release. */
+  inspected?: object;
+  /** The capabilities that the other node reports. */
+  capabilities?: string[];
 }
 
 /** Deploys `shop` to fake nodes, and returns the steps before the plan, the plan and the record. */
@@ -39,7 +44,7 @@ async function deploy(scenario: Scenario) {
   const survey = { volumes: [], images: {}, running: true, replicas: {}, holds: false, creates: false };
   const results: Record<string, unknown> = {
     fetch: { commit: 'c', hasSettings: true },
-    inspect: release({ master: 'n1', volumes }),
+    inspect: { ...release({ master: 'n1', volumes }), ...scenario.inspected },
     survey: { ...survey, containers: old ? [running('db')] : [], unnamed: old ? ['db:/db'] : [] },
     'image-volumes': { ids: { db: 'sha256:1' }, origins: {}, volumes: declared },
   };
@@ -63,7 +68,12 @@ async function deploy(scenario: Scenario) {
   const entries = old
     ? [{ key: 'app/shop', value: JSON.stringify(old), modifyIndex: 1, createIndex: 1 }]
     : [];
+  const reportOf = (capabilities: string[] | undefined) => ({
+    entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }],
+  });
+  const reports = { n1: reportOf(['app-settings']), n2: reportOf(scenario.capabilities) };
   const deps: DeployDeps = fakeContext({
+    gossip: { states: () => new Map(Object.entries(reports)), contacts: () => new Map() },
     node: 'n1',
     deployRoot: '/deploy',
     vault: { list: async () => new Map() },
@@ -123,6 +133,31 @@ describe('an adoption', () => {
     expect(settings).toMatchObject({ image_volumes: [DB_VOLUME] });
   });
 
+  it('warns once about the ports that HAProxy takes over from Docker', async () => {
+    const port = (published: string, reach: string) => ({
+      service: 'db',
+      published,
+      target: '1',
+      protocol: 'tcp',
+      reach,
+    });
+    // Docker publishes port 7000, as it does for a service on several nodes.
+    const ports = [port('5432', 'every-node'), port('7000', 'every-node'), port('9000', 'loopback')];
+    const entry = {
+      frontend: { mode: 'tcp', bind: ['*:5432'] },
+      backends: [{ ct: 'db', port: 1, peer_port: 5432 }],
+    };
+    const inspected = { summary: appSummarySchema.parse({ ports }), haproxy: { 'shop-port-5432': entry } };
+    const warningsFor = async (old: object) =>
+      (await deploy({ old, inspected, dryRun: true })).plan?.warnings.filter(
+        ({ reason }) => reason === 'port-forwarded',
+      );
+    expect(await warningsFor(legacy)).toMatchObject([
+      { subject: 'db:5432/tcp', message: expect.stringMatching(/every node.*firewall/) },
+    ]);
+    expect(await warningsFor({ ...legacy, settings: EMPTY })).toEqual([]);
+  });
+
   it('is refused together with a move', async () => {
     const { steps, error } = await deploy({ old: legacy, spec: { master: 'n2' } });
     expect([steps, error]).toMatchObject([[], { code: 'refused' }]);
@@ -143,5 +178,21 @@ describe('an adoption', () => {
       volumes: ['shop_data'],
     });
     expect(rollbackSettings(legacy, target, [target])).toEqual({ settings: null, volumes: [] });
+  });
+});
+
+describe('a wildcard host in a CADDYFILE', () => {
+  const domains = ['*.example.com'];
+  const scenario = { old: legacy, spec: { settings: null }, inspected: { domains }, dryRun: true };
+
+  it('is refused while a node runs an older version', async () => {
+    const { error, steps } = await deploy(scenario);
+    const message = expect.stringContaining('*.example.com needs a newer version of covey on n2');
+    expect([error, steps.at(-1)]).toMatchObject([{ code: 'refused', message }, 'undo fetch']);
+  });
+
+  it('is accepted if all nodes support it, or if the app has it already', async () => {
+    expect((await deploy({ ...scenario, capabilities: ['app-settings'] })).error).toBeUndefined();
+    expect((await deploy({ ...scenario, old: { ...legacy, domains } })).error).toBeUndefined();
   });
 });

@@ -1,0 +1,72 @@
+import type { Member } from '../consul/members.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { APP_SETTINGS_CAPABILITY, type Fact } from '../observed/facts.ts';
+import { publishedFactsOf } from '../observed/node-facts.ts';
+import { isWildcardHost } from '../render/wildcards.ts';
+import type { NodeGossip } from './node-gossip.ts';
+import type { AppRecords } from './records.ts';
+
+/** A member of the cluster with its last report. Gossip retains the report of a node that is down. */
+export interface ReportedPeer {
+  member: Member;
+  peer: Fact<'peer'> | undefined;
+  /** Consul reports the node as failed, or this node has tried to reach its peer and failed. */
+  isDown: boolean;
+}
+
+export type PeerReports = Pick<NodeGossip, 'states' | 'contacts'>;
+
+/** Returns the members that have not left the cluster. */
+export function reportedPeers(gossip: PeerReports, members: readonly Member[]): ReportedPeer[] {
+  return members
+    .filter(({ state }) => state !== 'left')
+    .map((member) => {
+      const state = gossip.states().get(member.name);
+      return {
+        member,
+        peer: state && publishedFactsOf(state).peer,
+        isDown: member.state !== 'alive' || gossip.contacts().get(member.name)?.reached === false,
+      };
+    });
+}
+
+/** The words for a request that needs a feature on every node. */
+interface FeatureRequest {
+  subject: string;
+  feature: string;
+  /** A sentence that names what works during the upgrade. */
+  meanwhile: string;
+}
+
+/**
+ * Checks that every node supports app settings and wildcard hosts, which came in the same version.
+ * @throws CoveyError `refused`, naming the nodes
+ */
+export function assertSupportedByAllNodes(
+  { subject, feature, meanwhile }: FeatureRequest,
+  nodes: readonly ReportedPeer[],
+  records: AppRecords,
+): void {
+  const namesOf = (some: readonly ReportedPeer[]) => some.map(({ member }) => member.name).join(', ');
+  const older = nodes.filter(({ peer }) => peer && !peer.capabilities?.includes(APP_SETTINGS_CAPABILITY));
+  if (older.length > 0)
+    throw new CoveyError(
+      'refused',
+      `${subject} needs a newer version of covey on ${namesOf(older)}, because every node must support ${feature}.`,
+      { hint: `Finish the upgrade of the cluster. ${meanwhile}` },
+    );
+  // Reports are lost if all other peers restart while a node is down. An app with settings or a
+  // wildcard shows that the cluster has passed this check before.
+  const hasPassed = records.readable.some(
+    ({ record }) => record.settings || record.domains.some(isWildcardHost),
+  );
+  const unknown = nodes.filter(({ peer, isDown }) => !peer && !(isDown && hasPassed));
+  if (unknown.length > 0)
+    throw new CoveyError(
+      'refused',
+      `The version of covey on ${namesOf(unknown)} is unknown, and every node must support ${feature}.`,
+      {
+        hint: 'If a node has just started, try again. Otherwise start it, or remove it from the cluster. Run `covey nodes` to list the nodes.',
+      },
+    );
+}
