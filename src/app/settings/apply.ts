@@ -4,6 +4,7 @@ import type { SettingsContext } from './context.ts';
 import { fromModelText, toModelText } from './data/mount-paths.ts';
 import { withProtectedData } from './data/protect.ts';
 import { projectModelSchema } from './model.ts';
+import { withForwardedPorts } from './routes/forwarded-ports.ts';
 import { withRoutes } from './routes/routes.ts';
 import { type AppSummary, appSummarySchema, SUMMARY_KEY } from './summary.ts';
 
@@ -17,7 +18,9 @@ export const APPLIED_SETTINGS_KEYS: readonly string[] = [ROUTES_KEY, SUMMARY_KEY
  */
 export function applySettings(model: unknown, context: SettingsContext): unknown {
   const source = projectModelSchema.parse(model);
-  const routes = context.settings.data_only ? { model: source, summary: {} } : withRoutes(source, context);
+  const routes = context.settings.data_only
+    ? { model: withForwardedPorts(source, context), summary: {} }
+    : withRoutes(source, context);
   const data = withProtectedData(routes.model, context);
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapTexts(routes.summary, fromModelText));

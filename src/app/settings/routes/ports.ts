@@ -4,6 +4,7 @@ import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel, ProjectPort, ProjectService } from '../model.ts';
 import type { SummaryPort } from '../summary.ts';
 import { describeImage, isDatabasePort } from './known-images.ts';
+import { portInText } from './proxy-labels.ts';
 import { isStartedService } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
 import { hostPortOf, isTcpPort, tlsTwinOf } from './web-ports.ts';
@@ -66,7 +67,11 @@ export function routePorts(model: ProjectModel, options: PortOptions): PortPlan 
 }
 
 /** Returns the name of the HAPROXY entry for a node port. It is unique in the cluster. */
-export const proxiedPortName = (project: string, published: number): string => `${project}-port-${published}`;
+const proxiedPortName = (project: string, published: number): string => `${project}-port-${published}`;
+
+/** Returns the node ports of the generated entries among the names of an app's HAPROXY entries. */
+export const proxiedPortsIn = (names: readonly string[]): number[] =>
+  names.flatMap((name) => portInText(/^[a-z\d]+-port-(\d+)$/.exec(name)?.[1]) ?? []);
 
 /** Returns the HAPROXY value for the ports of one service. */
 export function generateHaproxy(project: string, ports: readonly ProxiedPort[]): string {

@@ -1,7 +1,7 @@
 import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { parseServiceMount } from '../../../app/settings/data/mount-paths.ts';
-import { proxiedPortName } from '../../../app/settings/routes/ports.ts';
+import { proxiedPortsIn } from '../../../app/settings/routes/ports.ts';
 import { type AppSettings, appSettingsSchema } from '../../../app/settings/settings.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -51,11 +51,13 @@ export async function settingsOfDeploy(
 }
 
 /** Warns about each port that Docker has published on the master, and that an adoption gives to HAProxy. */
-export function forwardedPortWarnings({ spec, old, record, release }: AdmittedDeploy): Problem[] {
+export function forwardedPortWarnings({ old, record, release }: AdmittedDeploy): Problem[] {
   if (!old || (old.settings && !old.settings.data_only)) return [];
+  const before = proxiedPortsIn(Object.keys(old.haproxy));
+  const added = proxiedPortsIn(Object.keys(record.haproxy)).filter((port) => !before.includes(port));
   return (release.summary?.ports ?? []).flatMap(({ service, published, protocol, reach }) => {
     const first = Number.parseInt(published, 10);
-    if (reach !== 'every-node' || !record.haproxy?.[proxiedPortName(spec.identity.project, first)]) return [];
+    if (reach !== 'every-node' || !added.includes(first)) return [];
     return createWarning('port-forwarded', {
       subject: `${service}:${published}/${protocol}`,
       message: `Port ${published} of service ${service} becomes reachable on every node, not only on ${old.master}. HAProxy opens it instead of Docker, so the nodes' firewall rules, such as those of ufw, now apply to it, and rules in DOCKER-USER no longer do. The container no longer sees the client's address.`,
@@ -79,8 +81,15 @@ export function rollbackSettings(
   const later = releases.slice(releases.indexOf(target) + 1).map(({ record }) => record);
   const adoption = later.find((record) => record.settings) ?? current;
   const { paths, image_volumes: imageVolumes } = adoption.settings ?? current.settings;
+  const ports = proxiedPortsIn(Object.keys(current.haproxy));
   return {
-    settings: appSettingsSchema.parse({ paths, image_volumes: imageVolumes, adopted: true, data_only: true }),
+    settings: appSettingsSchema.parse({
+      paths,
+      image_volumes: imageVolumes,
+      adopted: true,
+      data_only: true,
+      ...(ports.length > 0 && { forwarded_ports: ports }),
+    }),
     volumes: [...new Set([...volumes, ...adoption.volumes])],
   };
 }

@@ -177,6 +177,8 @@ describe('an adoption', () => {
       settings: { ...EMPTY, paths, image_volumes: [DB_VOLUME], adopted: true, data_only: true },
       volumes: ['shop_data'],
     });
+    const withPort = { ...adopted, haproxy: { git: {}, 'shop-port-5432': {} } };
+    expect(rollbackSettings(withPort, target, [target]).settings).toMatchObject({ forwarded_ports: [5432] });
     expect(rollbackSettings(legacy, target, [target])).toEqual({ settings: null, volumes: [] });
   });
 });
