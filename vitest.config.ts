@@ -5,15 +5,9 @@ import { SlowestFirst } from './test/slowest-first.ts';
  * The end-to-end tests that `npm test` runs. The others would make it too slow and run in `npm run
  * test:full`.
  */
-const CHOSEN = [
-  'deploy',
-  'move',
-  'backup-contents',
-  'automatic-takeover',
-  'inherited',
-  'drill',
-  'databases/postgres',
-].map((name) => `test/e2e/${name}.test.ts`);
+const CHOSEN = ['up/up', 'deploy', 'move', 'backup-contents', 'automatic-takeover', 'inherited', 'drill'].map(
+  (name) => `test/e2e/${name}.test.ts`,
+);
 
 /**
  * The slowest integration tests, for code that other tests also cover. `npm test` skips them with
@@ -31,14 +25,17 @@ const LONG = [
   'cli/drain',
   'cli/drill',
   'cli/event',
+  'cli/examples',
   'cli/json',
   'cli/lists',
   'cli/login',
   'cli/push',
   'cli/restore-all',
+  'cli/short-names',
   'cli/snapshots',
   'cli/start-failure',
   'cli/ui',
+  'cli/up',
   'consul/closing',
   'consul/rejoin',
   'docker/compose/strict-build',
@@ -66,6 +63,7 @@ const LONG = [
   'handlers/containers/logs',
   'peer/package',
   'handlers/push/push',
+  'handlers/push/upload',
   'handlers/releases/releases',
   'peer/stand-by',
   'engine/actions/health',
@@ -84,8 +82,10 @@ const LONG = [
   'proxy/ipv6',
   'proxy/long-lived-connections',
   'proxy/pacing',
+  'proxy/relay',
   'proxy/replicas',
   'proxy/stream-names',
+  'proxy/wildcards',
   'ui/actions',
   'ui/drill',
   'ui/large-cluster',

@@ -101,12 +101,16 @@ it('reports image IDs only for running containers that are not one-off', async (
 });
 
 it.each<[string, boolean, Container['aliases'], boolean?]>([
-  ['has its scoped name on every network', true, { one: ['db', 'db.shop'], other: ['db.shop'] }],
+  [
+    'has its scoped name on every network',
+    true,
+    { one: ['db', 'db.shop.covey.internal'], other: ['db.shop.covey.internal'] },
+  ],
   ['is a one-off container, which needs no scoped name', true, { one: ['shop-db-run-1a2b'] }, true],
   [
     'has no scoped name on a network, as with older versions',
     false,
-    { one: ['db', 'db.shop'], other: ['db'] },
+    { one: ['db', 'db.shop.covey.internal'], other: ['db'] },
   ],
 ])(
   'reports whether a container can keep running next to a new release if it %s',
