@@ -12,7 +12,7 @@ type AppSource = (session: CliSession) => Promise<readonly string[]>;
 export interface AppLookup {
   /** `any` for read-only commands. Default: `word`, as in version 0.2.0. */
   readonly prefix?: PrefixRule;
-  /** Searched only if the name is not a short name of a deployed app. */
+  /** An app from here is chosen over a deployed app only if the user typed its full name. */
   readonly fallback?: AppSource;
   /** Always searched, so a name that matches both here and a deployed app is ambiguous. */
   readonly include?: AppSource;
@@ -26,7 +26,8 @@ const MAX_SUGGESTIONS = 10;
 /** Returns the apps of the most recent operations, which include recently destroyed apps. */
 export const appsInHistory: AppSource = async ({ connection, signal }) => {
   const { operations } = await connection.call(clusterMethods.History, { limit: HISTORY_LIMIT }, { signal });
-  return operations.map(({ app }) => app);
+  // A failed operation may have a name that no app ever had, which must not hide a short name.
+  return operations.filter(({ app, outcome }) => isFullName(app) || outcome === 'done').map(({ app }) => app);
 };
 
 export const appsInBackups: AppSource = async ({ connection, signal }) => {
@@ -59,9 +60,14 @@ export async function resolveAppName(
     return [...names].map((name) => ({ name }));
   };
   const apps = [...deployed, ...(await load(include))];
+  // A name that `covey up` gave an app takes precedence over the short name of any other app.
+  const hasExactName = (all: readonly NamedApp[]) => all.some(({ name }) => name === typed);
+  if (hasExactName(apps)) return typed;
+  const removed = await load(fallback);
+  if (hasExactName(removed)) return typed;
   const match =
     onlyMatch(typed, matchName(typed, apps)) ??
-    onlyMatch(typed, matchName(typed, await load(fallback))) ??
+    onlyMatch(typed, matchName(typed, removed)) ??
     onlyMatch(typed, matchPrefix(typed, apps, prefix));
   if (match !== undefined) return match;
   if (apps.some(({ name }) => name.includes(typed))) throw unknownApp(typed, apps);

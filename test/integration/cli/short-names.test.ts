@@ -22,7 +22,12 @@ const blog = app('blog', 'main');
  * Runs a command line against a peer that has the `deployed` apps, and backups and a history of the
  * `removed` ones. `selected` lists the apps that the command's requests refer to.
  */
-async function run(line: string, deployed: ReturnType<typeof app>[], removed: string[] = []) {
+async function run(
+  line: string,
+  deployed: ReturnType<typeof app>[],
+  removed: string[] = [],
+  outcome = 'done',
+) {
   const selected: string[] = [];
   const select = (...names: (string | undefined)[]) => {
     selected.push(...names.flatMap((name) => name || []));
@@ -64,7 +69,10 @@ async function run(line: string, deployed: ReturnType<typeof app>[], removed: st
     Apps: async () => ({ apps: deployed }),
     Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }] }),
     Backups: async (request) => ({ ...select(request.app), backups: rows }),
-    History: async (request) => ({ ...select(request.app), operations: rows }),
+    History: async (request) => ({
+      ...select(request.app),
+      operations: rows.map((row) => ({ ...row, outcome })),
+    }),
     Records: async () => ({ records: rows }),
     SettleRecords: async ({ apps }) => select(...apps),
     async *Deploy(request) {
@@ -127,6 +135,17 @@ describe('an app that no longer exists', () => {
     'snapshots shop',
   ])('is found by covey %s, although its preview still exists', async (line) => {
     expect(await run(line, [preview], [shop.name])).toMatchObject({ exitCode: 0, selected: [shop.name] });
+  });
+
+  test.each(['backups shop', 'snapshots shop'])(
+    'is found by covey %s by its exact name, although that is the short name of a deployed app',
+    async (line) => {
+      expect(await run(line, [shop], ['shop'])).toMatchObject({ exitCode: 0, selected: ['shop'] });
+    },
+  );
+
+  test('is not assumed from a failed operation that had the short name of a deployed app', async () => {
+    expect(await run('snapshots shop', [shop], ['shop'], 'failed')).toMatchObject({ selected: [shop.name] });
   });
 
   test('makes its short name ambiguous for a restore from a backup', async () => {
