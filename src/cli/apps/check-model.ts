@@ -58,9 +58,26 @@ export async function loadLocalModel(
         throw new CoveyError(code, toRealPaths(message), { cause: thrown, ...(hint && { hint }) });
       }
     });
+  /** Puts the cause first if the project is valid with the ignored files. */
+  const blameIgnoredFiles = async (thrown: unknown): Promise<never> => {
+    const error = asCoveyError(thrown);
+    if (error.code !== 'invalid') throw error;
+    const isValidHere = await localCompose(driver)
+      .config(dir, project, { signal })
+      .then(
+        () => true,
+        () => false, // the first error is the one that a node would report
+      );
+    if (!isValidHere) throw error;
+    const cause = `The project needs files that are not committed, so the nodes will not have them: ${ignored.join(', ')}.`;
+    throw new CoveyError('invalid', `${cause}\nWithout them, ${error.message}`, {
+      cause: error,
+      hint: 'Commit those files, or deploy with `covey up`, which stores the values of env files encrypted.',
+    });
+  };
   try {
     if (local) return await load(dir);
-    if (ignored.length > 0) return await loadWithout(ignored);
+    if (ignored.length > 0) return await loadWithout(ignored).catch(blameIgnoredFiles);
     return await load(dir).catch((thrown) => {
       // A node creates an empty .env if the commit has none.
       if (!asCoveyError(thrown).message.includes(`${join(dir, '.env')} not found`)) throw thrown;

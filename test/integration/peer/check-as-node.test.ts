@@ -52,6 +52,14 @@ it('reports a problem for a required env_file that git ignores, as a node would'
   expect(problems).toEqual([expect.stringContaining(`env file ${dir}/config/a.env not found`)]);
 });
 
+it("names a git-ignored .env before compose's error if the project is valid only with it", async () => {
+  const files = { '.gitignore': '.env\n', '.env': 'PAGES=/srv/pages\n' };
+  const { problems } = await check({ ...files, 'compose.yaml': service('    volumes: ["$PAGES:/pages"]\n') });
+  expect(problems).toEqual([
+    expect.stringMatching(/^The project needs files that are not committed.*: \.env\.\n.*invalid spec/s),
+  ]);
+});
+
 it('only warns about a missing .env, as a node would, and lists the expected secrets', async () => {
   const keys =
     '    env_file: .env\n    environment: [TOKEN]\n    secrets: [key]\nsecrets: {key: {external: true}}';
