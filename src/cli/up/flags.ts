@@ -73,7 +73,10 @@ export function addRouteAndPathFlags(command: Command): Command {
 
 function addProjectFlags(command: Command): Command {
   return command
-    .option('--path <dir>', 'use the compose project in this subdirectory of the source')
+    .option(
+      '--path <dir>',
+      'use the compose project in this subdirectory of the source (default: that of the first `--file`)',
+    )
     .option('-f, --file <file>', 'use this compose file (repeatable)', collectRepeatedOption)
     .option(
       '--profile <name>',

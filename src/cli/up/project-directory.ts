@@ -61,9 +61,10 @@ export interface ProjectSelection {
 
 /** Returns the compose project that the flags select. A flag that is absent changes nothing. */
 export function selectProject(
-  flags: ProjectFlags,
+  typed: ProjectFlags,
   stored: ProjectSelection | null | undefined,
 ): ProjectSelection {
+  const flags = withDirectoryOfFirstFile(typed);
   const selected = path.posix
     .normalize(flags.path ?? stored?.path ?? '')
     .replace(/^\.$|^\.\/$|(?<=.)\/$/, '');
@@ -75,8 +76,21 @@ export function selectProject(
   };
 }
 
+/** Without `--path`, the project's directory is that of the first compose file, as in compose. */
+function withDirectoryOfFirstFile(flags: ProjectFlags): ProjectFlags {
+  const files = (flags.file ?? []).filter((file) => file !== '');
+  const [first] = files;
+  // Validating the settings rejects a file outside the source by its name.
+  const isOutside = (file: string) => /^(\/|\.\.\/)/.test(path.posix.normalize(file));
+  if (flags.path !== undefined || first === undefined || files.some(isOutside)) return flags;
+  const directory = path.posix.dirname(path.posix.normalize(first));
+  if (directory === '.') return flags;
+  const file = files.map((each) => path.posix.relative(`/${directory}`, `/${each}`));
+  return { ...flags, path: directory, file };
+}
+
 /**
- * Returns the flags with `--path` relative to the root, and each `--file` relative to the project.
+ * Returns the flags with `--path` relative to the root, and each `--file` relative to that path.
  * A file that the project does not have is relative to the current directory, as in compose.
  */
 export async function withRelativePaths<Flags extends ProjectFlags>(

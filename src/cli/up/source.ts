@@ -20,7 +20,7 @@ import {
 
 /** A directory to deploy, with the flags of the command. */
 export interface LocalSource extends SourceDirectory {
-  /** `path` is relative to the root, and each file is relative to `path`. */
+  /** `path` is relative to the root, and each file is relative to `path` or else the root. */
   flags: SettingsFlags & { yes?: boolean };
   extension: CoveyExtension;
 }

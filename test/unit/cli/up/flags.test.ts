@@ -16,6 +16,16 @@ it.each([
   expect(selectProject(flags, stored)).toEqual(expected);
 });
 
+it.each([
+  [{ file: ['docker/compose.yml'] }, 'docker', ['compose.yml']],
+  [{ file: ['./docker/a.yml', 'docker/b.yml', 'c.yml'] }, 'docker', ['a.yml', 'b.yml', '../c.yml']],
+  [{ file: ['a.yml', 'docker/b.yml'] }, '', ['a.yml', 'docker/b.yml']],
+  [{ file: ['docker/compose.yml'], path: '.' }, '', ['docker/compose.yml']],
+  [{ file: ['../compose.yml'] }, '', ['../compose.yml']],
+])('the flags %j select the project directory "%s"', (flags, path, files) => {
+  expect(selectProject(flags, undefined)).toEqual({ path, files, profiles: [] });
+});
+
 it.each([[{ data: ['./a'], cache: ['./a'] }], [{ publish: [22], unpublish: [22] }]])(
   'the contradictory flags %j are rejected',
   (flags) => {
