@@ -18,7 +18,7 @@ export interface SettingsChange {
   project?: ProjectFields | null | undefined;
   addDomains?: readonly string[] | undefined;
   removeDomains?: readonly string[] | undefined;
-  paths?: readonly { path?: string | undefined; use?: string | undefined }[] | undefined;
+  paths?: readonly PathFields[] | undefined;
   unpublish?: readonly number[] | undefined;
   publish?: readonly number[] | undefined;
 }
@@ -27,6 +27,12 @@ interface SourceFields {
   upload?: string | undefined;
   repo?: string | undefined;
   branch?: string | undefined;
+}
+
+interface PathFields {
+  path?: string | undefined;
+  use?: string | undefined;
+  inferred?: boolean | undefined;
 }
 
 interface ProjectFields {
@@ -70,10 +76,7 @@ export function changeSettings(current: AppSettings | undefined, change: Setting
 }
 
 /** The fields of `SettingsReply` that describe stored settings. */
-interface SettingsFields extends Pick<SettingsChange, 'source' | 'project'> {
-  paths?:
-    | readonly { path?: string | undefined; use?: string | undefined; inferred?: boolean | undefined }[]
-    | undefined;
+interface SettingsFields extends Pick<SettingsChange, 'source' | 'project' | 'paths'> {
   domains?: readonly string[] | undefined;
   defaultDomain?: string | undefined;
   unpublished?: readonly number[] | undefined;
@@ -208,23 +211,28 @@ function unknownDomainError(address: string, addresses: readonly string[]): Cove
   });
 }
 
-function changePaths(
-  current: readonly PathSetting[],
-  choices: NonNullable<SettingsChange['paths']>,
-): PathSetting[] {
-  const chosen = assertCount('paths', choices).map(({ path = '', use = '' }) => {
-    assertPathText('path', path);
-    const { data } = pathSettingSchema.safeParse({ path: normalizeMountPath(path), use });
-    if (data) return data;
+function changePaths(current: readonly PathSetting[], fields: readonly PathFields[]): PathSetting[] {
+  const requested = assertCount('paths', fields).map(parsePath);
+  const chosen = requested.filter(({ inferred }) => !inferred);
+  assertNoContradiction(chosen.map(({ path, use }) => [path, use]));
+  const paths = new Map([...current, ...chosen].map((each) => [each.path, each]));
+  // An inferred use never replaces a choice.
+  for (const each of requested) if (!paths.has(each.path)) paths.set(each.path, each);
+  // Releases add their data paths, which must never make a request without paths fail.
+  return requested.length === 0 ? [...paths.values()] : assertCount('paths', [...paths.values()]);
+}
+
+function parsePath({ path = '', use = '', inferred }: PathFields): PathSetting {
+  assertPathText('path', path);
+  const { data } = pathSettingSchema.safeParse({ path: normalizeMountPath(path), use });
+  if (data === undefined)
     throw invalid(
       `${quote(use)} is not a valid use for the path ${path}.`,
       'Use "data", "cache", "host" or "release".',
     );
-  });
-  assertNoContradiction(chosen.map(({ path, use }) => [path, use]));
-  const paths = [...new Map([...current, ...chosen].map((each) => [each.path, each])).values()];
-  // Releases add their data paths, which must never make a request without choices fail.
-  return chosen.length === 0 ? paths : assertCount('paths', paths);
+  if (!inferred) return data;
+  if (data.use === 'data') return { ...data, inferred };
+  throw invalid(`The use ${quote(use)} of ${path} cannot be inferred.`, 'Omit `inferred`, or use "data".');
 }
 
 /** Removes redundant slashes and dots. `./data` keeps its prefix, because `data` names a volume. */

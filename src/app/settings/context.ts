@@ -11,6 +11,8 @@ export interface MountFacts {
   kind: 'file' | 'directory' | 'missing' | 'unknown';
   /** The names in a directory, sorted, and at most 200 of them. */
   entries: readonly string[];
+  /** True for a directory whose entries are unknown, for example because it is not readable. */
+  isUnlisted?: boolean;
 }
 
 /** The input of `applySettings`, besides the model. It is the same for the CLI and for a node. */

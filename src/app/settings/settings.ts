@@ -38,7 +38,7 @@ export const pathSettingSchema = z.looseObject({
    */
   path: z.string(),
   use: pathUseSchema,
-  /** True if the user has not chosen the use, but an earlier release stored the path as data. */
+  /** True if the user has not chosen the use, but the path was found to contain data. */
   inferred: z.boolean().optional(),
 });
 export type PathSetting = z.output<typeof pathSettingSchema>;

@@ -38,6 +38,8 @@ const pathSchema = z.object({
   volume: z.string().optional(),
   /** The directory that fills the volume when it is created, relative to the root of the source. */
   seed: z.string().optional(),
+  /** True if that directory is missing or has no files. It may still determine the volume's owner. */
+  seedIsEmpty: z.boolean().optional(),
 });
 export type SummaryPath = z.output<typeof pathSchema>;
 

@@ -58,7 +58,6 @@ export async function checkProject(
   { name, limits }: { name?: string | undefined; limits?: TenantLimits | undefined },
 ): Promise<CheckedProject> {
   const { dir, project, driver, ignored, local } = source;
-  const projectDir = join(dir, local?.release.settings.path ?? '');
   const problems: string[] = [];
   const warnings = ignored.length > 0 ? [ignoredFilesWarning(ignored)] : [];
   const tenantCheck = limits && (await checkAsTenant(source, limits, problems));
@@ -79,7 +78,7 @@ export async function checkProject(
   const missing = local ? [] : await missingPathWarnings(config, dir);
   // A missing file is not a data directory, although Docker would create one in its place.
   const missingPaths = missing.map(({ subject = '' }) => join(dir, subject));
-  const serviceJson = await collectProblem(problems, () => loadServiceJson(projectDir));
+  const serviceJson = await collectProblem(problems, () => loadServiceJson(dir));
   const examined: ReleaseValidation =
     config === undefined
       ? { problems: [], warnings: [] }
@@ -91,7 +90,7 @@ export async function checkProject(
             folder: dir,
             files: new Set([...(await findFilePaths(mountedPaths(config))), ...missingPaths]),
             driver,
-            hasUpdateScript: await pathExists(join(projectDir, 'update.sh')),
+            hasUpdateScript: await pathExists(join(dir, 'update.sh')),
             serviceJson: serviceJson?.text ?? '',
           },
           name ?? project,

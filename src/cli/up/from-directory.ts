@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { declaredSettings } from '../../app/settings/extension.ts';
+import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import { redactUrl } from '../../git/names.ts';
 import { MEGABYTE } from '../../lib/bytes.ts';
@@ -17,7 +18,6 @@ import { assertSeedsAreIdle } from './live-data.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
 import { terminalPrompt } from './prompt.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
-import type { RouteAndPathChanges } from './request.ts';
 import { defaultAppName, type LocalSource, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
 import {
@@ -70,6 +70,7 @@ export async function upFromDirectory(
       source: { upload },
       paths: pathChoicesOf(analysis),
       variables: variables.changes,
+      update: flags.update ?? false,
     };
     await deployWithSettings(session, request, { ...flags, stored });
   });
@@ -129,16 +130,17 @@ async function describeDifference(
  * Returns the user's choices, and the directories that the local analysis has found to be data. The
  * node must agree about those, although it sees only the uploaded part of the directory.
  */
-function pathChoicesOf(analysis: DirectoryAnalysis): RouteAndPathChanges['paths'] {
+function pathChoicesOf(analysis: DirectoryAnalysis): PathSetting[] {
   const { changes, result, settings, isGuess } = analysis;
   if (isGuess) return changes.paths;
   const found = (result.summary?.resolvedPaths ?? []).filter(
-    ({ path }) =>
+    ({ path, inferred }) =>
+      inferred &&
       path.startsWith('.') &&
       !path.includes(STAND_IN_VALUE) &&
       !settings.paths.some((each) => each.path === path),
   );
-  return [...found.map(({ path, use }) => ({ path, use })), ...changes.paths];
+  return [...found, ...changes.paths];
 }
 
 interface UploadInput {
@@ -157,7 +159,8 @@ async function uploadSource(
   const { result, config, settings, variables } = analysis;
   const { inVolumes, omitted, ...selection } = selectUploadPaths({
     root,
-    settings,
+    // `x-covey` may have overridden a stored path that was only inferred to be data.
+    settings: { ...settings, paths: result.summary?.resolvedPaths ?? settings.paths },
     config,
     paths: result.summary?.paths ?? [],
     volumes: target.existing?.stored.volumes ?? [],

@@ -37,7 +37,8 @@ export async function isRepositoryUrl(argument: string): Promise<boolean> {
 export async function upFromRepository(command: Command, repo: string, flags: UpFlags): Promise<void> {
   assertRepo(repo, { allowFile: true });
   const changes = routeAndPathChangesOf(flags);
-  const name = flags.name ?? appNameFrom(selectProject(flags, undefined).path || repo);
+  // A directory that only `--file` selects, such as `docker`, rarely names the app.
+  const name = flags.name ?? appNameFrom(selectProject({ ...flags, file: [] }, undefined).path || repo);
   await withPeer(command, async (session) => {
     const { signal } = session;
     const history = flags.name === undefined ? { repo: normaliseRepo(repo), branch: flags.branch } : {};
@@ -54,6 +55,7 @@ export async function upFromRepository(command: Command, repo: string, flags: Up
       source: { repo, branch },
       project,
       variables: await variableChangesOfFlags(flags, signal),
+      update: flags.update ?? false,
     };
     changeSettings(stored && settingsOfReply(stored), request); // validates the flags
     if (stored === undefined) return await deployNewApp(session, request, flags);

@@ -16,6 +16,7 @@ interface PrintablePath {
   unprotected: boolean;
   volume?: string | undefined;
   seed?: string | undefined;
+  seedIsEmpty?: boolean | undefined;
 }
 
 const PORT_REACH: Readonly<Record<string, string>> = {
@@ -87,14 +88,14 @@ function pathRows(path: PrintablePath, options: SummaryTextOptions): string[][] 
 }
 
 function protectionText(path: PrintablePath, { hasReplica = true, isNewVolume }: SummaryTextOptions): string {
-  const { protection, unprotected, seed, volume = '' } = path;
+  const { protection, unprotected, seed, seedIsEmpty, volume = '' } = path;
   const text =
     protection === 'replicated' && !hasReplica
       ? 'on the master only (no slave)'
       : (PROTECTION[protection] ?? protection);
   if (unprotected) return `NOT PROTECTED, ${text}`;
   if (protection !== 'replicated' || isNewVolume?.(volume) === false) return text;
-  return `${text}, ${seed ? 'filled once from the source' : 'starts empty'}`;
+  return `${text}, ${seed && !seedIsEmpty ? 'filled once from the source' : 'starts empty'}`;
 }
 
 /** Returns a title and indented rows with aligned columns, or nothing if there are no rows. */

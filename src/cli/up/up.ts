@@ -9,6 +9,7 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   master?: string;
   /** False with `--no-slave`. */
   slave?: string | false;
+  update?: boolean;
 }
 
 const help = `
@@ -43,7 +44,8 @@ export function upCommand(): Command {
     )
     .option('--master <node>', 'run the app on this node (default: chosen by covey)')
     .option('--slave <node>', 'replicate the data to this node; also `--replica` (default: chosen by covey)')
-    .option('--no-slave', 'run the app without a replica');
+    .option('--no-slave', 'run the app without a replica')
+    .option('--update', 'run update.sh in the root of the source before starting the app');
   return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))
     .addHelpText('after', help)
     .action(async (source: string | undefined, flags: UpFlags) => {

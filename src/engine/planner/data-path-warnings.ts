@@ -17,7 +17,7 @@ export function dataPathWarnings(input: DeployInput): Problem[] {
 }
 
 function newVolumeWarnings({
-  path: { path },
+  path: { path, seedIsEmpty },
   volume: { name: volume, seed },
   copy,
 }: NewDataVolume): Problem[] {
@@ -25,6 +25,7 @@ function newVolumeWarnings({
     const message = `The data of ${path} is copied into volume ${volume}. The app is stopped during the copy, and no longer uses the original afterwards.`;
     return [createWarning('volume-imported', { volume, message })];
   }
+  if (seedIsEmpty) return [];
   if (seed !== undefined) {
     const message = `Volume ${volume} is new, and starts with the files that the source has in ${path}. Later deploys do not change it.`;
     return [createWarning('volume-seeded', { volume, message })];

@@ -123,7 +123,7 @@ async function resolveUp(
       declinesSlave: request.noSlave,
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
       acceptDefaults: request.acceptDefaults,
-      update: false,
+      update: request.update,
       images: null,
       data: { from: 'volumes' },
     },

@@ -95,7 +95,8 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
       master: 'node2',
       slave: 'node3',
       addDomains: ['shop.example.com'],
-      paths: [{ path: './data', use: 'data' }],
+      paths: [{ path: './data', use: 'data', inferred: true }],
+      update: false,
       variables: {
         files: [{ path: '.env', variables: [{ name: 'PASSWORD', value: Buffer.from('made-up-value') }] }],
       },
@@ -134,6 +135,24 @@ test('covey up stores no guessed path if only the cluster has the variable that 
   };
   const result = await run(['up', dir, '--yes'], { app: { name: 'shop' }, settings });
   expect(result).toMatchObject({ stderr: '', requests: [{ planOnly: false, paths: [] }] });
+});
+
+test('covey up --update -f docker/compose.yml requests the script, and the project in ./docker', async () => {
+  const dir = await createProject({ 'docker/compose.yml': COMPOSE, 'docker/.env': FILES['.env'] });
+  const { stderr, requests } = await run(['up', dir, '-f', 'docker/compose.yml', '--update', '--yes']);
+  expect(stderr).toBe('');
+  expect(requests.at(-1)).toMatchObject({
+    app: 'shop',
+    update: true,
+    project: { path: 'docker', files: ['compose.yml'] },
+    variables: { files: [{ path: 'docker/.env' }] },
+  });
+});
+
+test('covey check --path finds update.sh in the root of the source, as a node does', async () => {
+  const dir = await createProject({ 'deploy/compose.yaml': 'services: {web: {image: a}}', 'update.sh': '' });
+  const { stdout } = await covey(['check', dir, '--path', 'deploy', '--json'], env);
+  expect(JSON.parse(stdout).release.hasUpdateScript).toBe(true);
 });
 
 const legacy = { app: { name: 'shop_main.ddb14', repo: 'covey:shop', branch: 'main' } };

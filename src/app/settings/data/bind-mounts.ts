@@ -4,7 +4,7 @@ import type { ProjectService } from '../model.ts';
 import type { SummaryPath } from '../summary.ts';
 import { type BindUse, decideBindUse } from './bind-use.ts';
 import { type BoundPath, findBoundPaths, isActiveService } from './bound-paths.ts';
-import { isSingleFile, isSystemPath, isTimeZoneFile } from './classify.ts';
+import { hasNoFiles, isSingleFile, isSystemPath, isTimeZoneFile } from './classify.ts';
 import {
   addGeneratedVolume,
   type DataDraft,
@@ -70,6 +70,7 @@ function storeInVolume(
     unprotected: false,
     volume: full,
     ...(seed !== undefined && { seed }),
+    ...(seed !== undefined && hasNoFiles(bound) && { seedIsEmpty: true }),
   };
 }
 

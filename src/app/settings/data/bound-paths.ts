@@ -36,7 +36,7 @@ export function findBoundPaths(draft: DataDraft): BoundPath[] {
     .volumePaths()
     .filter((path) => isFilesystemPath(path) && !mounted.some((each) => each.path === path))
     .filter((path) => mounted.some((each) => subpathOf(each.path, path) !== undefined))
-    .map((path) => describePath(draft, { path, kind: 'directory', entries: [] }, []));
+    .map((path) => describePath(draft, { path, kind: 'directory', entries: [], isUnlisted: true }, []));
   return [...mounted, ...inner].sort((one, other) => (one.path < other.path ? -1 : 1));
 }
 

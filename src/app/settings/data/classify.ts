@@ -27,6 +27,10 @@ const OTHER_FILE = /.[.](txt|md|log|csv|lock|jar|png|jpe?g|svg|ico|sock|socket|p
 export const isPlaceholderFile = (name: string): boolean =>
   ['.gitkeep', '.keep', '.gitignore', '.empty', '.DS_Store'].includes(name);
 
+/** Whether a path of the source is known to be missing, or to have no files but placeholders. */
+export const hasNoFiles = ({ kind, entries, isUnlisted }: MountFacts): boolean =>
+  kind === 'missing' || (kind === 'directory' && !isUnlisted && entries.every(isPlaceholderFile));
+
 const PROJECT_MANIFEST = new RegExp(
   `^${anyOf(`
     package[.]json composer[.]json go[.]mod Cargo[.]toml pyproject[.]toml requirements[.]txt Pipfile Gemfile

@@ -92,7 +92,7 @@ async function factsOf(viewPath: string, { root, view, storedFiles }: ViewedSour
     };
   } catch (thrown) {
     // A database's directory often belongs to another user. The upload reports that.
-    if (hasCode(thrown, 'EACCES')) return { path, kind: 'directory', entries: [] };
+    if (hasCode(thrown, 'EACCES')) return { path, kind: 'directory', entries: [], isUnlisted: true };
     throw thrown;
   }
 }

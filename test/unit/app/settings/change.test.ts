@@ -88,3 +88,18 @@ test('the default domain is added only to settings without a domain, and is no l
     { host: 'shop.apps.example.com', path: '' },
   ]);
 });
+
+test('an inferred data path is stored as such, and replaces no choice', () => {
+  const inferred = ['./a', './b', './c'].map((path) => ({ path, use: 'data', inferred: true }));
+  const before = changeSettings(undefined, { paths: [{ path: './a', use: 'cache' }] });
+  expect(changeSettings(before, { paths: [{ path: './b', use: 'release' }, ...inferred] }).paths).toEqual([
+    { path: './a', use: 'cache' },
+    { path: './b', use: 'release' },
+    { path: './c', use: 'data', inferred: true },
+  ]);
+});
+
+test('only the use "data" can be inferred', () => {
+  const paths = [{ path: './a', use: 'cache', inferred: true }];
+  expect(() => changeSettings(undefined, { paths })).toThrow('cannot be inferred');
+});

@@ -40,6 +40,11 @@ it.each([
   expect(summaryLines(summary, options).join('\n')).toMatch(line);
 });
 
+it('the summary shows that a volume starts empty if its directory has no files', () => {
+  const paths = [{ ...database, seed: 'data', seedIsEmpty: true }];
+  expect(summaryLines({ ...summary, paths })).toContain('  ./data  db:/var/lib/db  replicated, starts empty');
+});
+
 it('covey domain list shows stored domains once, and then the sites of the compose file', () => {
   const domains = ['shop.example.com', 'shop.example.com/api=api:3000'];
   const urls = ['https://shop.example.com', 'https://shop.example.com/api', 'http://old.example.com'];

@@ -77,6 +77,12 @@ describe('a new data directory', () => {
     expect(actionOf(plan, 'snapshot@n1')?.volumes).toEqual([nameOf('./data')]);
   });
 
+  it('gets no warning about its seed if the source has no files there', () => {
+    const base = planWith(['./data']);
+    for (const path of base.release.summary?.paths ?? []) path.seedIsEmpty = true;
+    expect(planDeploy(base).warnings).toEqual([]);
+  });
+
   it('gets a warning if an earlier volume of its name has left snapshots', () => {
     const base = planWith(['./data']);
     const replicas = { [nameOf('./data')]: { snapshot: 'old@then', at: 1 } };

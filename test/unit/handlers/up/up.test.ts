@@ -78,7 +78,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
       project,
       commit,
       driver: 'ours',
-      hasUpdateScript: false,
+      hasUpdateScript: true,
       isOld: false,
       nodes: [],
     };
@@ -190,6 +190,12 @@ describe('Up', () => {
     const cluster = createCluster({ shop, [BLOG]: blog, legacy, preview });
     await expect(cluster.up(request)).rejects.toThrow(message);
     expect(cluster.locked).toEqual([]);
+  });
+
+  test.each([true, false])('with `update: %s`, plans update.sh accordingly', async (update) => {
+    const messages = await createCluster({ shop }).up({ update });
+    const steps = messages.find((message) => message.plan)?.plan?.steps;
+    expect(steps?.some(({ title }) => title === 'run update.sh')).toBe(update);
   });
 
   test('adopts an app again after a rollback, and keeps its data in the volumes', async () => {

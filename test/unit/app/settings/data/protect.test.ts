@@ -132,6 +132,17 @@ describe('a bind mount', () => {
     });
   });
 
+  it.each<[content: string[] | undefined, seedIsEmpty: true | undefined]>([
+    [undefined, true],
+    [[], true],
+    [['.gitkeep'], true],
+    [['.gitkeep', 'a.bin'], undefined],
+  ])('with the contents %j has `seedIsEmpty: %s`', (content, seedIsEmpty) => {
+    const files = content ? { './data': content } : {};
+    const [path] = protect({ mounts: { web: ['./data:/data'] }, files }).summary.paths;
+    expect([path?.seed, path?.seedIsEmpty]).toEqual(['data', seedIsEmpty]);
+  });
+
   it('is not filled from the image if the service has a numeric user', () => {
     const { model } = protect({
       mounts: { a: ['./data:/a'], b: ['./data:/b'] },
@@ -146,10 +157,12 @@ describe('a bind mount', () => {
   it('stays data when a later upload leaves it out or it looks like code', () => {
     const mounts = { web: ['./things:/things'] };
     const first = protect({ mounts, files: { './things': ['a.bin'] } });
-    for (const files of [{}, { './things': ['package.json'] }]) {
-      const later = protect({ mounts, files, settings: { paths: first.summary.resolvedPaths } });
-      expect([later.model, later.summary]).toEqual([first.model, first.summary]);
-    }
+    const settings = { paths: first.summary.resolvedPaths };
+    const withCode = protect({ mounts, files: { './things': ['package.json'] }, settings });
+    expect([withCode.model, withCode.summary]).toEqual([first.model, first.summary]);
+    const leftOut = protect({ mounts, settings });
+    const paths = first.summary.paths.map((path) => ({ ...path, seedIsEmpty: true }));
+    expect([leftOut.model, leftOut.summary]).toEqual([first.model, { ...first.summary, paths }]);
   });
 
   it('inside another data directory is mounted wherever that directory is', () => {
