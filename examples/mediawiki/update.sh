@@ -1,5 +1,5 @@
 #!/bin/sh
-# `covey deploy --update` runs this after the previous release stops and before this one starts:
+# `covey up --update` runs this after the previous release stops and before this one starts:
 #   sh update.sh -r REPO -b BRANCH
 # Migrates the database schema to this release's MediaWiki version. If the script fails, covey
 # restores the data and restarts the previous release.
