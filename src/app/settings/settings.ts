@@ -84,6 +84,8 @@ export const appSettingsSchema = z.looseObject({
    * everything else is as in an app without settings.
    */
   data_only: z.boolean().optional(),
+  /** With `data_only`: the node ports that stay with HAProxy. */
+  forwarded_ports: z.array(z.int()).optional(),
 });
 export type AppSettings = z.output<typeof appSettingsSchema>;
 

@@ -23,7 +23,11 @@ export function dataRisksOf(
   const exposed = (plan.summary?.paths ?? []).filter(
     (path) => wasProtected(path) && !['replicated', 'per-node'].includes(path.protection),
   );
+  const replaced = (plan.summary?.paths ?? []).filter(
+    (path) => path.unprotected && path.protection === 'release' && !exposed.includes(path),
+  );
   return [
+    ...replaced.map(({ path }) => `${path} is replaced by the copy in the source.`),
     ...exposed.map(({ path }) => `${path} is no longer replicated or backed up.`),
     ...warnings.map(({ message }) => message),
   ];

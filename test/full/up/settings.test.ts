@@ -1,3 +1,5 @@
+import { chmod } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
@@ -76,6 +78,13 @@ describe('two instances of one directory', () => {
     expect(await must('node1', 'ls', '/deploy')).toContain(String(id));
   });
 
+  it('runs update.sh before the start with `--update`', async () => {
+    await laptop.write('shop', { release: 'shop\n', 'update.sh': '#!/bin/sh\necho the schema is current\n' });
+    await chmod(join(laptop.pathOf('shop'), 'update.sh'), 0o755);
+    expect(await laptop.covey('shop', 'up', '--update', '--verbose')).toContain('the schema is current');
+    expect(await inContainer('shop', 'echo "$DATABASE_URL"')).toContain('set by $name');
+  });
+
   it('serves a wildcard host', async () => {
     await laptop.covey('shop', 'domain', 'add', 'shop', '*.customers.up.lab');
     for (const node of NODES)
@@ -132,7 +141,7 @@ describe('an app that `covey deploy` created', () => {
 
   beforeAll(async () => {
     const mounts = '["data:/data", "local:/local", "./files:/files", "/scratch"]';
-    const compose = composeFile(HOST)
+    const compose = composeFile(HOST, '    ports: ["9323:8000"]')
       .replace('["data:/data"]', mounts)
       .replace(/^volumes:\n/m, '$&  local:\n');
     app = await publish('adopted', { compose, files: { Dockerfile: NOTES_DOCKERFILE } });
@@ -155,6 +164,8 @@ describe('an app that `covey deploy` created', () => {
     await laptop.covey('.', 'rollback', app.name, '--yes');
     expect(await inContainer(app.name, `cat ${MARKERS}`)).toBe('old\nold\nold\nold\n');
     expect(await fetchPage('node3', HOST, '/notes')).toBe('text=old\n');
+    const published = await fetch(`http://${await lab.address('node1')}:9323/notes`);
+    expect(await published.text()).toBe('text=old\n');
   });
 });
 

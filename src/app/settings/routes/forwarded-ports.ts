@@ -1,4 +1,3 @@
-import { z } from 'zod';
 import { ROUTES_KEY } from '../../definition/service-routes.ts';
 import type { SettingsContext } from '../context.ts';
 import type { ProjectModel } from '../model.ts';
@@ -7,16 +6,13 @@ import { joinClusterNetwork, replaceBridgeMode } from './networks.ts';
 import { generateHaproxy, routePorts } from './ports.ts';
 import { hostPortOf, isTcpPort } from './web-ports.ts';
 
-/** The settings of a release with `data_only` list the node ports that stay with HAProxy. */
-const forwardedPortsSchema = z.object({ forwarded_ports: z.array(z.int()).default([]) });
-
 /**
  * Returns the model of a release from before an adoption, in which HAProxy keeps the ports that it
  * has taken over. It frees them only after the commit, so Docker could not start the containers.
  */
 export function withForwardedPorts(source: ProjectModel, context: SettingsContext): ProjectModel {
   const { project, settings } = context;
-  const { forwarded_ports: numbers } = forwardedPortsSchema.parse(settings);
+  const { forwarded_ports: numbers = [] } = settings;
   const model = structuredClone(source);
   replaceBridgeMode(model, project);
   const options = { sites: [], hasDomain: false, unpublished: [], isTenant: false };
