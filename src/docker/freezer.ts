@@ -9,7 +9,7 @@ import { type FreezerCgroup, findFreezerCgroups, requestFreeze, thawCgroup } fro
 import type { Container, Engine } from './engine.ts';
 import { holdExecStarts } from './exec-gate.ts';
 
-export interface FreezeOutcome<T> {
+interface FreezeOutcome<T> {
   result: T;
   /** How long the containers were frozen, in milliseconds. */
   frozenMs: number;

@@ -2,13 +2,13 @@ import { runCommand, streamCommandOutput } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
 
 /** A Docker volume by its name, or a directory on the node by its path. */
-export interface MountSource {
+interface MountSource {
   type: 'volume' | 'bind';
   source: string;
 }
 
 /** A container that only refers to volumes, so that Compose passes them on to its replacement. */
-export interface PlaceholderContainer {
+interface PlaceholderContainer {
   name: string;
   project: string;
   service: string;

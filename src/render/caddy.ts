@@ -57,7 +57,7 @@ export interface CaddyApp {
 }
 
 /** An address of an app on another node. */
-export interface RemoteSite extends SiteAddress {
+interface RemoteSite extends SiteAddress {
   /** The app to which requests are relayed. If absent, they get the maintenance page. */
   readonly app?: string;
 }

@@ -13,7 +13,6 @@ const listOf = <T extends z.ZodType>(item: T) =>
     .transform((items) => items ?? []);
 
 const siteSchema = z.object({ url: z.string(), service: z.string(), port: z.int() });
-export type SummarySite = z.output<typeof siteSchema>;
 
 const portSchema = z.object({
   service: z.string(),

@@ -8,7 +8,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { withNodeView } from './ignored-files.ts';
 
-export interface LocalSettings {
+interface LocalSettings {
   release: ReleaseSettings;
   variables: AppVariable[];
 }

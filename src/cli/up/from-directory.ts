@@ -27,7 +27,7 @@ import {
   placementRequestOf,
   type UpTarget,
 } from './target.ts';
-import type { UpFlags } from './up.ts';
+import type { UpFlags } from './up-flags.ts';
 import { prepareUpload } from './upload/prepare-upload.ts';
 import { sendUpload } from './upload/send-upload.ts';
 import { omitExceptNeeded, selectUploadPaths } from './upload-selection.ts';

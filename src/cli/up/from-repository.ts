@@ -24,7 +24,7 @@ import {
   placementRequestOf,
   type UpTarget,
 } from './target.ts';
-import type { UpFlags } from './up.ts';
+import type { UpFlags } from './up-flags.ts';
 
 const LS_REMOTE_TIMEOUT_MS = 20_000;
 

@@ -9,7 +9,7 @@ import { listApps } from '../names/resolve.ts';
 import type { CliSession } from '../session.ts';
 import { printNote } from './deploy.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
-import type { UpFlags } from './up.ts';
+import type { UpFlags } from './up-flags.ts';
 
 /** The app that `covey up` creates or changes. */
 export interface UpTarget {

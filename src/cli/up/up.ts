@@ -1,16 +1,8 @@
 import { Command } from 'commander';
 import { addFormerOption } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
-import type { UpOperationFlags } from './deploy.ts';
-import { addSettingsFlags, type SettingsFlags } from './flags.ts';
-
-export interface UpFlags extends SettingsFlags, UpOperationFlags {
-  branch?: string;
-  master?: string;
-  /** False with `--no-slave`. */
-  slave?: string | false;
-  update?: boolean;
-}
+import { addSettingsFlags } from './flags.ts';
+import type { UpFlags } from './up-flags.ts';
 
 const help = `
 Runs a compose project as it is. covey chooses the nodes, serves the domains

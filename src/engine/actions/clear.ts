@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { hasSnapshotsOff } from '../../app/definition/schedules.ts';
+import { isManagedContainer } from '../../app/plain-project.ts';
 import type { ServiceRegistry } from '../../consul/registration.ts';
 import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
 import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../docker/release-cleanup.ts';
@@ -17,7 +18,7 @@ import {
 } from '../../volumes/unchanged.ts';
 import { stopInDependencyOrder } from './containers.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
-import { findUnmanagedVolumes, isManagedContainer } from './unmanaged.ts';
+import { findUnmanagedVolumes } from './unmanaged.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
 interface ClearDeps extends VolumeDeps {

@@ -1,25 +1,8 @@
 import { isCacheVolume } from '../../app/definition/compose.ts';
-import { nameInAddress } from '../../app/identity.ts';
-import type { AppRecord } from '../../app/record.ts';
+import { isManagedContainer } from '../../app/plain-project.ts';
 import type { Container } from '../../docker/containers.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { VolumeDeps } from './volume-undo.ts';
-
-/**
- * Whether the app's compose project is only its name, without a hash. Any node may then have a project
- * of that name that someone has started by hand.
- */
-export const hasPlainProject = ({ repo_url: repo, trial }: Pick<AppRecord, 'repo_url' | 'trial'>): boolean =>
-  nameInAddress(repo) !== undefined && !trial;
-
-/** Returns the field that makes a `clear` step spare such a project. */
-export const clearScopeOf = (record: AppRecord): { onlyManaged?: true } =>
-  hasPlainProject(record) ? { onlyManaged: true } : {};
-
-export const isManagedContainer = (
-  { workingDir }: Pick<Container, 'workingDir'>,
-  deployRoot: string,
-): boolean => workingDir.startsWith(`${deployRoot}/`);
 
 /**
  * Returns those of the Docker volumes that may belong to a project that covey has not started. A local

@@ -1,10 +1,10 @@
 import { externalVolumes } from '../../app/claims.ts';
+import { clearScopeOf } from '../../app/plain-project.ts';
 import { deploymentOf } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
-import { clearScopeOf } from '../actions/unmanaged.ts';
 import { createPlanBuilder, type Plan, registerAction } from '../plan.ts';
 import { notCleanedWarning } from './warnings.ts';
 

@@ -1,12 +1,12 @@
 import { externalVolumes, referencedVolumes } from '../../app/claims.ts';
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
+import { clearScopeOf } from '../../app/plain-project.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
 import { isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
-import { clearScopeOf } from '../actions/unmanaged.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 

@@ -1,11 +1,11 @@
 import { externalVolumes, otherAppsOn, protectedVolumes, withoutOthersVolumes } from '../../app/claims.ts';
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
+import { clearScopeOf } from '../../app/plain-project.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
 import { type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
-import { clearScopeOf } from '../../engine/actions/unmanaged.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { isFromOlderBackup, loadLastKnown } from '../../engine/operations/known-record.ts';
 import { type AppOperation, runAutomaticOperation } from '../../engine/operations/operation.ts';

@@ -1,9 +1,9 @@
 import { additionalNodes, balancedServicesOn } from '../../app/definition/balanced.ts';
 import { type HostNeeds, hostNeedsForServices } from '../../app/definition/host-needs.ts';
 import { projectOf } from '../../app/identity.ts';
+import { hasPlainProject } from '../../app/plain-project.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
-import { hasPlainProject } from '../../engine/actions/unmanaged.ts';
 import type { AppOperation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { asCoveyError } from '../../lib/errors.ts';

@@ -5,7 +5,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
 /** covey does not choose a node whose volume store has less free space. */
-export const MIN_FREE_DISK_BYTES = 256 * 1024 ** 2;
+const MIN_FREE_DISK_BYTES = 256 * 1024 ** 2;
 
 /** A member of the cluster, as far as it matters for placing an app. */
 export interface NodeCandidate {

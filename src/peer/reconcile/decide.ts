@@ -1,8 +1,8 @@
 import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balanced.ts';
+import { hasPlainProject, isManagedContainer } from '../../app/plain-project.ts';
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import type { RecordedApp, ViewedApp } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
-import { hasPlainProject, isManagedContainer } from '../../engine/actions/unmanaged.ts';
 
 export interface ReconcileSituation {
   node: string;

@@ -1,4 +1,4 @@
-import type { CaddyConfig } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 import { addCaddySites, extractCaddySites, removeCaddySites } from './sites.ts';
 
 /**

@@ -9,13 +9,13 @@ import { type CaddyfileSections, createCaddyfileAdapter } from './adapter.ts';
 import { assertCaddyAccepted, callCaddyAdmin, parseCaddyError, rejectedByCaddy } from './admin.ts';
 import {
   CADDY_LISTEN_PATHS,
-  type CaddyConfig,
   caddyListenAddresses,
   IDLE_LIMITS_PROBE,
   parseAdaptResponse,
   parseListenSlot,
   prepareCaddyConfig,
 } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 import { serializeCaddyConfig } from './json.ts';
 import { withManagedCertificates } from './managed.ts';
 import { CADDY_UPSTREAMS_PATH, parseUpstreamRequests, type UpstreamRequests } from './requests.ts';

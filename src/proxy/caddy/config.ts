@@ -6,44 +6,16 @@ import { RELAY_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { memo } from '../memo.ts';
 import type { CaddyAdminResponse } from './admin.ts';
-import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, withDiversion } from './hold-routes.ts';
+import { type CaddyConfig, caddyConfigSchema } from './config-schema.ts';
+import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute } from './hold-routes.ts';
 import { withoutRepeatedLoggers } from './loggers.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
 
-/**
- * The fields of a Caddy configuration that covey uses. A route, usually a site, is immutable and
- * stays the same object across loads while its app is unchanged, so derived values are cached by
- * route.
- */
-const config = z.looseObject({
-  apps: z
-    .looseObject({
-      http: z
-        .looseObject({
-          servers: z
-            .record(
-              z.string(),
-              z.looseObject({
-                listen: z.array(z.string()).default([]),
-                routes: z.array(z.custom<object>(isObject).transform(withDiversion)).default([]),
-                named_routes: z.record(z.string(), z.unknown()).optional(),
-              }),
-            )
-            .default({}),
-        })
-        .optional(),
-      tls: z.unknown().optional(),
-    })
-    .optional(),
-});
-
-export type CaddyConfig = z.output<typeof config>;
-
 /** The response of `/adapt`, ignoring its `warnings`. */
-const adaptation = z.object({ result: config });
+const adaptation = z.object({ result: caddyConfigSchema });
 
 /**
  * Parses the response of `/adapt`.

@@ -1,5 +1,5 @@
 import { memo } from '../memo.ts';
-import type { CaddyConfig } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 import { extractSharedRoutes } from './shared.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { CaddyConfig } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 
 /**
  * The certificates that sites load from files, and the hosts for which Caddy obtains one

@@ -1,6 +1,6 @@
 import { isJsonObject } from '../../lib/json.ts';
 import { PERMISSION_ADDRESS } from '../../render/caddyfile/on-demand.ts';
-import type { CaddyConfig } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 
 /** Returns the socket on which the peer decides whether Caddy may order a certificate. */
 export const permissionSocket = (run: string): string => `${run}/certificate-permission.sock`;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { memo } from '../memo.ts';
-import type { CaddyConfig } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 
 type Server = NonNullable<NonNullable<CaddyConfig['apps']>['http']>['servers'][string];
 

@@ -2,7 +2,7 @@ import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { EXACT_HOSTS_VARIABLE } from '../../render/caddy.ts';
 import { isWildcardHost, wildcardFor } from '../../render/wildcards.ts';
 import { memo } from '../memo.ts';
-import type { CaddyConfig } from './config.ts';
+import type { CaddyConfig } from './config-schema.ts';
 
 type Server = NonNullable<NonNullable<CaddyConfig['apps']>['http']>['servers'][string];
 

@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type CaddyfileSections, createCaddyfileAdapter } from '../../../src/proxy/caddy/adapter.ts';
 import { assertCaddyAccepted, callCaddyAdmin } from '../../../src/proxy/caddy/admin.ts';
-import { type CaddyConfig, parseAdaptResponse } from '../../../src/proxy/caddy/config.ts';
+import { parseAdaptResponse } from '../../../src/proxy/caddy/config.ts';
+import type { CaddyConfig } from '../../../src/proxy/caddy/config-schema.ts';
 import { type CaddySettings, renderCaddySections } from '../../../src/render/caddy.ts';
 import { type Node, startNode } from './support.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type CaddyfileSections, createCaddyfileAdapter } from '../../../src/proxy/caddy/adapter.ts';
-import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
+import type { CaddyConfig } from '../../../src/proxy/caddy/config-schema.ts';
 
 /**
  * Creates an adapter on a fake Caddy whose Caddyfiles have one host per line. It rejects the words

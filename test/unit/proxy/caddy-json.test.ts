@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
+import type { CaddyConfig } from '../../../src/proxy/caddy/config-schema.ts';
 import { serializeCaddyConfig } from '../../../src/proxy/caddy/json.ts';
 import { extractSharedRoutes } from '../../../src/proxy/caddy/shared.ts';
 

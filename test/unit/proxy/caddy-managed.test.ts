@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
+import type { CaddyConfig } from '../../../src/proxy/caddy/config-schema.ts';
 import { withManagedCertificates } from '../../../src/proxy/caddy/managed.ts';
 
 /**

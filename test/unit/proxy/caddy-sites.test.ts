@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
+import type { CaddyConfig } from '../../../src/proxy/caddy/config-schema.ts';
 import { addCaddySites, extractCaddySites, removeCaddySites } from '../../../src/proxy/caddy/sites.ts';
 
 /** Returns the adapted configuration of these sites, with one server per scheme. */

@@ -6,7 +6,7 @@
  * - `tool`: an administration tool, which is rarely the main site.
  * - `proxy`: a reverse proxy or web server.
  */
-export type ImageRole = 'store' | 'backing' | 'tool' | 'proxy' | 'app';
+type ImageRole = 'store' | 'backing' | 'tool' | 'proxy' | 'app';
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
 

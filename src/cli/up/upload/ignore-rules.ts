@@ -73,7 +73,7 @@ export function parseDockerignore(text: string): IgnoreRule[] {
   });
 }
 
-export function matchesPattern(pattern: PathPattern, segments: readonly BytePath[]): boolean {
+function matchesPattern(pattern: PathPattern, segments: readonly BytePath[]): boolean {
   const matchesFrom = (patternIndex: number, index: number): boolean => {
     const [matcher, segment] = [pattern[patternIndex], segments[index]];
     if (matcher === undefined) return segment === undefined;

@@ -29,7 +29,7 @@ export interface LocatedVariableUse extends VariableUse {
   keys: readonly string[];
 }
 
-export interface EnvFileUse {
+interface EnvFileUse {
   file: string;
   /** Undefined for a file that fills `${…}`. */
   service?: string;

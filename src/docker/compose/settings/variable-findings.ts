@@ -40,7 +40,7 @@ export function standInValues(uses: readonly LocatedVariableUse[]): Map<string, 
   );
 }
 
-export const missingVariableProblem = (name: string, app: string): string =>
+const missingVariableProblem = (name: string, app: string): string =>
   `The variable ${name} has no value and no default. Set it in .env, with \`--env ${name}=VALUE\` or ` +
   `\`--generate ${name}\`, or run \`covey env set ${app} ${name}=VALUE\`.`;
 

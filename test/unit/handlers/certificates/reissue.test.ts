@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { createCertificateReissuer } from '../../../../src/handlers/certificates/reissue.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import type { CaddyConfig } from '../../../../src/proxy/caddy/config.ts';
+import type { CaddyConfig } from '../../../../src/proxy/caddy/config-schema.ts';
 import { openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';
 import { createSiteCa, type SiteCa } from '../../../support/certificates.ts';
 

@@ -1,0 +1,10 @@
+import type { UpOperationFlags } from './deploy.ts';
+import type { SettingsFlags } from './flags.ts';
+
+export interface UpFlags extends SettingsFlags, UpOperationFlags {
+  branch?: string;
+  master?: string;
+  /** False with `--no-slave`. */
+  slave?: string | false;
+  update?: boolean;
+}
