@@ -8,12 +8,6 @@ import {
 import { assertCaddyAccepted, callCaddyAdmin } from '../../src/proxy/caddy/admin.ts';
 import { parseAdaptResponse, prepareCaddyConfig } from '../../src/proxy/caddy/config.ts';
 import type { CaddyConfig } from '../../src/proxy/caddy/config-schema.ts';
-
-  type CaddyConfig,
-  parseAdaptResponse,
-  prepareCaddyConfig,
-} from '../../src/proxy/caddy/config-schema.ts';
-
 import { serializeCaddyConfig } from '../../src/proxy/caddy/json.ts';
 import { type CaddySettings, renderCaddySections } from '../../src/render/caddy.ts';
 import { controlsOf, type NodeProxies } from './containers.ts';

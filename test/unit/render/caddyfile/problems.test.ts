@@ -13,7 +13,7 @@ it('reports all problems of a file, starting with the one that readCaddyfile thr
     '(s) {',
     '\tbind 0.0.0.0',
     '}',
-    'http://*.example.com, http://a.example.com {',
+    'http://a.*.example.com, http://a.example.com {',
     '\timport /etc/x',
     '\tbind 1.2.3.4',
     '\thandle {',
