@@ -52,10 +52,13 @@ export function checkClaimConflicts(
   const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
   const sharingHint =
     'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
+  const routesHint = app.record.settings
+    ? 'Choose another `--domain`, close the port with `--unpublish`, or remove the address from the other app.'
+    : 'Change CADDYFILE or HAPROXY in one of the apps.';
   const hint =
     names.length > 0
       ? `Remove or change the name in the compose file. ${sharingHint}`
-      : 'Change CADDYFILE or HAPROXY in one of the apps. If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.';
+      : `${routesHint} If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.`;
   throw new CoveyError('conflict', message, { hint });
 }
 

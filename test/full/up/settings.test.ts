@@ -64,6 +64,7 @@ describe('two instances of one directory', () => {
     const before = await record('shop-staging');
     const { exitCode, all } = await laptop.attempt('shop', ['domain', 'add', 'shop-staging', 'shop.up.lab']);
     expect(all).toContain('shop.up.lab');
+    expect(all).toContain('Choose another `--domain`');
     expect(exitCode).not.toBe(0);
     expect(await record('shop-staging')).toEqual(before);
   });
