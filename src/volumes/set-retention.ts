@@ -1,3 +1,4 @@
+import { HOUR_MS, MINUTE_MS } from '../lib/durations.ts';
 import { type RetentionCandidate, selectExpiredSnapshots } from './retention.ts';
 import { isReplicationSnapshot, newestCompleteSet } from './sets.ts';
 
@@ -10,7 +11,7 @@ export interface SetRetention {
 }
 
 /** The snapshots of replications are all retained for 5 minutes, then one of every 5 minutes. */
-const THINNING_AGES_MS = [5 * 60_000, 60 * 60_000];
+const THINNING_AGES_MS = [5 * MINUTE_MS, HOUR_MS];
 
 /**
  * Like `selectExpiredSnapshots`, for a volume whose snapshots are members of sets:

@@ -3,7 +3,13 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { ReleaseVolume } from '../release.ts';
 import { type CoveyExtension, declaredSettingKeys } from '../settings/extension.ts';
-import { type ComposeConfig, type ComposeService, joinsNetwork, serviceReplicas } from './compose.ts';
+import {
+  type ComposeConfig,
+  type ComposeService,
+  joinsNetwork,
+  resemblesCoveyDriver,
+  serviceReplicas,
+} from './compose.ts';
 import { isProxyPort, type PublishedPort } from './host-needs.ts';
 import { upstreamsOf } from './sites.ts';
 
@@ -73,10 +79,10 @@ export function unreachableUpstreamWarnings(
 }
 
 /** Warns about volumes that seem to be meant for covey's driver, but have another. */
-export function volumeDriverWarnings(volumes: readonly ReleaseVolume[], coveyDriver: string): Problem[] {
+export function unintendedDriverWarnings(volumes: readonly ReleaseVolume[], coveyDriver: string): Problem[] {
   return volumes.flatMap(({ short, full: volume, driver, labels }) => {
     if (driver === coveyDriver) return [];
-    if (/but+er-?vol/i.test(driver))
+    if (resemblesCoveyDriver(driver))
       return createWarning('volume-driver-unknown', {
         volume,
         message: `Volume ${short} has the driver ${driver}, which is not the name of covey's driver.`,

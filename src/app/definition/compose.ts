@@ -122,6 +122,11 @@ export function volumeNames({ volumes }: ComposeConfig, project: string): string
     .map(([short, volume]) => volumeName(project, short, volume ?? null));
 }
 
+export const CACHE_LABEL = 'covey.cache';
+
 /** Whether a volume with these labels is a cache, whose data may be lost. */
 export const isCacheVolume = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
-  labels?.['covey.cache'] === 'true';
+  labels?.[CACHE_LABEL] === 'true';
+
+/** Whether a volume driver's name is that of covey's driver, also without its tag or with a typo. */
+export const resemblesCoveyDriver = (driver: string): boolean => /but+er-?vol/i.test(driver);

@@ -22,7 +22,7 @@ interface RouteInput {
 }
 
 /** The configuration that a release contributes to the proxies. */
-export interface ProxyRoutes {
+export interface ReleaseRoutes {
   /** The sites of all services, with `$CONTAINER` replaced. */
   caddyfile: string;
   haproxy: HaproxyDefinition;
@@ -35,9 +35,9 @@ export interface ProxyRoutes {
 }
 
 /** Validates and merges the hand-written and the generated routes of all services. */
-export function readProxyRoutes(input: RouteInput): ProxyRoutes {
+export function readProxyRoutes(input: RouteInput): ReleaseRoutes {
   const { config, containers, isOld } = input;
-  const routes: ProxyRoutes = {
+  const routes: ReleaseRoutes = {
     caddyfile: '',
     haproxy: {},
     sites: new Map(),
@@ -76,7 +76,7 @@ export function collectFaults<T>(problems: string[], service: string, work: () =
   }
 }
 
-function addSites(routes: ProxyRoutes, name: string, input: RouteInput): void {
+function addSites(routes: ReleaseRoutes, name: string, input: RouteInput): void {
   const { problems, tolerated } = routes;
   const prefixed = (fault: string) => `service ${name}: ${fault}`;
   const texts = routesOf(input.config, name, 'CADDYFILE').flatMap((caddyfile) => {
@@ -113,7 +113,7 @@ function reachableNames({ config, containers }: RouteInput): Record<string, stri
 }
 
 function addPorts(
-  routes: ProxyRoutes,
+  routes: ReleaseRoutes,
   name: string,
   input: RouteInput,
 ): { ct: string; part: ServiceHaproxy }[] {

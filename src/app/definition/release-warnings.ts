@@ -11,10 +11,10 @@ import type { AppSummary } from '../settings/summary.ts';
 import {
   cutOffDependencyWarnings,
   nodeAccessWarnings,
+  unintendedDriverWarnings,
   unreachableUpstreamWarnings,
   unroutedAppWarnings,
   unusedSettingWarnings,
-  volumeDriverWarnings,
 } from './advice.ts';
 import type { ComposeConfig } from './compose.ts';
 import type { PublishedPort } from './host-needs.ts';
@@ -56,12 +56,12 @@ function warningsWithoutSettings(facts: ReleaseFacts): Problem[] {
     ...(facts.hasRoutes ? [] : unroutedAppWarnings(facts.ports)),
     ...unusedSettingWarnings(facts.extension),
     ...writableReleaseWarnings(config, facts),
-    ...volumeDriverWarnings(volumes, driver),
+    ...unintendedDriverWarnings(volumes, driver),
     ...unreplicatedDataWarnings({ ...outside, volumes: unreplicated }, driver),
   ];
 }
 
-/** The summary lists each path with its protection, so only data that nobody chose to leave is named. */
+/** The summary already lists each path with its protection, so only external volumes are named. */
 function warningsWithSettings({ hasRoutes }: ReleaseFacts, summary: AppSummary): Problem[] {
   const isReachable =
     hasRoutes || summary.ports.some(({ reach }) => reach === 'master' || reach === 'every-node');

@@ -1,7 +1,7 @@
 import { isJsonObject } from '../../lib/json.ts';
+import { escapeText, mapModelStrings, unescapeText } from '../definition/model-text.ts';
 import { ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
-import { fromModelText, toModelText } from './data/mount-paths.ts';
 import { withProtectedData } from './data/protect.ts';
 import { projectModelSchema } from './model.ts';
 import { withForwardedPorts } from './routes/forwarded-ports.ts';
@@ -23,9 +23,9 @@ export function applySettings(model: unknown, context: SettingsContext): unknown
     : withRoutes(source, context);
   const data = withProtectedData(routes.model, context);
   // The summary of the routes quotes the model, while that of the data has plain text.
-  const routesSummary = appSummarySchema.parse(mapTexts(routes.summary, fromModelText));
+  const routesSummary = appSummarySchema.parse(mapModelStrings(routes.summary, unescapeText));
   const summary = mergeSummaries([routesSummary, data.summary]);
-  return { ...data.model, [SUMMARY_KEY]: mapTexts(summary, toModelText) };
+  return { ...data.model, [SUMMARY_KEY]: mapModelStrings(summary, escapeText) };
 }
 
 /** Returns the model of an app without settings, minus any keys that imitate applied settings. */
@@ -39,11 +39,4 @@ function mergeSummaries(summaries: readonly Partial<AppSummary>[]): AppSummary {
     .keyof()
     .options.map((key) => [key, [...new Set(summaries.flatMap((summary): unknown[] => summary[key] ?? []))]]);
   return appSummarySchema.parse(Object.fromEntries(lists));
-}
-
-function mapTexts(value: unknown, change: (text: string) => string): unknown {
-  if (typeof value === 'string') return change(value);
-  if (Array.isArray(value)) return value.map((item) => mapTexts(item, change));
-  if (!isJsonObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, change)]));
 }

@@ -224,7 +224,7 @@ function changePaths(current: readonly PathSetting[], fields: readonly PathField
 
 function parsePath({ path = '', use = '', inferred }: PathFields): PathSetting {
   assertPathText('path', path);
-  const { data } = pathSettingSchema.safeParse({ path: normalizeMountPath(path), use });
+  const { data } = pathSettingSchema.safeParse({ path: normalizeSettingPath(path), use });
   if (data === undefined)
     throw invalid(
       `${quote(use)} is not a valid use for the path ${path}.`,
@@ -236,7 +236,7 @@ function parsePath({ path = '', use = '', inferred }: PathFields): PathSetting {
 }
 
 /** Removes redundant slashes and dots. `./data` keeps its prefix, because `data` names a volume. */
-function normalizeMountPath(text: string): string {
+function normalizeSettingPath(text: string): string {
   if (!/^(\/|\.\.?(\/|$))/.test(text)) return text.replace(/(?<=[^:])\/+$/, '');
   const path = posix.normalize(text).replace(/(?<=.)\/$/, '');
   return /^(\/|\.\.?(\/|$))/.test(path) ? path : `./${path}`;

@@ -1,6 +1,6 @@
 import type { ReleaseSettings } from './settings.ts';
 
-/** What the source contains at a path that a service mounts. */
+/** The content of the source at a path that a service mounts. */
 export interface MountFacts {
   /**
    * The path relative to the project's directory (`./data`, `../files`), or as the compose file

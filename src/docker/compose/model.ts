@@ -1,3 +1,4 @@
+import { mapModelStrings, unescapeText } from '../../app/definition/model-text.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 
@@ -7,9 +8,6 @@ import { isJsonObject, type JsonObject } from '../../lib/json.ts';
  * model again. In a model, `$` is escaped as `$$` in values and is not escaped in keys, as in any
  * compose file.
  */
-
-export const unescapeText = (text: string): string => text.replaceAll('$$', () => '$');
-export const escapeText = (text: string): string => text.replaceAll('$', () => '$$');
 
 const mapKeys = (mapping: JsonObject, rename: (key: string) => string): JsonObject =>
   Object.fromEntries(Object.entries(mapping).map(([key, value]) => [rename(key), value]));
@@ -104,18 +102,3 @@ export function serializeModel(model: unknown, indent?: number): string {
 
 /** Returns the model, or a part of it, with the values that containers get. */
 export const unescapeDollars = (value: unknown): unknown => mapModelStrings(value, unescapeText);
-
-/** Changes each string in a model. `keys` are the keys that lead to it, without list indexes. */
-export function mapModelStrings(
-  value: unknown,
-  change: (text: string, keys: readonly string[]) => string,
-  keys: readonly string[] = [],
-): unknown {
-  if (typeof value === 'string') return change(value, keys);
-  if (Array.isArray(value)) return value.map((item) => mapModelStrings(item, change, keys));
-  if (!isJsonObject(value)) return value;
-  const entries = Object.entries(value);
-  return Object.fromEntries(
-    entries.map(([key, item]) => [key, mapModelStrings(item, change, [...keys, key])]),
-  );
-}

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { mapModelStrings } from '../../app/definition/model-text.ts';
 import { ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
@@ -46,7 +47,7 @@ export function toPreviewModel(
   const declared = previewModelSchema.parse(appModel);
   const { model, names } = withoutLiveNames(declared);
   const replaceHosts = hostReplacer(hosts);
-  const rename: KeyRule = (value) => mapStrings(value, replaceHosts);
+  const rename: KeyRule = (value) => mapModelStrings(value, replaceHosts);
   const paths = { dir, written: writtenPaths(declared) };
   const file = allowList({
     ...forKeys('name external environment labels', allowKey),
@@ -122,13 +123,6 @@ const volumeRule = allowList({
   ...forKeys('name external', omitKey),
   driver_opts: volumeOptions,
 });
-
-function mapStrings(value: unknown, change: (text: string) => string): unknown {
-  if (typeof value === 'string') return change(value);
-  if (Array.isArray(value)) return value.map((item) => mapStrings(item, change));
-  if (value === null || typeof value !== 'object') return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapStrings(item, change)]));
-}
 
 /** Host paths that the live app writes to, by a bind mount or by a volume's `device`. */
 function writtenPaths({ services, volumes }: PreviewModel): string[] {

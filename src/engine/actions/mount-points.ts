@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
+import { unescapeText } from '../../app/definition/model-text.ts';
 import { mountTargetOf } from '../../app/settings/data/draft.ts';
-import { fromModelText, subpathOf } from '../../app/settings/data/mount-paths.ts';
+import { subpathOf } from '../../app/settings/data/mount-paths.ts';
 import { projectModelSchema } from '../../app/settings/model.ts';
 import { summaryOf } from '../../app/settings/summary.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
@@ -18,7 +19,7 @@ export async function createMountPoints(folder: string): Promise<void> {
     for (const outer of mounts.filter(({ type, read_only: readOnly }) => type === 'bind' && readOnly)) {
       for (const inner of mounts.filter(({ type }) => type !== 'bind')) {
         const subpath = subpathOf(mountTargetOf(outer), mountTargetOf(inner));
-        const path = subpath && subpathOf(folder, posix.join(fromModelText(outer.source ?? ''), subpath));
+        const path = subpath && subpathOf(folder, posix.join(unescapeText(outer.source ?? ''), subpath));
         if (path) await createDirectoryInside(folder, path);
       }
     }

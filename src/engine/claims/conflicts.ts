@@ -36,7 +36,7 @@ export function checkClaimConflicts(
   seen: NodeSurvey['others'] = [],
   course: OperationCourse = { before: undefined, isTakeover: false },
 ): Problem[] {
-  if (course.before === undefined && app.record.settings) assertProjectUnused(app, others);
+  if (course.before === undefined && app.record.settings) assertNoNamesUnderProject(app, others);
   const claims = others.flatMap((other) => tryProxyClaimsOf(other) ?? []);
   const proxyConflicts = describeProxyConflicts(proxyClaimsOf(app), claims);
   const recorded = findNameConflicts(app, others, course.before);
@@ -66,7 +66,7 @@ export function checkClaimConflicts(
  * Checks the chosen name of a new app. Otherwise the older app's next deploy would be rejected.
  * @throws CoveyError `conflict`
  */
-function assertProjectUnused(app: NamedRecord, others: readonly NamedRecord[]): void {
+function assertNoNamesUnderProject(app: NamedRecord, others: readonly NamedRecord[]): void {
   const found = findNamesUnderProject(app, others);
   if (found.length === 0) return;
   const names = found.map(({ kind, value, other }) => `${kind} ${value} of ${other.name}`);

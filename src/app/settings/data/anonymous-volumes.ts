@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { escapeText, unescapeText } from '../../definition/model-text.ts';
 import type { ProjectService } from '../model.ts';
 import {
   addGeneratedVolume,
@@ -11,7 +12,7 @@ import {
   runsOnSeveralNodes,
 } from './draft.ts';
 import { unmountedDataDirectory } from './known-images.ts';
-import { fromModelText, normalizeMountPath, serviceMountName, toModelText } from './mount-paths.ts';
+import { normalizeMountPath, serviceMountName } from './mount-paths.ts';
 
 const listOfText = z.array(z.string()).catch([]);
 
@@ -44,7 +45,7 @@ export function protectAnonymousVolumes(draft: DataDraft): void {
   for (const name of Object.keys(draft.services)) addImageVolumes(draft, name, visited);
 }
 
-/** A service gets the volumes of its donors, so those come first. */
+/** Handles the services in `volumes_from` first, because this one inherits their volumes. */
 function addImageVolumes(draft: DataDraft, name: string, visited: Set<string>): void {
   const service = draft.services[name];
   if (service === undefined || visited.has(name)) return;
@@ -64,16 +65,16 @@ function addImageVolumes(draft: DataDraft, name: string, visited: Set<string>): 
       draft.choices.take(serviceMountName(name, target));
       continue;
     }
-    const mount: ModelMount = { type: 'volume', target: toModelText(target) };
+    const mount: ModelMount = { type: 'volume', target: escapeText(target) };
     if (protectAnonymous(draft, { name, service, mount }))
       service.volumes = [...(service.volumes ?? []), mount];
   }
   const targets = [...mountedTargetsOf(draft.services, name), ...declared];
   const expected = service.build
     ? undefined
-    : unmountedDataDirectory(fromModelText(service.image ?? ''), targets);
+    : unmountedDataDirectory(unescapeText(service.image ?? ''), targets);
   if (expected === undefined) return;
-  // The node adds the volume once it has the image, which may declare another path than expected.
+  // The node adds the volume once it has the image, which may declare a different path.
   const path = serviceMountName(name, expected);
   const use = anonymousUse(draft, path, service);
   draft.paths.push({ path, mounts: [path], ...describeAnonymous(use) });

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { createWarning } from '../../../lib/warnings.ts';
+import { escapeText } from '../../definition/model-text.ts';
 import type { ProjectService } from '../model.ts';
 import type { SummaryPath } from '../summary.ts';
 import { type BindUse, decideBindUse } from './bind-use.ts';
@@ -15,7 +16,7 @@ import {
   protectionOfUse,
   type ServiceMount,
 } from './draft.ts';
-import { isHostPath, subpathOf, toModelText } from './mount-paths.ts';
+import { isHostPath, subpathOf } from './mount-paths.ts';
 
 type DecidedPath = BoundPath & BindUse;
 
@@ -93,7 +94,7 @@ function addNestedMounts(draft: DataDraft, child: BoundPath, parent: BoundPath):
       .some((other) => other === target || (subpathOf(outerTarget, other) && subpathOf(other, target)));
     // The mount in between is either a closer parent, which gets its own nested mount, or hides it.
     if (isHidden) return [];
-    const mount = { target: toModelText(target), ...(outer.read_only && { read_only: true }) };
+    const mount = { target: escapeText(target), ...(outer.read_only && { read_only: true }) };
     service.volumes = [...(service.volumes ?? []), mount];
     return [{ name, service, mount, target }];
   });

@@ -1,9 +1,10 @@
 import { posix } from 'node:path';
+import { unescapeText } from '../../definition/model-text.ts';
 import type { MountFacts } from '../context.ts';
 import type { ProjectService } from '../model.ts';
 import type { MountedContent } from './classify.ts';
 import { type DataDraft, mountsOfType, type ServiceMount } from './draft.ts';
-import { fromModelText, isFilesystemPath, isHostPath, normalizeMountPath, subpathOf } from './mount-paths.ts';
+import { isFilesystemPath, isHostPath, normalizeMountPath, subpathOf } from './mount-paths.ts';
 
 /** A file or a directory that services bind-mount. */
 export interface BoundPath extends MountedContent {
@@ -41,7 +42,7 @@ export function findBoundPaths(draft: DataDraft): BoundPath[] {
 }
 
 function factsOf({ context }: DataDraft, { mount }: ServiceMount): MountFacts {
-  const source = fromModelText(mount.source ?? '');
+  const source = unescapeText(mount.source ?? '');
   const facts = context.mounts.get(mount.source ?? '') ?? context.mounts.get(source);
   return facts
     ? { ...facts, path: normalizeMountPath(facts.path) }
@@ -74,7 +75,7 @@ function buildRelation(
 ): MountedContent['build'] {
   const contexts = Object.values(draft.services)
     .filter((service) => isActiveService(draft, service) || deciding.some((each) => each.service === service))
-    .flatMap(({ build }) => (build ? [normalizeMountPath(fromModelText(`${Object(build).context}`))] : []));
+    .flatMap(({ build }) => (build ? [normalizeMountPath(unescapeText(`${Object(build).context}`))] : []));
   if (contexts.some((each) => each === directory || subpathOf(directory, each) !== undefined)) return 'is';
   return contexts.some((each) => subpathOf(each, directory) !== undefined) ? 'inside' : undefined;
 }

@@ -1,10 +1,12 @@
 import type { Problem } from '../../../lib/problem.ts';
+import { CACHE_LABEL } from '../../definition/compose.ts';
+import { unescapeText } from '../../definition/model-text.ts';
 import type { SettingsContext } from '../context.ts';
 import { declaredSettings } from '../extension.ts';
 import type { ProjectModel, ProjectService } from '../model.ts';
 import type { SettingsQuestion, SummaryPath } from '../summary.ts';
 import { createPathChoices, type PathChoices } from './choices.ts';
-import { fromModelText, generatedVolumeKey, normalizeMountPath, serviceMountName } from './mount-paths.ts';
+import { generatedVolumeKey, normalizeMountPath, serviceMountName } from './mount-paths.ts';
 
 export type ModelMount = NonNullable<ProjectService['volumes']>[number];
 export type ModelVolume = Record<string, unknown>;
@@ -51,7 +53,7 @@ export function createDataDraft(model: ProjectModel, context: SettingsContext): 
 }
 
 export const mountTargetOf = ({ target }: ModelMount): string =>
-  normalizeMountPath(fromModelText(target ?? '/'));
+  normalizeMountPath(unescapeText(target ?? '/'));
 
 /** Returns the mounts of one type, of all services. */
 export function mountsOfType({ services }: DataDraft, type: string): ServiceMount[] {
@@ -74,7 +76,6 @@ export const runsOnSeveralNodes = ({ labels }: ProjectService): boolean =>
 /** With this interval, a replica is at most one minute behind. */
 const REPLICATED_LABELS = { 'covey.replicate': '30s' };
 
-export const CACHE_LABEL = 'covey.cache';
 const CACHE_LABELS = { [CACHE_LABEL]: 'true', 'covey.snapshot': 'off' };
 
 /** Returns a volume's definition with the driver and the labels for its use. */

@@ -48,8 +48,3 @@ export function generatedVolumeKey(path: string): string {
     .replace(/^-|-$/g, '');
   return `${slug || 'path'}-${createHash('sha256').update(path).digest('hex').slice(0, 6)}`;
 }
-
-/** Converts a value of the compose model, in which `$` is doubled, to the text that it stands for. */
-export const fromModelText = (text: string): string => text.replaceAll('$$', '$');
-
-export const toModelText = (text: string): string => text.replaceAll('$', () => '$$');

@@ -1,10 +1,11 @@
 import { posix } from 'node:path';
+import { CACHE_LABEL, resemblesCoveyDriver } from '../../definition/compose.ts';
+import { unescapeText } from '../../definition/model-text.ts';
 import type { PathUse } from '../settings.ts';
 import type { SummaryPath } from '../summary.ts';
 import { isSystemPath } from './classify.ts';
 import {
   addGeneratedVolume,
-  CACHE_LABEL,
   type DataDraft,
   isWrittenBy,
   type ModelVolume,
@@ -17,7 +18,7 @@ import {
   volumeForUse,
 } from './draft.ts';
 import { decideHostPath } from './host-paths.ts';
-import { fromModelText, normalizeMountPath, subpathOf } from './mount-paths.ts';
+import { normalizeMountPath, subpathOf } from './mount-paths.ts';
 
 interface NamedVolume {
   key: string;
@@ -27,9 +28,6 @@ interface NamedVolume {
 }
 
 type Protection = Omit<SummaryPath, 'path' | 'mounts'>;
-
-/** covey's driver, also without its tag or with a typo. */
-const DRIVER_SPELLING = /but+er-?vol/i;
 
 /** Gives the volumes that the compose file declares their driver and labels. */
 export function protectNamedVolumes(draft: DataDraft): void {
@@ -57,7 +55,7 @@ function withoutEmptyOptions(volume: ModelVolume): ModelVolume {
 }
 
 const hasCoveyDriver = ({ driver }: ModelVolume, { context }: DataDraft) =>
-  driver === context.driver || DRIVER_SPELLING.test(`${driver}`);
+  driver === context.driver || resemblesCoveyDriver(`${driver}`);
 
 /** Whether the volume is a directory that Docker or covey creates for the app. */
 function isOnNodeDisk(volume: ModelVolume, draft: DataDraft): boolean {
@@ -90,14 +88,14 @@ function protectOther(draft: DataDraft, named: NamedVolume): Protection {
   const { type, o: options, device } = Object(volume.driver_opts);
   const isLocal = !volume.external && (volume.driver ?? 'local') === 'local';
   if (isLocal && /(^|,)r?bind(,|$)/.test(`${options}`) && typeof device === 'string')
-    return protectBound(draft, named, normalizeMountPath(fromModelText(device)));
+    return protectBound(draft, named, normalizeMountPath(unescapeText(device)));
   if (use === 'data' || use === 'cache') return replaceVolume(draft, named, use);
   if (isLocal && type === 'tmpfs') {
     scopeName(draft, named);
     return { protection: 'cache', unprotected: false };
   }
   if (volume.external) {
-    draft.needs.add(`the volume ${fromModelText(`${volume.name ?? key}`)}`);
+    draft.needs.add(`the volume ${unescapeText(`${volume.name ?? key}`)}`);
     return { protection: 'external', unprotected: isWrittenBy(mounts) };
   }
   scopeName(draft, named);

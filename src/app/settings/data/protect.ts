@@ -1,9 +1,10 @@
+import { unescapeText } from '../../definition/model-text.ts';
 import type { SettingsContext } from '../context.ts';
 import type { ProjectModel, SettingsStageResult } from '../model.ts';
 import { protectAnonymousVolumes } from './anonymous-volumes.ts';
 import { protectBindMounts } from './bind-mounts.ts';
 import { createDataDraft, type DataDraft, mountsOfType } from './draft.ts';
-import { fromModelText, subpathOf } from './mount-paths.ts';
+import { subpathOf } from './mount-paths.ts';
 import { protectNamedVolumes } from './named-volumes.ts';
 
 /**
@@ -36,7 +37,7 @@ function restrictTenantMounts(draft: DataDraft): void {
   const { root } = draft.context;
   for (const { mount } of mountsOfType(draft, 'volume')) delete mount.bind;
   for (const { mount } of mountsOfType(draft, 'bind')) {
-    const source = fromModelText(mount.source ?? '');
+    const source = unescapeText(mount.source ?? '');
     if (source === root || subpathOf(root, source) !== undefined) mount.read_only = true;
     delete Object(mount.bind).selinux;
   }

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { unescapeText } from '../model.ts';
+import { unescapeText } from '../../../app/definition/model-text.ts';
 import { secretReference } from '../secret-files.ts';
 import { SECRET_VALUE_KEY } from './variable-findings.ts';
 

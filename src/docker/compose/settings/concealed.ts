@@ -1,8 +1,8 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { z } from 'zod';
+import { mapModelStrings, unescapeText } from '../../../app/definition/model-text.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { mapModelStrings, unescapeText } from '../model.ts';
 import { type ValueFile, valueFileSchema } from './value-files.ts';
 
 /**

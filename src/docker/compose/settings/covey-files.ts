@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { escapeText, mapModelStrings, unescapeText } from '../../../app/definition/model-text.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import { type AppSettings, RELEASE_SETTINGS_FILE } from '../../../app/settings/settings.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { isJsonObject } from '../../../lib/json.ts';
 import { temporaryPathBeside } from '../../../lib/release-dirs.ts';
-import { escapeText, mapModelStrings, unescapeText } from '../model.ts';
 import { PINNED_FILE } from '../pinned.ts';
 import { VALUES_LINK } from '../release-files.ts';
 

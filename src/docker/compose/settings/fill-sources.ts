@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { escapeText } from '../../../app/definition/model-text.ts';
 import type { ProjectModel } from '../../../app/settings/model.ts';
-import { escapeText } from '../model.ts';
 import { SECRET_VALUE_KEY } from './variable-findings.ts';
 
 const sources = z.record(z.string(), z.looseObject({ environment: z.string().nullish() })).nullish();

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { escapeText, mapModelStrings } from '../../../app/definition/model-text.ts';
 import { applySettings } from '../../../app/settings/apply.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
@@ -14,7 +15,6 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { loadComposeModel } from '../load-model.ts';
-import { escapeText, mapModelStrings } from '../model.ts';
 import { ENV_FILE } from '../release-files.ts';
 import {
   type DockerCall,

@@ -1,11 +1,11 @@
 import { readdir, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { unescapeText } from '../../../app/definition/model-text.ts';
 import type { MountFacts } from '../../../app/settings/context.ts';
 import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
 import { hasCode, ignoreMissing } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
-import { unescapeText } from '../model.ts';
 import { ENV_FILE } from '../release-files.ts';
 import type { SourceView } from './view.ts';
 

@@ -1,9 +1,9 @@
 import { createHmac } from 'node:crypto';
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { unescapeText } from '../../../app/definition/model-text.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
-import { unescapeText } from '../model.ts';
 import { secretOwnership, secretReference, secretTargetOf } from '../secret-files.ts';
 import { SECRET_VALUE_KEY } from './variable-findings.ts';
 

@@ -1,7 +1,7 @@
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { escapeText } from '../../../app/definition/model-text.ts';
 import { ignoreMissing } from '../../../lib/files.ts';
-import { escapeText } from '../model.ts';
 
 /**
  * Compose loads a project from a view of its source: a temporary directory of links, in which env

@@ -3,6 +3,7 @@ import { replicationIntervalMs } from '../../../app/definition/schedules.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
+import { HOUR_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
@@ -49,7 +50,7 @@ const RETRY_MS = { first: 2_000, longest: 15_000 };
  * An unsent set is resent for this long instead of creating new ones. That completes a set of which
  * the slave has a part, and avoids freezes and snapshots while the slave is down.
  */
-const MAX_PENDING_AGE_MS = 60 * 60_000;
+const MAX_PENDING_AGE_MS = HOUR_MS;
 
 /** Replicates the volumes of each app with settings as sets, at their shortest interval. */
 export function setReplicationJobs(deps: SetReplicationDeps): JobKind {

@@ -1,11 +1,12 @@
+import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import { isReplicationSnapshot } from '../../../volumes/sets.ts';
 import { parseSnapshotName } from '../../../volumes/snapshot-name.ts';
 
 /** A record is dated before the build, so a deploy can finish this long after its date. */
-const LONGEST_DEPLOY_MS = 60 * 60_000;
+const LONGEST_DEPLOY_MS = HOUR_MS;
 
 /** How long an operation may pause replication after its snapshot, to wait for healthy containers. */
-const LONGEST_PAUSE_MS = 5 * 60_000;
+const LONGEST_PAUSE_MS = 5 * MINUTE_MS;
 
 /** The time to send the first set after a deploy, and the first set of all. */
 const SEND_MS = { next: 15_000, first: 60_000 };
