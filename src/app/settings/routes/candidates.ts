@@ -1,8 +1,9 @@
 import type { ProjectModel, ProjectService } from '../model.ts';
+import type { DomainSetting } from '../settings.ts';
 import { describeImage } from './known-images.ts';
 import { labelledSitesOf } from './proxy-labels.ts';
 import { dependenciesOf, joinedText, type NamedService, startedServices } from './services.ts';
-import { PORT_EVIDENCE, type PortEvidence, webPortsOf } from './web-ports.ts';
+import { lastResortPortsOf, PORT_EVIDENCE, type PortEvidence, webPortsOf } from './web-ports.ts';
 
 /** A container port to which a domain can lead. */
 export interface UpstreamCandidate {
@@ -15,6 +16,8 @@ export interface UpstreamGuess {
   candidates: UpstreamCandidate[];
   /** True if there is one candidate, and no other service is likely to be the site. */
   isCertain: boolean;
+  /** True if the site may be a service that is not among the candidates. */
+  isIncomplete?: boolean;
 }
 
 interface WebService {
@@ -35,7 +38,8 @@ const STORE_NAME = /^(db|database|cache|postgres(ql)?|mysql|mariadb|mongo(db)?|r
 export function guessUpstream(model: ProjectModel, address: string): UpstreamGuess {
   const services = possibleSiteServices(model);
   const all = services.flatMap(([name, service]) => webServiceOf(name, service) ?? []);
-  if (all.length === 0) return { ...guessFrom(model, supportingWebServices(model)), isCertain: false };
+  if (all.length === 0)
+    return { ...guessFrom(model, supportingWebServices(model)), isCertain: false, isIncomplete: true };
   const evidence = PORT_EVIDENCE.find((each) => all.some((service) => service.evidence === each));
   const best = all.filter((service) => service.evidence === evidence);
   if (evidence === 'site-port') return guessFrom(model, best);
@@ -61,6 +65,33 @@ export function guessPort(model: ProjectModel, name: string, address: string): U
   const service = model.services[name] ?? {};
   const found = labelledWebService(name, service, address) ?? webServiceOf(name, service);
   return guessFrom(model, found ? [found] : []);
+}
+
+/** Infers the only published port of a service, or of the app, even if it is unusual for HTTP. */
+export function guessLonePort(model: ProjectModel, name: string | undefined): UpstreamGuess {
+  const services: NamedService[] =
+    name === undefined ? possibleSiteServices(model) : [[name, model.services[name] ?? {}]];
+  const all = services.flatMap(([service, definition]) =>
+    lastResortPortsOf(definition).map((port) => ({ service, port })),
+  );
+  return all.length === 1 ? { candidates: all, isCertain: true } : { candidates: [], isCertain: false };
+}
+
+/** Decides a guess if the other paths of the same host name all of its candidates but one. */
+export function withoutTakenUpstreams(
+  model: ProjectModel,
+  guess: UpstreamGuess,
+  others: readonly DomainSetting[],
+): UpstreamGuess {
+  if (guess.isIncomplete || guess.candidates.length < 2) return guess;
+  const [left, ...more] = guess.candidates.filter(
+    ({ service, port }) =>
+      !others.some((other) => other.service === service && (other.port ?? port) === port),
+  );
+  if (left === undefined || more.length > 0) return guess;
+  // An admin interface is never published by elimination.
+  const { role } = describeImage(model.services[left.service]?.image);
+  return role === 'app' || role === 'proxy' ? { candidates: [left], isCertain: true } : guess;
 }
 
 /** Returns the started services, without those that only support the others. */
@@ -140,7 +171,11 @@ function withRivals(
   });
   const more = rivals.flatMap(([name, service]) => webServiceOf(name, service) ?? []);
   const guess = guessFrom(model, [...best, ...more]);
-  return { ...guess, isCertain: guess.isCertain && rivals.length === 0 };
+  return {
+    ...guess,
+    isCertain: guess.isCertain && rivals.length === 0,
+    isIncomplete: more.length < rivals.length,
+  };
 }
 
 const isFrontImage = ({ services }: ProjectModel, names: readonly string[]): boolean =>

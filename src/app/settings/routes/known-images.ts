@@ -70,14 +70,21 @@ export function describeImage(image: string | null | undefined): KnownImage {
 
 const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 6432, 9042, 11211, 26257, 27017, 33060]);
 
-const OTHER_PROTOCOL_PORTS = new Set(
+/** No domain leads to these ports unless it names them. */
+const NEVER_INFERRED_PORTS = new Set(
   [
     [20, 21, 22, 23, 222, 2022, 2222, 9418], // FTP, SSH, Telnet, git
     [25, 110, 143, 465, 587, 993, 995, 1025, 2525, 4190], // mail
     [53, 67, 68, 139, 389, 445, 514, 636, 853, 5044], // DNS, DHCP, SMB, LDAP, logs
+    [2345, 9229, 9230], // debuggers
+  ].flat(),
+);
+
+const OTHER_PROTOCOL_PORTS = new Set(
+  [
     [1883, 2181, 4222, 5671, 5672, 8883, 9092, 9300, 29092], // brokers and cluster traffic
     [1935, 3389, 3478, 5060, 5061, 5222, 5269, 5349, 5900, 8554], // media and remote desktops
-    [2345, 4317, 5005, 9229, 9230, 35729], // debuggers, live reload, gRPC
+    [4317, 5005, 35729], // gRPC, Java's debugger, live reload
     [6881, 22000, 25565], // file sharing, games
   ].flat(),
 );
@@ -87,9 +94,13 @@ const FIRST_DYNAMIC_PORT = 49_152;
 
 export const isDatabasePort = (port: number): boolean => DATABASE_PORTS.has(port);
 
+/** Whether a container port may be a site's port if the app publishes no other. */
+export const mayBeLastResort = (port: number): boolean =>
+  !isDatabasePort(port) && !NEVER_INFERRED_PORTS.has(port);
+
 /** Whether a container port may serve HTTP, because it is not that of another protocol. */
 export const mayServeHttp = (port: number): boolean =>
-  port < FIRST_DYNAMIC_PORT && !isDatabasePort(port) && !OTHER_PROTOCOL_PORTS.has(port);
+  port < FIRST_DYNAMIC_PORT && mayBeLastResort(port) && !OTHER_PROTOCOL_PORTS.has(port);
 
 /** Whether a container port serves HTTPS by convention. */
 export const isHttpsPort = (port: number): boolean => [443, 4443, 8443, 9443].includes(port);

@@ -6,11 +6,13 @@ import type { ProjectModel } from '../model.ts';
 import type { DomainSetting } from '../settings.ts';
 import type { SettingsQuestion } from '../summary.ts';
 import {
+  guessLonePort,
   guessPort,
   guessUpstream,
   possibleSiteServices,
   type UpstreamCandidate,
   type UpstreamGuess,
+  withoutTakenUpstreams,
 } from './candidates.ts';
 import { labelledSitesOf } from './proxy-labels.ts';
 import { isStartedService, networkOwnerOf, startedServices } from './services.ts';
@@ -38,15 +40,16 @@ const MAX_CANDIDATES = 10;
 export function resolveSites(model: ProjectModel, domains: readonly DomainSetting[]): SiteResolution {
   const result: SiteResolution = { sites: [], questions: [], problems: [], warnings: [] };
   const byAddress = Map.groupBy(domains, (domain) => domainAddress(domain).toLowerCase());
-  for (const [domain] of byAddress.values()) {
-    if (domain === undefined) continue;
+  const distinct = [...byAddress.values()].flatMap((same) => same.slice(0, 1));
+  for (const domain of distinct) {
     const address = domainAddress(domain);
     const fault = syntaxProblem(domain) ?? serviceProblem(model, domain);
     if (fault !== undefined) {
       result.problems.push(fault);
       continue;
     }
-    const { candidates: all, isCertain } = guessFor(model, domain);
+    const others = distinct.filter((other) => other !== domain && other.host === domain.host);
+    const { candidates: all, isCertain } = withoutTakenUpstreams(model, guessFor(model, domain), others);
     const candidates = all.slice(0, MAX_CANDIDATES);
     const [upstream] = candidates;
     if (upstream === undefined || !isCertain) {
@@ -88,7 +91,8 @@ function guessFor(model: ProjectModel, domain: DomainSetting): UpstreamGuess {
   const { service, port } = domain;
   if (port === undefined) {
     const address = domainAddress(domain);
-    return service === undefined ? guessUpstream(model, address) : guessPort(model, service, address);
+    const guess = service === undefined ? guessUpstream(model, address) : guessPort(model, service, address);
+    return guess.candidates.length > 0 ? guess : guessLonePort(model, service);
   }
   const names = service === undefined ? servicesWithPort(model, port) : [service];
   return { candidates: names.map((name) => ({ service: name, port })), isCertain: names.length === 1 };

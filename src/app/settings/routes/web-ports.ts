@@ -1,5 +1,5 @@
 import type { ProjectPort, ProjectService } from '../model.ts';
-import { describeImage, isHttpsPort, mayServeHttp } from './known-images.ts';
+import { describeImage, isHttpsPort, mayBeLastResort, mayServeHttp } from './known-images.ts';
 import { labelledSitesOf, portInText } from './proxy-labels.ts';
 import { joinedText } from './services.ts';
 
@@ -80,13 +80,20 @@ export function webPortsOf(service: ProjectService): { evidence: PortEvidence; p
   return evidence && { evidence, ports: [...new Set(sources[evidence])] };
 }
 
+/** Few web servers use the same port for UDP, but most DNS, game and media servers do. */
+const isAlsoUdp = ({ ports }: ProjectService, port: number): boolean =>
+  (ports ?? []).some((each) => each.target === port && !isTcpPort(each)) && !isHttpsPort(port);
+
+/** Returns the published ports that could serve a site, including those that are unusual for HTTP. */
+export const lastResortPortsOf = (service: ProjectService): number[] =>
+  [...new Set(publishedTcp(service).map(({ target }) => target))].filter(
+    (port) => mayBeLastResort(port) && !isAlsoUdp(service, port),
+  );
+
 function publishedWebPorts(service: ProjectService): number[] {
   const targets = publishedTcp(service).map(({ target }) => target);
-  // Few web servers use the same port for UDP, but most DNS, game and media servers do.
-  const isAlsoUdp = (port: number) =>
-    service.ports?.some((each) => each.target === port && !isTcpPort(each)) && !isHttpsPort(port);
   const { port: usual } = describeImage(service.image);
-  const web = targets.filter((port) => port === usual || (mayServeHttp(port) && !isAlsoUdp(port)));
+  const web = targets.filter((port) => port === usual || (mayServeHttp(port) && !isAlsoUdp(service, port)));
   // A server for other protocols often leaves the port of its web interface unpublished.
   const isMixed = web.length > 0 && web.length < targets.length;
   return isMixed && usual !== undefined && !web.includes(usual) && !web.includes(80) ? [usual, ...web] : web;

@@ -43,6 +43,13 @@ describe('the upstream of a domain', () => {
       'edge:8080',
     ],
     ['the plain one of two twin ports', { web: publish('8080:80', '8443:443') }, '', 'web:80'],
+    [
+      'a lone port that is usually a debugger',
+      { a: publish('5005:5005'), db: publish('5432:5432') },
+      '',
+      'a:5005',
+    ],
+    ['a lone dynamic port', { a: publish('50000:50000', '2222:22') }, '=a', 'a:50000'],
     ['an exposed port', { app: { expose: ['4000'] }, worker: {} }, '', 'app:4000'],
     [
       'a health check',
@@ -89,6 +96,9 @@ describe('the upstream of a domain', () => {
 
   it.each<[Services, string, string]>([
     [{ app: {} }, '', `--domain ${host}=app:PORT`],
+    [{ app: publish('2222:22', '25:25', '9229:9229') }, '', 'No web port'],
+    [{ app: publish('50000:50000', '50000:50000/udp') }, '', 'No web port'],
+    [{ app: publish('50000:50000', '50001:50001') }, '', 'No web port'],
     [{ api: { expose: ['81'] }, frontend: { depends_on: { api: {} } } }, '', 'several services'],
     [{ app: {} }, '=constructor:80', 'which the app does not run'],
     [{ app: { network_mode: 'none' } }, '=app:80', 'network_mode: none'],
@@ -97,6 +107,22 @@ describe('the upstream of a domain', () => {
     const { summary, problems } = routeApp(services, { domains: [`${host}${suffix}`] });
     expect(summary).toMatchObject({ sites: [], problems: [expect.stringContaining(problem)] });
     expect(problems).toEqual([]);
+  });
+
+  it.each([
+    [`${host}/api=streaming`, ['web', 'streaming']],
+    [`${host}/api=streaming:4000`, ['web', 'streaming']],
+    [`api.${host}=streaming`, ['streaming']],
+  ])('is inferred by elimination only on the same host: with %s, the sites are %j', (other, expected) => {
+    const services = { web: publish('3000:3000'), streaming: publish('4000:4000') };
+    const { summary } = routeApp(services, { domains: [host, other] });
+    expect(summary.sites.map(({ service }) => service)).toEqual(expected);
+  });
+
+  it('is not an unusual lone port for the host under the base domain', () => {
+    const settings = { domains: [{ host, path: '', optional: true }] };
+    const { summary } = routeApp({ game: publish('25565:25565') }, { settings });
+    expect(summary).toMatchObject({ sites: [], problems: [], ports: [{ reach: 'every-node' }] });
   });
 
   it('is never written into a Caddyfile if the stored domain is invalid', () => {
