@@ -73,7 +73,8 @@ async function mayHaveExtension(dir: string, files: readonly string[]): Promise<
   for (const name of files.length > 0 ? files : defaults) {
     // The analysis reports a file that cannot be read.
     const text = await readFile(join(dir, name), 'utf8').catch(() => '');
-    if (/x-covey|COMPOSE_FILE/.test(text)) return true;
+    // In UTF-16, a zero byte accompanies each of these characters.
+    if (/x-covey|COMPOSE_FILE/.test(text.replaceAll('\0', ''))) return true;
   }
   return false;
 }

@@ -31,7 +31,12 @@ import { createValueRedactor } from './redact.ts';
 import { type ProjectScan, scanProject } from './scan.ts';
 import { withScratchDirectory } from './scratch.ts';
 import { collectMountFacts, missingFileProblems } from './source-facts.ts';
-import { type LoadFindings, standInValues, variableFindings } from './variable-findings.ts';
+import {
+  findExampleEnvFile,
+  type LoadFindings,
+  standInValues,
+  variableFindings,
+} from './variable-findings.ts';
 import { createSourceView } from './view.ts';
 
 export interface SettingsSource {
@@ -75,6 +80,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
   };
   const isTenant = release.owner !== undefined;
   const scan = await scanProject({ root, settings, isTenant, overrides, valuesOf, call });
+  const exampleFile = await findExampleEnvFile(root, settings.path);
   const envFiles = new Map<string, ComposedEnvFile>();
   const absent = new Set<string>();
   for (const file of new Set([...scan.envFiles.map((each) => each.file), ...storedFiles])) {
@@ -96,7 +102,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
     );
     const model = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
     const findings = [
-      variableFindings(model, { app: release.app, uses: scan.uses, variables }),
+      variableFindings(model, { exampleFile, uses: scan.uses, variables }),
       envFileFindings(model, source, { scan, envFiles, absent }),
       { problems: fileProblems, warnings: [] },
     ];
@@ -190,7 +196,7 @@ function withMissingNames(thrown: unknown, names: readonly string[]): unknown {
   const missing = `These variables have no value and no default: ${names.toSorted().join(', ')}.`;
   return new CoveyError('invalid', joinSentences([missing, message]), {
     cause: thrown,
-    hint: 'Set them in .env, with `--env NAME=VALUE` or `--generate NAME`, or with `covey env set`.',
+    hint: 'Set them in .env, or with `covey up --env NAME=VALUE` or `covey up --generate NAME`.',
   });
 }
 

@@ -4,7 +4,8 @@ import { parseYamlNodes, type YamlNode, yamlPairsOf } from '../../../app/tenant/
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { loadComposeModel } from '../load-model.ts';
-import { ENV_FILE, readReleaseFile } from '../release-files.ts';
+import { ENV_FILE } from '../release-files.ts';
+import { readComposeText } from './compose-text.ts';
 import { type DockerCall, runComposeConfig } from './config-command.ts';
 import { interpolateText, type VariableUse } from './interpolation.ts';
 import { selectComposeFiles } from './project-files.ts';
@@ -70,8 +71,6 @@ const BUILT_IN_VALUES: readonly (readonly [string, string])[] = [
   ['HOME', '~'],
   ...['PATH', 'LANG', 'CONTAINER', 'COMPOSE_PROJECT_NAME'].map((name) => [name, name] as const),
 ];
-
-const MAX_COMPOSE_FILE_BYTES = 1024 * 1024;
 
 /** Files can include and extend each other. No handwritten project reaches this limit. */
 const MAX_REFERENCES = 2_000;
@@ -213,7 +212,7 @@ async function readDocuments(
   texts: Map<string, string>,
 ): Promise<YamlNode[]> {
   await assertInSource(root, file, `The compose file ${file}`);
-  const text = await readReleaseFile(root, file, MAX_COMPOSE_FILE_BYTES);
+  const text = await readComposeText(root, file, isTenant);
   if (text === undefined)
     throw new CoveyError('invalid', `The compose file ${file} does not exist.`, {
       hint: 'Correct the path. For a git repository, commit the file.',

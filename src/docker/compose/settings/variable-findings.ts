@@ -1,5 +1,7 @@
+import { posix } from 'node:path';
 import type { ProjectModel } from '../../../app/settings/model.ts';
 import type { AppVariable } from '../../../app/settings/variables.ts';
+import { pathExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { LocatedVariableUse } from './scan.ts';
@@ -40,9 +42,38 @@ export function standInValues(uses: readonly LocatedVariableUse[]): Map<string, 
   );
 }
 
-const missingVariableProblem = (name: string, app: string): string =>
-  `The variable ${name} has no value and no default. Set it in .env, with \`--env ${name}=VALUE\` or ` +
-  `\`--generate ${name}\`, or run \`covey env set ${app} ${name}=VALUE\`.`;
+const EXAMPLE_ENV_FILES = [
+  '.env.example',
+  '.env.sample',
+  '.env.template',
+  '.env.dist',
+  'example.env',
+  'sample.env',
+  'env.example',
+];
+
+/** Returns the path in the source of the project's template for `.env`, if it has one. */
+export async function findExampleEnvFile(root: string, projectPath: string): Promise<string | undefined> {
+  for (const name of EXAMPLE_ENV_FILES) {
+    const file = posix.join(projectPath, name);
+    if (await pathExists(posix.join(root, file))) return file;
+  }
+  return undefined;
+}
+
+/** Returns one problem for each variable. Only the last one has the advice. */
+function missingVariableProblems(names: readonly string[], exampleFile: string | undefined): string[] {
+  const [subject, name] = names.length === 1 ? ['it', names[0]] : ['each of these variables', 'NAME'];
+  const advice = [
+    `Set ${subject} in .env, or with \`covey up --env ${name}=VALUE\` or \`covey up --generate ${name}\`.`,
+    ...(exampleFile === undefined ? [] : [`The project has a template for .env: ${exampleFile}.`]),
+  ];
+  return names.map((each, index) =>
+    [`The variable ${each} has no value and no default.`, ...(index === names.length - 1 ? advice : [])].join(
+      ' ',
+    ),
+  );
+}
 
 /** The variables of a service that the app's record contains. */
 const RECORDED_VARIABLES = ['CADDYFILE', 'HAPROXY', 'CONSUL_CHECK_URLS'];
@@ -50,9 +81,13 @@ const RECORDED_VARIABLES = ['CADDYFILE', 'HAPROXY', 'CONSUL_CHECK_URLS'];
 /** Reports the variables that are missing, and those whose values would reach the app's record. */
 export function variableFindings(
   model: ProjectModel,
-  input: { app: string; uses: readonly LocatedVariableUse[]; variables: readonly AppVariable[] },
+  input: {
+    exampleFile: string | undefined;
+    uses: readonly LocatedVariableUse[];
+    variables: readonly AppVariable[];
+  },
 ): LoadFindings {
-  const { app, variables } = input;
+  const { exampleFile, variables } = input;
   const uses = input.uses.filter((use) => takesEffect(model, use));
   const namesOf = (all: readonly { name: string }[]) => [...new Set(all.map(({ name }) => name))].sort();
   const missing = [...uses.filter(({ isMissing }) => isMissing), ...unfilledSources(model)];
@@ -64,7 +99,7 @@ export function variableFindings(
   ];
   return {
     problems: [
-      ...namesOf(missing).map((name) => missingVariableProblem(name, app)),
+      ...missingVariableProblems(namesOf(missing), exampleFile),
       ...namesOf(inCommands).map(
         (name) =>
           `A command under x-covey uses the variable ${name}, whose value would be stored unencrypted in the app's record. ` +
