@@ -25,7 +25,11 @@ export function checkResultText(result: CheckResult, showCaddyfile: boolean): st
   const { dir, problems, warningDetails, caddyfiles } = result;
   const lines =
     problems.length > 0
-      ? [`${countText(problems.length, 'problem')} in ${dir}:`, ...problems.map(indentMessage)]
+      ? [
+          `${countText(problems.length, 'problem')} in ${dir}:`,
+          ...problems.map(indentMessage),
+          ...findingLines(result),
+        ]
       : [verdictLine(result), ...detailLines(result)];
   lines.push(...createWarningPrinter().list(warningDetails));
   if (showCaddyfile) {
@@ -53,6 +57,10 @@ function verdictLine({ name, project, unprotected, warningDetails }: CheckResult
   const verdict = faults.length === 0 ? 'no problems found' : `valid, but ${faults.join(', and ')}`;
   return `${name ?? project}: ${verdict}`;
 }
+
+/** Returns the parts of the summary that matter even if the project cannot be deployed yet. */
+const findingLines = ({ summary }: CheckResult): string[] =>
+  summary === undefined ? [] : summaryLines({ ...summary, services: [], sites: [] });
 
 function detailLines(result: CheckResult): string[] {
   const { release, summary } = result;
