@@ -9,7 +9,7 @@ import { analyzeDirectory } from '../up/analyze.ts';
 import { hasSettingsFlag, type SettingsFlags } from '../up/flags.ts';
 import { defaultAppName, openSource, readCoveyExtension } from '../up/source.ts';
 import { type CheckAsOptions, limitsFromCheckOptions } from './check-as-options.ts';
-import { type CheckResult, checkProject, collectProblem } from './check-project.ts';
+import { checkProject, collectProblem, type ProjectCheckResult } from './check-project.ts';
 import { ignoredComposeInputs } from './ignored-files.ts';
 
 export interface CheckOptions extends CheckAsOptions, SettingsFlags {
@@ -25,7 +25,7 @@ export async function checkAppDirectory(
   argument: string | undefined,
   options: CheckOptions,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<ProjectCheckResult> {
   const dir = resolve(argument ?? '.');
   if (!(await isDirectory(dir))) {
     const hint =
@@ -44,7 +44,7 @@ async function checkForUp(
   argument: string | undefined,
   options: CheckOptions,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<ProjectCheckResult> {
   const source = await openSource(argument, options, signal);
   const problems: string[] = [];
   // The project is checked even if it needs another name.
@@ -59,7 +59,11 @@ async function checkForUp(
   return { ...result, problems: [...problems, ...result.problems] };
 }
 
-async function checkForDeploy(dir: string, options: CheckOptions, signal: AbortSignal): Promise<CheckResult> {
+async function checkForDeploy(
+  dir: string,
+  options: CheckOptions,
+  signal: AbortSignal,
+): Promise<ProjectCheckResult> {
   const { repo, branch, driver } = options;
   const problems: string[] = [];
   const identity =
@@ -79,7 +83,7 @@ async function checkForDeploy(dir: string, options: CheckOptions, signal: AbortS
 const SOLVED_BY_UP = /reserved on every node|is missing a value|env file .* not found/;
 
 /** Whether a project that was checked for `covey deploy` has no routes written for covey. */
-export function isOrdinaryProject(result: CheckResult): boolean {
+export function isOrdinaryProject(result: ProjectCheckResult): boolean {
   const { mode, release, problems, warningDetails, caddyfiles } = result;
   if (mode === 'up' || caddyfiles.length > 0) return false;
   if (release !== undefined) return Object.keys(release.haproxy).length === 0;

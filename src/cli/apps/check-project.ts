@@ -23,7 +23,7 @@ import { missingPathWarnings } from './check-paths.ts';
 import { ignoredFilesWarning } from './ignored-files.ts';
 
 /** The result of `covey check`. With `--json`, it is printed unchanged. */
-export interface CheckResult extends Omit<ReleaseValidation, 'warnings'>, WarningFields {
+export interface ProjectCheckResult extends Omit<ReleaseValidation, 'warnings'>, WarningFields {
   dir: string;
   /** The command whose behavior was checked. `deploy` also stands for `covey push`. */
   mode: 'up' | 'deploy';
@@ -43,7 +43,7 @@ export interface CheckResult extends Omit<ReleaseValidation, 'warnings'>, Warnin
 }
 
 export interface CheckedProject {
-  result: CheckResult;
+  result: ProjectCheckResult;
   /** The compose model, which may contain the values of variables. Undefined if it did not load. */
   config: unknown;
 }
@@ -98,7 +98,7 @@ export async function checkProject(
   const { release } = examined;
   const summary = local && summaryOf(config);
   const allWarnings = [...warnings, ...missing, ...examined.warnings, ...(summary?.warnings ?? [])];
-  const result: CheckResult = {
+  const result: ProjectCheckResult = {
     dir,
     mode: local ? 'up' : 'deploy',
     ...(name !== undefined && { name }),
@@ -140,7 +140,7 @@ async function loadServiceJson(dir: string): Promise<{ text: string } | undefine
   return { text };
 }
 
-function checkLines({ urls, checkUrls, serviceJson }: NonNullable<CheckResult['release']>): string[] {
+function checkLines({ urls, checkUrls, serviceJson }: NonNullable<ProjectCheckResult['release']>): string[] {
   const record = { urls: urls.join(','), check_urls: checkUrls, service_json: serviceJson };
   const { urls: httpUrls, definition } = appChecksOf(record);
   return definition === ''

@@ -15,13 +15,13 @@ import {
   summaryLines,
 } from '../up/summary-text.ts';
 import { createWarningPrinter } from '../warning-text.ts';
-import type { CheckResult } from './check-project.ts';
+import type { ProjectCheckResult } from './check-project.ts';
 
 /**
  * Returns the problems, or a summary of the release that a deploy would create. Appends the
  * CADDYFILEs if `showCaddyfile` is set.
  */
-export function checkResultText(result: CheckResult, showCaddyfile: boolean): string {
+export function checkResultText(result: ProjectCheckResult, showCaddyfile: boolean): string {
   const { dir, problems, warningDetails, caddyfiles } = result;
   const lines =
     problems.length > 0
@@ -46,7 +46,7 @@ const SERIOUS_WARNINGS = [
 ] as const;
 
 /** Returns the first line for a project that can be deployed. */
-function verdictLine({ name, project, unprotected, warningDetails }: CheckResult): string {
+function verdictLine({ name, project, unprotected, warningDetails }: ProjectCheckResult): string {
   const count = unprotected.length;
   const faults = [
     ...(count > 0 ? [`${countText(count, 'data path')} ${count === 1 ? 'is' : 'are'} not protected`] : []),
@@ -59,10 +59,10 @@ function verdictLine({ name, project, unprotected, warningDetails }: CheckResult
 }
 
 /** Returns the parts of the summary that matter even if the project cannot be deployed yet. */
-const findingLines = ({ summary }: CheckResult): string[] =>
+const findingLines = ({ summary }: ProjectCheckResult): string[] =>
   summary === undefined ? [] : summaryLines({ ...summary, services: [], sites: [] });
 
-function detailLines(result: CheckResult): string[] {
+function detailLines(result: ProjectCheckResult): string[] {
   const { release, summary } = result;
   if (release === undefined) return [];
   if (summary === undefined) return releaseLines(result, release);
@@ -102,7 +102,7 @@ function publishedPorts({ host }: Release): PrintableSummary['ports'] {
 const externalNeeds = ({ host }: Release): string[] =>
   (host?.external ?? []).flatMap(({ kind, name }) => (kind === 'secret' ? [] : [`the ${kind} ${name}`]));
 
-function releaseLines({ serviceJson, checks, unprotected }: CheckResult, release: Release): string[] {
+function releaseLines({ serviceJson, checks, unprotected }: ProjectCheckResult, release: Release): string[] {
   const schedules = schedulesOf(release.volumes);
   const volumes = release.volumes.map(({ full, driver, replicated, ofEach }) => {
     if (!replicated && !ofEach) return `${full}  not replicated (driver ${driver})`;

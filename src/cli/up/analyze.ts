@@ -12,7 +12,7 @@ import { type ProjectSelection, selectProject } from './project-directory.ts';
 import type { Prompt } from './prompt.ts';
 import { askForSuggestedDomains, askQuestions, type QuestionAnswers } from './questions.ts';
 import { type RouteAndPathChanges, routeAndPathChangesOf } from './request.ts';
-import type { LocalSource } from './source.ts';
+import type { DirectoryToDeploy } from './source.ts';
 
 export interface AnalyzedApp {
   name: string;
@@ -41,7 +41,7 @@ export interface DirectoryAnalysis extends CheckedProject {
 
 /** Analyzes a directory with the settings of `covey up`, and asks the open questions. */
 export async function analyzeDirectory(
-  source: LocalSource,
+  source: DirectoryToDeploy,
   app: AnalyzedApp,
   signal: AbortSignal,
 ): Promise<DirectoryAnalysis> {
@@ -101,7 +101,7 @@ export async function analyzeDirectory(
 /** Returns the domains of another proxy's configuration that a new app without a domain gets. */
 async function chooseSuggestedDomains(
   summary: AppSummary | undefined,
-  { flags, extension }: LocalSource,
+  { flags, extension }: DirectoryToDeploy,
   { prompt }: AnalyzedApp,
 ): Promise<string[]> {
   if (summary === undefined || flags.domain !== undefined || extension.domains?.length) return [];

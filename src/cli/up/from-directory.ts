@@ -18,7 +18,7 @@ import { assertSeedsAreIdle } from './live-data.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
 import { terminalPrompt } from './prompt.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
-import { defaultAppName, type LocalSource, openSource } from './source.ts';
+import { type DirectoryToDeploy, defaultAppName, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
 import {
   confirmReplacement,
@@ -144,7 +144,7 @@ function pathChoicesOf(analysis: DirectoryAnalysis): PathSetting[] {
 }
 
 interface UploadInput {
-  source: LocalSource;
+  source: DirectoryToDeploy;
   target: UpTarget;
   analysis: DirectoryAnalysis;
   placement: { master?: string; slave?: string };

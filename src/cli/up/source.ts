@@ -19,7 +19,7 @@ import {
 } from './project-directory.ts';
 
 /** A directory to deploy, with the flags of the command. */
-export interface LocalSource extends SourceDirectory {
+export interface DirectoryToDeploy extends SourceDirectory {
   /** `path` is relative to the root, and each file is relative to `path` or else the root. */
   flags: SettingsFlags & { yes?: boolean };
   extension: CoveyExtension;
@@ -28,16 +28,16 @@ export interface LocalSource extends SourceDirectory {
 /** Errors: `not-found` for a missing directory, and `invalid` for a flag. */
 export async function openSource(
   argument: string | undefined,
-  typed: LocalSource['flags'],
+  typed: DirectoryToDeploy['flags'],
   signal: AbortSignal,
-): Promise<LocalSource> {
+): Promise<DirectoryToDeploy> {
   const directory = await findSourceDirectory(argument, typed);
   const flags = await withRelativePaths(typed, directory.root);
   return { ...directory, flags, extension: await readCoveyExtension(directory.root, flags, signal) };
 }
 
 /** Errors: `invalid` if the directory's name is needed and does not yield a name. */
-export const defaultAppName = ({ flags, extension, named }: LocalSource): string =>
+export const defaultAppName = ({ flags, extension, named }: DirectoryToDeploy): string =>
   flags.name ?? extension.name ?? appNameFrom(named);
 
 /**

@@ -7,7 +7,7 @@ import { pathInRoot } from './project-directory.ts';
 import { referencedPathsOf } from './referenced-paths.ts';
 
 /** The paths that an upload treats specially. All of them are relative to the root. */
-export interface UploadSelection {
+export interface SelectedUploadPaths {
   /** The data directories that are not needed, because they fill no new volume. */
   omitted: string[];
   /** The directories that fill new volumes. */
@@ -31,7 +31,7 @@ interface SelectionInput {
 const VOLUME_PROTECTIONS: readonly string[] = ['replicated', 'per-node', 'cache'];
 
 /** Leaves out each data directory, unless it fills a volume that does not exist yet. */
-export function selectUploadPaths(input: SelectionInput): UploadSelection {
+export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
   const { root, settings, config, paths, volumes } = input;
   const inSource = (path: string): string[] => {
     const relative = pathInRoot(root, posix.resolve(root, settings.path, path));
@@ -68,7 +68,7 @@ export function selectUploadPaths(input: SelectionInput): UploadSelection {
 export async function omitExceptNeeded(
   root: string,
   omitted: readonly string[],
-  { required, data }: Pick<UploadSelection, 'required' | 'data'>,
+  { required, data }: Pick<SelectedUploadPaths, 'required' | 'data'>,
 ): Promise<string[]> {
   const needed = [...required, ...data];
   const expand = async (path: string): Promise<string[]> => {

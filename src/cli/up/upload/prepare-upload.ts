@@ -9,7 +9,7 @@ import { manifestOf } from './manifest.ts';
 import { resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
 import { type SourceEntry, sourceReadError } from './read-source.ts';
 import { scanSource } from './scan.ts';
-import { createUploadSelection } from './selection.ts';
+import { createUploadSelector } from './selection.ts';
 import { uploadWarnings } from './upload-warnings.ts';
 
 /** The number of files that are read at the same time. */
@@ -42,7 +42,7 @@ export async function prepareUpload(
     throw sourceReadError('', thrown);
   });
   const needs = await resolveProjectNeeds(root, paths);
-  const selection = await createUploadSelection(root, needs, await readLocalGitState(root, signal));
+  const selection = await createUploadSelector(root, needs, await readLocalGitState(root, signal));
   const scan = await scanSource(root, selection, limits, signal);
   await assertLinksStayInside(scan.entries);
   const files = scan.entries.filter(({ stats }) => !stats.isDirectory());

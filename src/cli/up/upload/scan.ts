@@ -3,7 +3,7 @@ import { CoveyError } from '../../../lib/errors.ts';
 import { type BytePath, childPath, displayPath, lastSegment, pathOnDisk } from './byte-path.ts';
 import { bytesOfEntry, type UploadLimits, uploadTooLargeError } from './limits.ts';
 import { type SourceEntry, sourceReadError } from './read-source.ts';
-import type { SelectionScope, UploadSelection } from './selection.ts';
+import type { SelectionScope, UploadSelector } from './selection.ts';
 
 /** After a limit is exceeded, the scan continues this long to find the largest paths. */
 const OVER_LIMIT_SCAN_MS = 2_000;
@@ -24,7 +24,7 @@ export interface SourceScan {
  */
 export async function scanSource(
   root: string,
-  selection: UploadSelection,
+  selection: UploadSelector,
   limits: UploadLimits,
   signal: AbortSignal,
 ): Promise<SourceScan> {

@@ -59,7 +59,7 @@ export interface LeftOutPaths {
   gitInData: BytePath[];
 }
 
-export interface UploadSelection {
+export interface UploadSelector {
   rootScope: SelectionScope;
   /** Adds the `.gitignore` of a directory to its scope. */
   withGitignore(scope: SelectionScope, directory: BytePath): Promise<SelectionScope>;
@@ -77,11 +77,11 @@ export interface UploadSelection {
  * 3. Data, the paths that git tracks, and the paths that the project refers to are included.
  * 4. An ignored path is included only if a mount or a build needs it.
  */
-export async function createUploadSelection(
+export async function createUploadSelector(
   root: string,
   needs: ProjectNeeds,
   { tracked, prefix }: LocalGitState,
-): Promise<UploadSelection> {
+): Promise<UploadSelector> {
   const coveyignore = parseGitignore((await readSourceText(root, '.coveyignore')) ?? '');
   const leftOut: LeftOutPaths = { ignored: [], coveyignored: [], gitInData: [] };
   const inRepository = (path: BytePath) => (path === '' ? prefix : childPath(prefix, path));
