@@ -22,8 +22,11 @@ type DecidedPath = BoundPath & BindUse;
 
 const volumeUseOf = ({ use }: BindUse) => (use === 'data' || use === 'cache' ? use : undefined);
 
-/** Replaces the bind mounts that have data by volumes, and reports on the others. */
-export function protectBindMounts(draft: DataDraft): void {
+/**
+ * Replaces the bind mounts that have data by volumes, and reports on the others. Returns the paths
+ * that stay mounted from the release.
+ */
+export function protectBindMounts(draft: DataDraft): BoundPath[] {
   const decided: DecidedPath[] = [];
   for (const bound of findBoundPaths(draft)) {
     if (draft.context.owner && isTimeZoneFile(bound.path)) {
@@ -40,6 +43,7 @@ export function protectBindMounts(draft: DataDraft): void {
     const parents = parentsOf(each, decided);
     draft.paths.push(use ? storeInVolume(draft, each, use, parents) : keepBindMount(draft, each, parents));
   }
+  return decided.filter(({ use }) => use === 'release');
 }
 
 /** Returns the mounted directories that contain a path, the outermost first. */

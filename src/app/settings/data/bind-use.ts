@@ -36,18 +36,26 @@ export function decideBindUse(
   // Otherwise a service that reads this directory would not see what another one writes there.
   if (inherited && chosen === undefined) return { use: inherited, unprotected: false };
   if (!isWritten) return { use: stays, unprotected: false };
-  if (containsProject(path)) return { use: stays, unprotected: hasEvidentData(bound) };
+  if (containsProject(path))
+    return { use: stays, unprotected: hasEvidentData(withoutReleasedEntries(draft, bound)) };
   const isOnSeveralNodes = deciding.some(({ service }) => runsOnSeveralNodes(service));
   if (inSource !== undefined) {
     const isData = isDataDirectory(bound);
     if (isData && !isOnSeveralNodes) return { use: 'data', unprotected: false };
-    return { use: 'release', unprotected: isData || hasEvidentData({ ...bound, targets: [] }) };
+    const content = { ...withoutReleasedEntries(draft, bound), targets: [] };
+    return { use: 'release', unprotected: isData || hasEvidentData(content) };
   }
   if (isOnSeveralNodes) return { use: 'per-node', unprotected: false };
   if (!isHostPath(path) && chosen === undefined) return { use: 'data', unprotected: false };
   const use = decideHostPath(draft, { path, label: path, mounts: deciding, chosen }) ?? 'undecided';
   return { use, unprotected: use === 'host' || use === 'undecided' };
 }
+
+/** Leaves out the entries of a directory that the user has assigned to the release. */
+const withoutReleasedEntries = ({ choices }: DataDraft, bound: BoundPath): BoundPath => ({
+  ...bound,
+  entries: bound.entries.filter((name) => !choices.takeIfReleased(`${bound.path}/${name}`)),
+});
 
 /** Returns why a path cannot have a use, or undefined if it can. */
 function choiceFault({ path, kind, inSource }: BoundPath, use: PathUse): string | undefined {

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { unescapeText } from '../../definition/model-text.ts';
 import type { MountFacts } from '../context.ts';
 import type { ProjectService } from '../model.ts';
-import type { MountedContent } from './classify.ts';
+import { isDataFile, type MountedContent } from './classify.ts';
 import { type DataDraft, mountsOfType, type ServiceMount } from './draft.ts';
 import { isFilesystemPath, isHostPath, normalizeMountPath, subpathOf } from './mount-paths.ts';
 
@@ -37,7 +37,10 @@ export function findBoundPaths(draft: DataDraft): BoundPath[] {
     .volumePaths()
     .filter((path) => isFilesystemPath(path) && !mounted.some((each) => each.path === path))
     .filter((path) => mounted.some((each) => subpathOf(each.path, path) !== undefined))
-    .map((path) => describePath(draft, { path, kind: 'directory', entries: [], isUnlisted: true }, []));
+    .map((path) => {
+      const kind = isDataFile({ path, targets: [] }) ? 'file' : 'directory';
+      return describePath(draft, { path, kind, entries: [], isUnlisted: true }, []);
+    });
   return [...mounted, ...inner].sort((one, other) => (one.path < other.path ? -1 : 1));
 }
 

@@ -7,6 +7,8 @@ import { normalizeMountPath, parseServiceMount, serviceMountName } from './mount
 export interface PathChoices {
   /** Returns the setting for a path in its canonical spelling, and marks it as applied. */
   take(path: string): PathSetting | undefined;
+  /** Whether a path is set to be part of the release. Only such a setting is marked as applied. */
+  takeIfReleased(path: string): boolean;
   /** Returns the paths that are set to be data or a cache, without marking them. */
   volumePaths(): string[];
   /** Keeps a path as data in later releases. `use` is an answer that is stored as the user's. */
@@ -44,6 +46,11 @@ export function createPathChoices(
     take(path) {
       applied.add(path);
       return effective.get(path);
+    },
+    takeIfReleased(path) {
+      const isReleased = effective.get(path)?.use === 'release';
+      if (isReleased) applied.add(path);
+      return isReleased;
     },
     volumePaths: () =>
       [...effective].flatMap(([path, { use }]) => (use === 'data' || use === 'cache' ? [path] : [])),

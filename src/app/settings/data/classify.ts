@@ -79,6 +79,16 @@ export function isSingleFile(content: Pick<MountedContent, 'path' | 'kind' | 'ta
 export const isDataFile = (content: Pick<MountedContent, 'path' | 'targets'>): boolean =>
   namesOf(content).some((name) => DATA_FILE.test(name));
 
+/** Unlike `data` or `media`, these names are rarely code at the top of a project. */
+const RUNTIME_DIRECTORY = /^(uploads|storage|wp-content|pgdata|pb_data)$/;
+
+/** Returns the entries of a directory with code that its program evidently writes to. */
+export function runtimeDataEntries({ path, entries }: MountFacts): string[] {
+  // `src/storage` is a module.
+  const hasModules = SOURCE_NAME.test(posix.basename(path));
+  return entries.filter((name) => DATA_FILE.test(name) || (!hasModules && RUNTIME_DIRECTORY.test(name)));
+}
+
 /** Whether a directory evidently has data, whatever else it contains. */
 export function hasEvidentData({ entries, targets }: MountedContent): boolean {
   return (

@@ -6,6 +6,7 @@ import { protectBindMounts } from './bind-mounts.ts';
 import { createDataDraft, type DataDraft, mountsOfType } from './draft.ts';
 import { subpathOf } from './mount-paths.ts';
 import { protectNamedVolumes } from './named-volumes.ts';
+import { reportDataInRelease } from './release-data.ts';
 
 /**
  * Stores an app's data in replicated volumes: named and anonymous volumes, the volumes of its images,
@@ -15,9 +16,10 @@ export function withProtectedData(model: ProjectModel, context: SettingsContext)
   const draft = createDataDraft(model, context);
   // Named volumes come first, because the other steps add volumes of their own.
   protectNamedVolumes(draft);
-  protectBindMounts(draft);
+  const inRelease = protectBindMounts(draft);
   protectAnonymousVolumes(draft);
   if (context.owner) restrictTenantMounts(draft);
+  for (const bound of inRelease) reportDataInRelease(draft, bound);
   const { services, volumes, choices, paths, needs, questions, problems, warnings } = draft;
   return {
     model: { ...model, services, ...(Object.keys(volumes).length > 0 && { volumes }) },

@@ -373,3 +373,41 @@ it("makes a tenant's release read-only, and drops SELinux flags and the node's t
     },
   ]);
 });
+
+describe('runtime data inside a writable mount of the release', () => {
+  const project = (more: Partial<Project> = {}) =>
+    protect({ mounts: { web: ['.:/app'] }, files: { '.': ['data', 'media', 'uploads'] }, ...more });
+  const choice = (path: string, use: string) => ({ settings: { paths: [{ path, use }] } });
+
+  it('is unprotected, with a warning that names both flags', () => {
+    const { states, summary } = project();
+    expect(states).toEqual(['. release', './uploads release!']);
+    expect(summary.paths[1]?.mounts).toEqual(['web:/app/uploads']);
+    expect(JSON.stringify(summary.warnings)).toMatch(/--data \.\/uploads.*--release-path \.\/uploads/);
+  });
+
+  it.each<[string, Partial<Project>]>([
+    ['--data', choice('./uploads', 'data')],
+    ['--release-path', choice('./uploads', 'release')],
+    ['--release-path for the mount', choice('.', 'release')],
+    ['its own bind mount', { mounts: { web: ['.:/app', './uploads:/app/uploads'] } }],
+    ['a volume at its place', { mounts: { web: ['.:/app', '/app/uploads'] } }],
+    ['an image volume', { settings: { image_volumes: [{ service: 'web', target: '/app/uploads' }] } }],
+    ['a read-only mount', { mounts: { web: ['.:/app:ro'] } }],
+    ['a tenant', { owner: 'acme' }],
+    ['a parent named src', { mounts: { web: ['./src:/src'] }, files: { './src': ['a.ts', 'storage'] } }],
+  ])('is not reported with %s', (_, more) => {
+    const { states, reasons = [] } = project(more);
+    expect([...states.filter((state) => state.endsWith('!')), ...reasons]).toEqual([]);
+  });
+
+  it('names a database file, which can be part of the release but not a volume', () => {
+    const files = { '.': ['app.db'] };
+    expect(project({ files }).reasons).toEqual(['release-directory-writable ./app.db']);
+    const released = project({ files, ...choice('./app.db', 'release') });
+    expect([...released.states, ...(released.reasons ?? [])]).toEqual(['. release']);
+    expect(project({ files, ...choice('./app.db', 'data') }).summary.problems).toEqual([
+      expect.stringContaining('single file'),
+    ]);
+  });
+});

@@ -1,0 +1,43 @@
+import { posix } from 'node:path';
+import { createWarning } from '../../../lib/warnings.ts';
+import { mountedTargetsOf } from './anonymous-volumes.ts';
+import type { BoundPath } from './bound-paths.ts';
+import { isDataFile, runtimeDataEntries } from './classify.ts';
+import { type DataDraft, mountNamesOf } from './draft.ts';
+import { subpathOf } from './mount-paths.ts';
+
+/**
+ * Reports the runtime data directly inside a writable mount of the release, such as ./uploads in
+ * `.:/app`. Each deploy discards it. All volumes must already be mounted.
+ */
+export function reportDataInRelease(draft: DataDraft, bound: BoundPath): void {
+  if (draft.choices.takeIfReleased(bound.path)) return;
+  for (const name of runtimeDataEntries(bound)) {
+    const path = `${bound.path}/${name}`;
+    const isListed = draft.paths.some((each) => each.path === path);
+    if (isListed || draft.choices.takeIfReleased(path)) continue;
+    const mounts = mountNamesOf(
+      bound.deciding
+        .filter(({ mount }) => !mount.read_only)
+        .map((each) => ({ ...each, target: posix.join(each.target, name) }))
+        .filter((each) => !hasMountWithin(draft, each.name, each.target)),
+    );
+    if (mounts.length === 0) continue;
+    const isFile = isDataFile({ path, targets: [] });
+    // A data file already makes the mounted directory itself unprotected.
+    if (!isFile) draft.paths.push({ path, mounts, protection: 'release', unprotected: true });
+    const keep = isFile ? 'move it to a subdirectory and pass that to `--data`' : `use \`--data ${path}\``;
+    draft.warnings.push(
+      createWarning('release-directory-writable', {
+        subject: path,
+        message: `${path} seems to be data, but is part of the release (${mounts.join(', ')}). Each deploy discards the app's changes to it.`,
+        fix: `To keep the changes, ${keep}. If it is not data, use \`--release-path ${path}\`.`,
+      }),
+    );
+  }
+}
+
+const hasMountWithin = ({ services }: DataDraft, service: string, directory: string): boolean =>
+  mountedTargetsOf(services, service).some(
+    (target) => target === directory || subpathOf(directory, target) !== undefined,
+  );
