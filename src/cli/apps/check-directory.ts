@@ -8,6 +8,8 @@ import { hasReason } from '../../lib/warnings.ts';
 import { analyzeDirectory } from '../up/analyze.ts';
 import { hasSettingsFlag, type SettingsFlags } from '../up/flags.ts';
 import { defaultAppName, openSource, readCoveyExtension } from '../up/source.ts';
+import { findUploadProblem } from '../up/upload/check-upload.ts';
+import { uploadPathsOf } from '../up/upload-selection.ts';
 import { type CheckAsOptions, limitsFromCheckOptions } from './check-as-options.ts';
 import { checkProject, collectProblem, type ProjectCheckResult } from './check-project.ts';
 import { ignoredComposeInputs } from './ignored-files.ts';
@@ -55,8 +57,16 @@ async function checkForUp(
   });
   const limits = options.as && limitsFromCheckOptions(options);
   const app = { name: name ?? 'app', driver: options.driver, owner: options.as, limits };
-  const { result } = await analyzeDirectory(source, app, signal);
-  return { ...result, problems: [...problems, ...result.problems] };
+  const analysis = await analyzeDirectory(source, app, signal);
+  const { result, config } = analysis;
+  problems.push(...result.problems);
+  // The model determines which paths are uploaded.
+  if (config !== undefined) {
+    const paths = await uploadPathsOf(source.root, analysis, []);
+    const problem = await findUploadProblem(source.root, paths, signal);
+    if (problem !== undefined) problems.push(problem);
+  }
+  return { ...result, problems };
 }
 
 async function checkForDeploy(

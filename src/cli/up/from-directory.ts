@@ -30,7 +30,7 @@ import {
 import type { UpFlags } from './up-flags.ts';
 import { prepareUpload } from './upload/prepare-upload.ts';
 import { sendUpload } from './upload/send-upload.ts';
-import { omitExceptNeeded, selectUploadPaths } from './upload-selection.ts';
+import { uploadPathsOf } from './upload-selection.ts';
 
 /** `covey up [DIR]`: analyzes the directory, uploads it, and deploys the upload. */
 export async function upFromDirectory(
@@ -156,18 +156,10 @@ async function uploadSource(
   { source, target, analysis, placement }: UploadInput,
 ): Promise<string> {
   const { root } = source;
-  const { result, config, settings, variables } = analysis;
-  const { inVolumes, omitted, ...selection } = selectUploadPaths({
-    root,
-    // `x-covey` may have overridden a stored path that was only inferred to be data.
-    settings: { ...settings, paths: result.summary?.resolvedPaths ?? settings.paths },
-    config,
-    paths: result.summary?.paths ?? [],
-    volumes: target.existing?.stored.volumes ?? [],
-  });
-  await assertSeedsAreIdle(root, selection.data, session.signal);
-  const omit = [...variables.files, ...(await omitExceptNeeded(root, omitted, selection))];
-  const prepared = await prepareUpload(root, { ...selection, omit }, session.signal);
+  const volumes = target.existing?.stored.volumes ?? [];
+  const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, volumes);
+  await assertSeedsAreIdle(root, paths.data, session.signal);
+  const prepared = await prepareUpload(root, paths, session.signal);
   printLocalWarnings(session, target.name, prepared.warnings);
   const { files, bytes } = prepared;
   printNote(session, `Uploading ${sanitizeLine(root)} (${countText(files, 'file')}, ${sizeText(bytes)})`);

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import { ifExists } from '../../lib/files.ts';
+import type { DirectoryAnalysis } from './analyze.ts';
 import { pathInRoot } from './project-directory.ts';
 import { referencedPathsOf } from './referenced-paths.ts';
 
@@ -29,6 +30,26 @@ interface SelectionInput {
 }
 
 const VOLUME_PROTECTIONS: readonly string[] = ['replicated', 'per-node', 'cache'];
+
+/**
+ * Returns the paths for the upload of an analyzed directory.
+ * @param volumes the full names of the app's existing volumes
+ */
+export async function uploadPathsOf(
+  root: string,
+  { result, config, settings, variables }: DirectoryAnalysis,
+  volumes: readonly string[],
+): Promise<Omit<SelectedUploadPaths, 'omitted'> & { omit: string[] }> {
+  const { omitted, ...selection } = selectUploadPaths({
+    root,
+    // `x-covey` may have overridden a stored path that was only inferred to be data.
+    settings: { ...settings, paths: result.summary?.resolvedPaths ?? settings.paths },
+    config,
+    paths: result.summary?.paths ?? [],
+    volumes,
+  });
+  return { ...selection, omit: [...variables.files, ...(await omitExceptNeeded(root, omitted, selection))] };
+}
 
 /** Leaves out each data directory, unless it fills a volume that does not exist yet. */
 export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {

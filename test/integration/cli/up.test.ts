@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -220,4 +220,21 @@ test('covey check reports the data as protected only for covey up', async () => 
     unprotected: [],
     release: { domains: ['shop.example.com'] },
   });
+});
+
+test('covey up without a compose file fails and sends nothing', async () => {
+  const dir = await createProject({ 'index.html': '' });
+  const { exitCode, stderr, requests, pushes } = await run(['up', dir, '--yes']);
+  expect(stderr).toMatch(/no compose file/i);
+  expect({ exitCode, requests, pushes }).toEqual({ exitCode: 65, requests: [], pushes: 0 });
+});
+
+test.each<[string, (dir: string) => Promise<void>, string]>([
+  ['a link that leaves the directory', (dir) => symlink('../outside', join(dir, 'escape')), 'escape'],
+  ['too much data', (dir) => truncate(join(dir, 'data/PG_VERSION'), 2 ** 33), 'too large to upload'],
+])('covey check lists %s as a problem, and still prints the release', async (_, change, text) => {
+  const dir = await createProject(FILES);
+  await change(dir);
+  const { stdout } = await covey(['check', dir, '--up', '--json'], env);
+  expect(JSON.parse(stdout)).toMatchObject({ problems: [expect.stringContaining(text)], release: {} });
 });

@@ -8,8 +8,8 @@ import { assertLinksStayInside } from './links.ts';
 import { manifestOf } from './manifest.ts';
 import { resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
 import { type SourceEntry, sourceReadError } from './read-source.ts';
-import { scanSource } from './scan.ts';
-import { createUploadSelector } from './selection.ts';
+import { type SourceScan, scanSource } from './scan.ts';
+import { createUploadSelector, type LeftOutPaths } from './selection.ts';
 import { uploadWarnings } from './upload-warnings.ts';
 
 /** The number of files that are read at the same time. */
@@ -38,13 +38,7 @@ export async function prepareUpload(
   signal: AbortSignal,
   limits: UploadLimits = UPLOAD_LIMITS,
 ): Promise<PreparedUpload> {
-  const root = await realpath(directory).catch((thrown) => {
-    throw sourceReadError('', thrown);
-  });
-  const needs = await resolveProjectNeeds(root, paths);
-  const selection = await createUploadSelector(root, needs, await readLocalGitState(root, signal));
-  const scan = await scanSource(root, selection, limits, signal);
-  await assertLinksStayInside(scan.entries);
+  const { root, scan, leftOut } = await scanUpload(directory, paths, signal, limits);
   const files = scan.entries.filter(({ stats }) => !stats.isDirectory());
   const leaves: TreeLeaf[] = [];
   for (let from = 0; from < files.length; from += HASH_BATCH_SIZE) {
@@ -62,8 +56,25 @@ export async function prepareUpload(
     root,
     files: files.length,
     bytes: files.reduce((sum, entry) => sum + bytesOfEntry(entry), 0),
-    warnings: uploadWarnings(scan, selection.leftOut),
+    warnings: uploadWarnings(scan, leftOut),
   };
+}
+
+/** Selects and validates the paths of an upload. It has the errors of `prepareUpload`. */
+export async function scanUpload(
+  directory: string,
+  paths: UploadPaths,
+  signal: AbortSignal,
+  limits: UploadLimits = UPLOAD_LIMITS,
+): Promise<{ root: string; scan: SourceScan; leftOut: LeftOutPaths }> {
+  const root = await realpath(directory).catch((thrown) => {
+    throw sourceReadError('', thrown);
+  });
+  const needs = await resolveProjectNeeds(root, paths);
+  const selection = await createUploadSelector(root, needs, await readLocalGitState(root, signal));
+  const scan = await scanSource(root, selection, limits, signal);
+  await assertLinksStayInside(scan.entries);
+  return { root, scan, leftOut: selection.leftOut };
 }
 
 async function leafOf(root: string, entry: SourceEntry, signal: AbortSignal): Promise<TreeLeaf> {
