@@ -149,6 +149,35 @@ it('stores nothing if a file changes during the upload, and rejects the slower o
   expect(await git.checkout(repo, branch, null, join(root, 'shop-2'))).toBe(slow.commit);
 });
 
+it('keeps the previous upload if one is interrupted mid-stream, and accepts the next one', async () => {
+  const { connect, on } = await startPushCluster();
+  const connection = connect('n1');
+  const previous = await send(await prepare({ version: '1' }), connection);
+  const next = await prepare({ large: randomBytes(4_000_000), version: '2' });
+  const interruption = new AbortController();
+  async function* interruptAfterThree<T>(inputs: AsyncIterable<T>): AsyncGenerator<T> {
+    let count = 0;
+    for await (const input of inputs) {
+      if (++count > 3) return interruption.abort();
+      yield input;
+    }
+  }
+  const interrupted: PeerConnection = {
+    ...connection,
+    exchange: (method, inputs) =>
+      connection.exchange(method, (ended) => interruptAfterThree(inputs(ended)), {
+        signal: interruption.signal,
+      }),
+  };
+  await expect(send(next, interrupted)).rejects.toThrow(/cancel|abort/i);
+  expect(interruption.signal.aborted).toBe(true);
+
+  const { git, root } = on('n1');
+  expect(await git.checkout(repo, branch, null, join(root, 'shop-1'))).toBe(previous.commit);
+  await send(next, connection);
+  expect(await git.checkout(repo, branch, null, join(root, 'shop-2'))).toBe(next.commit);
+});
+
 it('keeps the pushed branch of an adopted app, fetches its upload, and then rejects `covey push`', async () => {
   const { connect, on, push, app, writeRecord } = await startPushCluster();
   const pushedCommit = await commitFile('pushed');
