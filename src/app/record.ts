@@ -96,6 +96,12 @@ export const recordSchema = z.looseObject({
   trial: previewSchema.nullish(),
   /** Set if `covey up` created the app or `covey adopt` converted it. */
   settings: appSettingsSchema.nullish(),
+  /** Set by `covey stop`. Without `services`, the whole app is stopped. `at` is in Unix milliseconds. */
+  stopped: z.looseObject({ services: z.array(text).optional(), by: text, at: z.number() }).nullish(),
+  /** Set until `covey import` has copied all data. `source` is `USER@HOST:DIRECTORY`. */
+  importing: z.looseObject({ source: text, rehearsal: z.boolean().optional() }).nullish(),
+  /** The app's earlier names, oldest first. `until` is the time of the rename in Unix milliseconds. */
+  former_names: z.array(z.looseObject({ name: text, until: z.number() })).nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });
