@@ -28,14 +28,30 @@ interface CallOptions {
 }
 
 /** The exit status with which `ssh` reports its own failure, as opposed to the command's. */
-const SSH_FAILED = 255;
+export const SSH_FAILED = 255;
 const COMMAND_TIMEOUT_MS = 60 * 60_000;
 
 const TARGET = /^(?:ssh:\/\/)?(?:[A-Za-z0-9_][\w.-]*@)?[A-Za-z0-9_][\w.-]*(?::\d+)?$/;
 const USER = /^[A-Za-z0-9_][\w.-]*@/;
 
-/** @throws CoveyError `invalid` if `target` is not a valid SSH destination */
-export function createSshMachine(target: string): SshMachine {
+/** Never prompt: the caller may be a script, and each of the several calls would prompt again. */
+const SETTINGS = ['BatchMode=yes', 'ConnectTimeout=15', 'ServerAliveInterval=10', 'ServerAliveCountMax=6'];
+
+/** Returns the arguments with which `ssh` runs a command, given as an argument list. */
+export function sshArguments(
+  target: string,
+  argv: readonly string[],
+  extraOptions: readonly string[] = [],
+): string[] {
+  const options = ['-T', ...SETTINGS.flatMap((setting) => ['-o', setting]), ...extraOptions];
+  return [...options, target, argv.map(shellQuote).join(' ')];
+}
+
+/**
+ * @param extraOptions further arguments for `ssh`
+ * @throws CoveyError `invalid` if `target` is not a valid SSH destination
+ */
+export function createSshMachine(target: string, extraOptions: readonly string[] = []): SshMachine {
   const hasPort = /:\d+$/.test(target);
   // ssh accepts an IPv6 address only without brackets and without a port.
   const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));
@@ -44,9 +60,6 @@ export function createSshMachine(target: string): SshMachine {
       hint: 'Use the form `root@server1`, or `ssh://root@server1:2222` for another port.',
     });
   }
-  // Never prompt: the caller may be a script, and each of the several calls would prompt again.
-  const settings = ['BatchMode=yes', 'ConnectTimeout=15', 'ServerAliveInterval=10', 'ServerAliveCountMax=6'];
-  const options = ['-T', ...settings.flatMap((setting) => ['-o', setting])];
   return {
     target,
     run: async (argv, { label, signal, input = '', onLine }) => {
@@ -55,8 +68,8 @@ export function createSshMachine(target: string): SshMachine {
         outputLines.push(line);
         onLine?.(line);
       };
-      const command = argv.map(shellQuote).join(' ');
-      const { exitCode, stdout, stderr } = await runCommand('ssh', [...options, target, command], {
+      const args = sshArguments(target, argv, extraOptions);
+      const { exitCode, stdout, stderr } = await runCommand('ssh', args, {
         env: loadFullEnvironment(),
         signal,
         input,

@@ -1,0 +1,96 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa, type ResultPromise } from 'execa';
+import { loadFullEnvironment } from '../../config/cli-environment.ts';
+import { runCommand } from '../../lib/command.ts';
+import { createSshMachine, sshArguments } from '../cluster/ssh.ts';
+
+const STREAM_SETTINGS = {
+  stdin: 'pipe',
+  stdout: 'pipe',
+  stderr: 'pipe',
+  encoding: 'buffer',
+  buffer: { stdout: false, stderr: true },
+  reject: false,
+} as const;
+
+/**
+ * A command on the remote host, with binary streams. Awaiting it never throws. The result has the
+ * exit status, which is `SSH_FAILED` if the connection was lost, and the bytes of standard error.
+ */
+export type RemoteProcess = ResultPromise<typeof STREAM_SETTINGS>;
+
+interface RemoteCallOptions {
+  signal: AbortSignal;
+  input?: string | Uint8Array;
+  /** Names the command at the start of an error message. The default is its first two words. */
+  label?: string;
+}
+
+/** The Docker host from which an app is imported. All commands share one SSH connection. */
+export interface RemoteHost {
+  /** The SSH destination, such as `deploy@old.example.com`. */
+  readonly name: string;
+  /**
+   * Runs a command and returns its standard output.
+   * @throws CoveyError `unavailable` if SSH cannot connect or loses the connection, and `failed` if
+   * the command exits with an error
+   */
+  run(argv: readonly string[], options: RemoteCallOptions): Promise<string>;
+  spawn(argv: readonly string[], options: { signal: AbortSignal }): RemoteProcess;
+  close(): Promise<void>;
+}
+
+/** The connection of a CLI that was killed closes after this idle time. */
+const IDLE_SECONDS = 120;
+const CLOSE_TIMEOUT_MS = 5_000;
+
+/** A socket's path has at most 104 bytes, and ssh splits it at spaces and expands `%`. */
+const USABLE_SOCKET_PARENT = /^[\w./-]{1,60}$/;
+
+/**
+ * Opens the SSH connection. If it breaks, the next command opens a new one.
+ * @param options.identity the file of a private key
+ * @throws CoveyError `invalid` or `unavailable`
+ */
+export async function connectRemoteHost(
+  destination: string,
+  { identity, signal }: { identity?: string | undefined; signal: AbortSignal },
+): Promise<RemoteHost> {
+  const parent = USABLE_SOCKET_PARENT.test(tmpdir()) ? tmpdir() : '/tmp';
+  const directory = await mkdtemp(join(parent, 'covey-ssh-'));
+  const settings = [
+    'ControlMaster=auto',
+    `ControlPath=${directory}/socket`,
+    `ControlPersist=${IDLE_SECONDS}`,
+  ];
+  const options = [
+    ...settings.flatMap((setting) => ['-o', setting]),
+    ...(identity === undefined ? [] : ['-i', identity]),
+  ];
+  const env = loadFullEnvironment();
+  const removeDirectory = () => rm(directory, { recursive: true, force: true });
+  try {
+    const machine = createSshMachine(destination, options);
+    await machine.run(['true'], { label: 'The login shell', signal });
+    return {
+      name: destination,
+      run: (argv, call) => machine.run(argv, { label: `\`${argv.slice(0, 2).join(' ')}\``, ...call }),
+      spawn: (argv, call) =>
+        execa('ssh', sshArguments(destination, argv, options), {
+          ...STREAM_SETTINGS,
+          env,
+          cancelSignal: call.signal,
+        }),
+      close: async () => {
+        // The status is 255 if the connection has already closed.
+        const closing = { env, accept: [0, 255], timeoutMs: CLOSE_TIMEOUT_MS };
+        await runCommand('ssh', [...options, '-O', 'exit', destination], closing).finally(removeDirectory);
+      },
+    };
+  } catch (thrown) {
+    await removeDirectory();
+    throw thrown;
+  }
+}
