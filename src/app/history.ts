@@ -40,8 +40,10 @@ const pastOperation = operationDraft.extend({
   /** The node that undid or finished the operation in place of the coordinator. */
   endedBy: z.string().optional(),
   error: z.object({ code: z.string(), message: z.string(), reason: z.string().optional() }).optional(),
-  /** For a successful cron job, the end of its output. */
+  /** For a successful cron job, the end of its output. For a light entry, a summary of the call. */
   output: z.string().optional(),
+  /** Marks a call that held no lock and changed no record, such as `covey run`. */
+  light: z.literal(true).optional(),
   /** Consul's index of the record that the operation committed. */
   generation: z.number().optional(),
   /** How long requests were held, in milliseconds. Absent if none were held. */
@@ -52,8 +54,11 @@ export type PastOperation = z.output<typeof pastOperation>;
 
 const stored = z.object({ operations: z.array(pastOperation) });
 
-/** The limit per app. */
+/** The limit per app, not counting light entries. */
 const MAX_OPERATIONS = 20;
+
+/** Light entries have their own limit, so that they never displace an operation. */
+const MAX_LIGHT_ENTRIES = 10;
 
 /**
  * The limit for operations that leave the app unchanged, so that nightly snapshots do not displace
@@ -113,8 +118,9 @@ export function withOperation(history: readonly PastOperation[], finished: PastO
  * Whether an operation succeeded under the app's lock. Such an operation starts only after all
  * earlier ones are cleaned up, so none of them is still pending.
  */
-const isUnderLock = ({ operation, outcome }: PastOperation): boolean =>
+const isUnderLock = ({ operation, outcome, light }: PastOperation): boolean =>
   outcome === 'done' &&
+  !light &&
   !isCron(operation) &&
   operation !== maintenanceOperation(true) &&
   operation !== maintenanceOperation(false);
@@ -223,11 +229,16 @@ function truncateTexts(operation: PastOperation): PastOperation {
 }
 
 function applyLimits(all: readonly PastOperation[]): PastOperation[] {
-  const passive = all.filter(isPassive);
-  const dropped = new Set(passive.slice(0, Math.max(0, passive.length - MAX_PASSIVE_OPERATIONS)));
-  const retained = all.filter((each) => !dropped.has(each)).slice(-MAX_OPERATIONS);
-  const first = retained.findIndex(
-    (_, index) => Buffer.byteLength(formatOperations(retained.slice(index))) <= MAX_HISTORY_BYTES,
-  );
-  return first === -1 ? [] : retained.slice(first);
+  const operations = all.filter(({ light }) => !light);
+  const droppedPassive = new Set(operations.filter(isPassive).slice(0, -MAX_PASSIVE_OPERATIONS));
+  const newest = operations.filter((each) => !droppedPassive.has(each)).slice(-MAX_OPERATIONS);
+  const lightEntries = all.filter(({ light }) => light).slice(-MAX_LIGHT_ENTRIES);
+  const retained = new Set([...lightEntries, ...newest]);
+  const inOrder = () => all.filter((each) => retained.has(each));
+  // If the history is too large, the light entries are dropped first, and the oldest of each kind.
+  for (const each of retained) {
+    if (Buffer.byteLength(formatOperations(inOrder())) <= MAX_HISTORY_BYTES) break;
+    retained.delete(each);
+  }
+  return inOrder();
 }

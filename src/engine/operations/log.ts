@@ -234,8 +234,8 @@ export function joinObservers(
 /** The longest time for which a history update may delay the release of an app's lock. */
 const HISTORY_TIMEOUT_MS = 3_000;
 
-/** A write only fails if another succeeds. Concurrent writes are rare, since most hold the lock. */
-const MAX_HISTORY_ATTEMPTS = 5;
+/** A write only fails if another succeeds. Each peer writes an app's light entries one at a time. */
+const MAX_HISTORY_ATTEMPTS = 20;
 
 interface HistoryTarget {
   kv: Pick<Kv, 'get' | 'transaction'>;

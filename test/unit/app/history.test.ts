@@ -203,3 +203,31 @@ it('estimates the hold time from the last successful operation of the same kind 
   expect(expectedHold(history.slice(2), true)).toBe(2_000);
   expect(expectedHold(history.slice(3), true)).toBeUndefined();
 });
+
+describe('light entries in the history', () => {
+  const light = (id: string, more: Partial<PastOperation> = {}) =>
+    done(id, { operation: 'run', light: true, ...more });
+  const numbered = (prefix: string, length: number) => Array.from({ length }, (_, at) => `${prefix}${at}`);
+  const historyOf = (entries: PastOperation[]) => entries.reduce<PastOperation[]>(withOperation, []);
+
+  it('retains the newest 10 in addition to 20 operations', () => {
+    const deploys = numbered('deploy', 20);
+    const runs = numbered('run', 30);
+    const history = historyOf([...deploys.map((id) => done(id)), ...runs.map((id) => light(id))]);
+    expect(ids(history)).toEqual([...deploys, ...runs.slice(-10)]);
+  });
+
+  it('drops light entries before operations if the history exceeds its size limit', () => {
+    const error = { code: 'failed', message: 'x'.repeat(500) };
+    const deploys = numbered('deploy', 20);
+    const runs = numbered('run', 10).map((id) => light(id, { output: 'x'.repeat(500) }));
+    const history = historyOf([...deploys.map((id) => failed(id, { error })), ...runs]);
+    expect(ids(history).slice(0, 20)).toEqual(deploys);
+    expect(history.at(-1)?.id).toBe('run9');
+    expect(history.length).toBeLessThan(30);
+  });
+
+  it('leaves an incomplete undo pending', () => {
+    expect(historyOf([failed('a', { pending: true }), light('b')])[0]?.pending).toBe(true);
+  });
+});

@@ -1,0 +1,83 @@
+import { randomUUID } from 'node:crypto';
+import { type PastOperation, withOperation } from '../../app/history.ts';
+import { APP_PREFIX } from '../../app/keys.ts';
+import type { Kv } from '../../consul/kv.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { withoutOutput } from '../../lib/output-block.ts';
+import { updateHistory } from './log.ts';
+
+/** A finished call that concerns an app, but is not an operation and holds no lock. */
+export interface AppCall {
+  app: string;
+  /** The command's name in `covey history`, such as `run` or `cp`. */
+  operation: string;
+  /** The caller's name. */
+  by: string;
+  /** The start time, in unix milliseconds. */
+  begun: number;
+  /**
+   * One line about the call, such as a service and a path. Everyone who may read the history sees
+   * it, so it must not contain secrets: no command arguments, variable values or URLs with a login.
+   */
+  summary?: string | undefined;
+  /** The thrown value, if the call failed. Quoted program output is not stored. */
+  error?: unknown;
+}
+
+interface CallHistoryDeps {
+  kv: Pick<Kv, 'get' | 'transaction'>;
+  node: string;
+  logger: Logger;
+}
+
+const RECORD_READ_TIMEOUT_MS = 3_000;
+
+/** The last queued write of each app. Concurrent writes would make an operation's write retry. */
+const queuedWrites = new Map<string, Promise<void>>();
+
+/**
+ * Adds a light entry to an app's history, which never displaces an operation. Does nothing if the
+ * app has no record, for example after a destroy or a rename. Never rejects.
+ */
+export async function recordAppCall(deps: CallHistoryDeps, call: AppCall): Promise<void> {
+  const { app } = call;
+  const previous = queuedWrites.get(app) ?? Promise.resolve();
+  const entry = toLightEntry(call, deps.node);
+  const write = previous.then(() => writeLightEntry(deps, app, entry));
+  queuedWrites.set(app, write);
+  await write;
+  if (queuedWrites.get(app) === write) queuedWrites.delete(app);
+}
+
+function toLightEntry({ operation, by, begun, summary, error }: AppCall, node: string): PastOperation {
+  const failure = error === undefined ? undefined : asCoveyError(error);
+  return {
+    operation,
+    by,
+    begun,
+    id: randomUUID(),
+    coordinator: node,
+    ended: Date.now(),
+    outcome: failure === undefined ? 'done' : failure.code === 'cancelled' ? 'cancelled' : 'failed',
+    pending: false,
+    light: true,
+    ...(summary && { output: summary }),
+    ...(failure && { error: { code: failure.code, message: withoutOutput(failure.message) } }),
+  };
+}
+
+async function writeLightEntry(
+  { kv, logger }: CallHistoryDeps,
+  app: string,
+  entry: PastOperation,
+): Promise<void> {
+  try {
+    const signal = AbortSignal.timeout(RECORD_READ_TIMEOUT_MS);
+    if ((await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true })) === undefined) return;
+  } catch (thrown) {
+    logger.warn({ app }, `Cannot add the call to the history: ${asCoveyError(thrown).message}`);
+    return;
+  }
+  await updateHistory({ kv, logger, app }, (history) => withOperation(history, entry));
+}
