@@ -56,6 +56,9 @@ export const LOGIN_REVISION_KEY = 'covey/login-revision';
 /** The owner of a destroyed app. The key is the compose project, which identifies its leftovers. */
 export const FORMER_OWNER_PREFIX = 'covey/left/';
 
+/** The earlier names of destroyed apps, by which their backups are found. See `former-names.ts`. */
+export const FORMER_NAMES_PREFIX = 'covey/former-names/';
+
 /** The latest new release among a tenant's apps, by tenant name. Each new release changes it. */
 export const TENANT_PREFIX = 'covey/tenants/';
 

@@ -102,6 +102,8 @@ export const recordSchema = z.looseObject({
   importing: z.looseObject({ source: text, rehearsal: z.boolean().optional() }).nullish(),
   /** The app's earlier names, oldest first. `until` is the time of the rename in Unix milliseconds. */
   former_names: z.array(z.looseObject({ name: text, until: z.number() })).nullish(),
+  /** The last repositories and branches that identified the app before `covey source` changed them. */
+  former_sources: z.array(z.looseObject({ repo: text, branch: text })).nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

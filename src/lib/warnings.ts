@@ -59,6 +59,7 @@ export const WARNING_REASONS = {
     'volume-skipped',
     'volume-starts-empty',
     'safety-snapshot',
+    'address-not-restored',
   ],
   replica: ['slave-down', 'slave-removed', 'replica-outdated', 'no-replica-node'],
   failover: [
@@ -82,6 +83,7 @@ export const WARNING_REASONS = {
     'record-restored',
     'quota-exceeded',
     'follow-overridden',
+    'source-changed',
   ],
   traffic: [
     'slow-stop',
