@@ -44,6 +44,8 @@ export interface Feature {
   rules?: AccessRules;
   /** The plan steps that the feature runs on this node. */
   steps?: readonly BoundSteps[];
+  /** Is awaited before a step of an operation runs or is undone on this node. An error fails it. */
+  beforeStep?: (app: string, action: Action, signal: AbortSignal) => Promise<void>;
   /** The protocols that the peer's port serves in addition to gRPC. They are closed after gRPC. */
   streams?: { protocols: Record<string, RawProtocol>; close(): Promise<void> };
   /** Creates the scheduler's jobs. It is called once the records have been read from Consul. */
