@@ -4,11 +4,15 @@ import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
+import { stopForRelease } from '../../../app/stopped.ts';
 import { resourceTotalsAcrossNodes } from '../../../app/tenant/resources.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
 
-/** Returns the app's record after this deploy. Unknown fields of the old record are preserved. */
+/**
+ * Returns the app's record after this deploy. The fields that describe the app and not its release
+ * (`stopped`, `importing`, `former_names`) and unknown fields are carried over from the old record.
+ */
 export function nextRecord(input: {
   identity: Identity;
   master: Member;
@@ -22,6 +26,9 @@ export function nextRecord(input: {
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
   trial?: AppRecord['trial'];
+  /** If absent, these two keep their current values. */
+  stopped?: AppRecord['stopped'];
+  importing?: AppRecord['importing'];
   settings?: AppSettings | undefined;
   isTakeover?: boolean;
   /** The operator has chosen to run the app without a slave. */
@@ -30,6 +37,7 @@ export function nextRecord(input: {
   const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, trial } = input;
   const old = existing?.record;
   const wasLost = Boolean(old?.slave_lost || (input.isTakeover && old?.slave));
+  const stopped = input.stopped ?? old?.stopped;
   return {
     ...old,
     repo_url: identity.repoUrl,
@@ -53,6 +61,8 @@ export function nextRecord(input: {
     ...automationFields(release, existing?.record),
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(trial && { trial }),
+    ...(stopped && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
+    ...(input.importing && { importing: input.importing }),
     ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),
     balanced: resolveBalancedNodes(release.balanced, master.name, members),
