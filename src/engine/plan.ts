@@ -33,6 +33,9 @@ export const operationName = z.enum([
   'clone',
   'migrate',
   'rollback',
+  'stop',
+  'start',
+  'restart',
 ]);
 export type OperationName = z.output<typeof operationName>;
 

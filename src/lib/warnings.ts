@@ -97,6 +97,7 @@ export const WARNING_REASONS = {
     'drill-load',
     'drill-request-failed',
   ],
+  lifecycle: ['stays-stopped', 'already-stopped', 'already-running'],
   preview: ['preview-key-omitted', 'preview-mount-replaced'],
   backup: [
     'backup-sent-by-master',

@@ -45,6 +45,7 @@ import {
 import type { VariableStore } from './settings/value-files.ts';
 import { buildStrictly } from './strict-build.ts';
 import { totalHealthTimeoutMs } from './timeouts.ts';
+import { type UpOptions, upArguments } from './up-arguments.ts';
 
 export interface ComposeSettings {
   /** The directory with the operator's `config.json`, for private images. */
@@ -156,7 +157,7 @@ export interface Compose {
    * Creates and starts the containers that are not running as declared, or all of them with
    * `forceRecreate`. Removes containers whose service no longer exists.
    */
-  up: ComposeCommand<NamingOptions & ServiceSelection & { forceRecreate?: boolean | undefined }>;
+  up: ComposeCommand<NamingOptions & ServiceSelection & UpOptions>;
   /**
    * Scales each service to the given total number of containers, without recreating existing ones.
    * The `retained` containers keep their links, so that a later `up` does not recreate them either.
@@ -358,10 +359,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     dir: string,
     project: string,
     work: (runnable?: RunnableModel) => Promise<T>,
-    { signal }: DockerCallOptions = {},
+    { signal, keepSecretFiles }: DockerCallOptions & Pick<UpOptions, 'keepSecretFiles'> = {},
   ): Promise<T> {
     const release = await withSettings(dir, project, { signal });
     const start = () => (release ? release.whileStarting(work) : work());
+    if (keepSecretFiles) return start();
     const model = settings.secrets && (await readPinnedModel(dir));
     const files = requiredSecretFiles(model);
     if (files.length === 0 || !settings.secrets) return start();
@@ -553,8 +555,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async up(dir, project, { services: selected, forceRecreate, ...options } = {}) {
-      const recreateFlags = forceRecreate ? ['--force-recreate'] : [];
-      const args = ['up', '--detach', '--no-build', '--remove-orphans', ...recreateFlags];
+      const args = upArguments({ ...options, forceRecreate });
       const commandOptions = { ...options, timeoutMs: await prepareStart(dir, options) };
       const start = async (runnable?: RunnableModel) => {
         // Load the model only now: compose reads secret variables into it from the secret files.

@@ -29,6 +29,8 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     slave: spec.slave,
     declinesSlave: spec.declinesSlave,
     trial: spec.trial,
+    stopped: spec.stopped,
+    importing: spec.importing,
     settings: deploy.settings,
     isTakeover: course.isTakeover,
     members,

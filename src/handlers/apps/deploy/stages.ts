@@ -48,6 +48,10 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   trial?: PreviewSettings | undefined;
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
+  /** Stops the app as part of this deploy. If absent, the app stays stopped or running as it is. */
+  stopped?: AppRecord['stopped'];
+  /** Marks the app as being imported. It must be `stopped` too. If absent, the mark is unchanged. */
+  importing?: AppRecord['importing'];
   /** Open questions about the settings get their default answers. */
   acceptDefaults?: boolean | undefined;
   /** The nodes that have the release's files, if no record names them. */
