@@ -9,6 +9,7 @@ import { scheduleSchema } from './definition/schedules.ts';
 import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside-resources.ts';
 import { previewSchema } from './preview.ts';
+import { protectionRuleSchema } from './protection.ts';
 import { appSettingsSchema } from './settings/settings.ts';
 
 /** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
@@ -94,6 +95,8 @@ export const recordSchema = z.looseObject({
   takes: z.looseObject({ cpus: z.number(), memory: z.number() }).nullish(),
   /** Set if the app is a preview of another app. */
   trial: previewSchema.nullish(),
+  /** The sites that are not public. Deploys and rollbacks carry the field over. */
+  protection: z.array(protectionRuleSchema).nullish(),
   /** Set if `covey up` created the app or `covey adopt` converted it. */
   settings: appSettingsSchema.nullish(),
   /** Set by `covey stop`. Without `services`, the whole app is stopped. `at` is in Unix milliseconds. */
