@@ -48,7 +48,14 @@ const followSchema = z.looseObject({
   /** The daily hours during which nothing is deployed automatically. */
   hours: hoursSchema.optional(),
   /** The inputs from which `Vault.derive` derives the webhook secret. Absent if there is none. */
-  webhook: z.looseObject({ key: z.string(), id: z.string() }).optional(),
+  webhook: z
+    .looseObject({
+      key: z.string(),
+      id: z.string(),
+      /** The app's name when the webhook was created, if the app has been renamed since. */
+      app: z.string().optional(),
+    })
+    .optional(),
   /** The API URL of the git server that receives commit statuses. */
   report: z.string().optional(),
   statuses: z.array(openStatusSchema).optional(),

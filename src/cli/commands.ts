@@ -26,6 +26,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     push: async () => (await import('./apps/push.ts')).pushCommand(),
     deploy: async () => (await import('./apps/deploy.ts')).deployCommand(),
     adopt: async () => (await import('./up/adopt.ts')).adoptCommand(),
+    rename: async () => (await import('./apps/rename.ts')).renameCommand(),
     secret: async () => (await import('./secrets/secret.ts')).secretCommand(),
     preview: async () => (await import('./apps/preview.ts')).preview(),
     follow: async () => (await import('./apps/follow.ts')).followCommand(),

@@ -56,7 +56,11 @@ function indexOf(apps: readonly ViewedApp[]): Index {
 type ViewedSwarm = { key: string; index: number } & ({ value: SwarmKey } | { error: string });
 
 /** A hold, with the version of its key in Consul. */
-export type ViewedHold = Hold & { index: number };
+export type ViewedHold = Hold & {
+  index: number;
+  /** Set for a renamed app that shares the hold of its former name. See `HaproxyApp.exitKeys`. */
+  exitKeys?: Readonly<Record<string, string>>;
+};
 
 /** Returns whether a hold is open but the record that was committed with it has not arrived yet. */
 export const isHoldAheadOfRecord = (

@@ -1,4 +1,4 @@
-import { runCommand, streamCommandOutput } from '../lib/command.ts';
+import { feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
 
 /** A Docker volume by its name, or a directory on the node by its path. */
@@ -36,6 +36,18 @@ export interface MountAccess {
   /** Removes the temporary container of an interrupted `read`, if it exists. */
   removeReader(name: string): Promise<void>;
   createPlaceholder(container: PlaceholderContainer, signal: AbortSignal): Promise<void>;
+  /**
+   * Copies a volume into a new volume of the `local` driver, with owners and modes.
+   * @param options.name the start of the temporary containers' names
+   * @param options.labels the labels of the new volume
+   */
+  copyVolume(
+    from: string,
+    to: string,
+    options: { name: string; image: string; labels: Readonly<Record<string, string>>; signal: AbortSignal },
+  ): Promise<void>;
+  /** Removes the temporary containers of an interrupted `copyVolume`, if they exist. */
+  removeCopiers(name: string): Promise<void>;
 }
 
 const READER_TARGET = '/covey-source';
@@ -66,8 +78,33 @@ export function createMountAccess({ socket }: { socket?: string } = {}): MountAc
     });
   }
 
+  async function removeCopiers(name: string): Promise<void> {
+    for (const end of ['from', 'to']) await removeReader(`${name}-${end}`);
+  }
+
   return {
     removeReader,
+    removeCopiers,
+
+    async copyVolume(from, to, { name, image, labels, signal }) {
+      const createWith = (end: string, fields: readonly string[]) => {
+        const mount = mountArguments(['type=volume', `target=${READER_TARGET}`, 'volume-nocopy', ...fields]);
+        const args = [...mount, ...labelArguments({ project: '', service: '' })];
+        return create(`${name}-${end}`, image, args, signal);
+      };
+      await removeCopiers(name);
+      try {
+        const labelFields = Object.entries(labels).map(([key, value]) => `volume-label=${key}=${value}`);
+        await createWith('from', [`source=${from}`, 'readonly']);
+        await createWith('to', [`source=${to}`, ...labelFields]);
+        const options = { env, signal, label: `docker cp (${from})` };
+        // The archive contains the directory itself, so that the copy gets its owner and mode.
+        const archive = streamCommandOutput('docker', ['cp', `${name}-from:${READER_TARGET}`, '-'], options);
+        await feedCommand('docker', ['cp', '-', `${name}-to:/`], archive, options);
+      } finally {
+        await removeCopiers(name);
+      }
+    },
 
     async read({ type, source, subpath }, consume, { name, image, signal }) {
       const fields = [`type=${type}`, `source=${source}`, `target=${READER_TARGET}`, 'readonly'];

@@ -93,6 +93,7 @@ export const WARNING_REASONS = {
     'requests-forwarded',
     'host-split',
     'domain-not-pointed',
+    'domain-kept',
     'protection-bypassed',
     'protection-without-tls',
     'maintenance-stays-on',

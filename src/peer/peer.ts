@@ -21,6 +21,7 @@ import { previewsFeature } from '../handlers/previews/feature.ts';
 import { pushFeature } from '../handlers/push/feature.ts';
 import { recordsFeature } from '../handlers/records/feature.ts';
 import { releasesFeature } from '../handlers/releases/feature.ts';
+import { renameFeature } from '../handlers/rename/feature.ts';
 import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
 import { statusFeature } from '../handlers/status/feature.ts';
@@ -75,6 +76,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     containersFeature(core, releases, images),
     backups,
     plansFeature(apps, up, volumes, backups),
+    renameFeature(core, operations, secrets, volumes),
     filesFeature(core, backups),
     certificates,
     tenants,

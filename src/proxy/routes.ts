@@ -10,6 +10,7 @@ import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
 import { createBalanceStates } from './balance-states.ts';
+import { withHoldsOfRenamedApps } from './cutover/renamed-apps.ts';
 import { createReplacementStates } from './replacement-states.ts';
 import type { SetReplacements } from './replacements.ts';
 import type { RoutableContainer } from './replicas.ts';
@@ -82,7 +83,7 @@ export function createProxyRoutes(deps: {
 
   const attempt = async (view: ClusterView, superseded: AbortSignal): Promise<boolean> => {
     try {
-      const quarantines = await applier.apply(view, signal, superseded);
+      const quarantines = await applier.apply(withHoldsOfRenamedApps(view), signal, superseded);
       served.applied(view, quarantines);
       revisions.applied(view);
       progress = { hasApplied: true, behindSince: view === newest.get().view ? undefined : Date.now() };

@@ -26,6 +26,9 @@ import { importStep } from './import-volumes.ts';
 import { inspectStep } from './inspect.ts';
 import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
 import { withRedactedOutput } from './redacted-output.ts';
+import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
+import { renameSecretsStep } from './rename-secrets.ts';
+import { renameVolumesStep } from './rename-volumes.ts';
 import { adoptStep, cloneStep, restoreStep } from './restore.ts';
 import { certificatesStep, checkStep, registerStep } from './routes.ts';
 import { seedStep } from './seed.ts';
@@ -64,6 +67,12 @@ export const volumeSteps = stepGroup(
 );
 export const transferSteps = stepGroup(sendStep, expectStep, dropStep);
 export const cleanupSteps = stepGroup(clearStep);
+export const renameSteps = stepGroup(
+  renameSecretsStep,
+  renamePrepareStep,
+  renameVolumesStep,
+  renameFinishStep,
+);
 
 /** All step kinds. The last six run on the coordinator. */
 export const stepKinds = [
@@ -78,6 +87,7 @@ export const stepKinds = [
   ...volumeSteps.kinds,
   ...transferSteps.kinds,
   ...cleanupSteps.kinds,
+  ...renameSteps.kinds,
   holdStep,
   maintenanceStep,
   fenceStep,

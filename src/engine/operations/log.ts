@@ -157,6 +157,7 @@ export const OPERATION_KINDS = [
   'update',
   'destroy',
   'migrate',
+  'rename',
   'rollback',
   'stop',
   'start',

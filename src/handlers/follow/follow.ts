@@ -183,7 +183,8 @@ export async function deriveWebhookSecret(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { webhook } = follow ?? {};
-  return webhook && (await vault.derive(webhookKeyPurpose(app, webhook.id), webhook.key, signal)).secret;
+  if (webhook === undefined) return undefined;
+  return (await vault.derive(webhookKeyPurpose(webhook.app ?? app, webhook.id), webhook.key, signal)).secret;
 }
 
 /** Applies the compose file's `x-covey.follow`, unless `covey follow` has overridden it. */

@@ -8,6 +8,7 @@ import {
   type MergeRequest,
   type MergeRequestReport,
 } from '../../app/merge-requests.ts';
+import { appOfWebhookName } from '../../app/rename.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -122,7 +123,7 @@ export function createGitWebhookHandler({
     if (Number(request.headers['content-length'] ?? 0) > MAX_BODY_BYTES) return TOO_LONG;
     const signature = signatureIn(request);
     if (signature === undefined) return UNSIGNED;
-    const app = appIn(request);
+    const app = appOfWebhookName(appIn(request), follows.get());
     const body = await readBody(request);
     if (body === undefined) return TOO_LONG;
     const secret = await secretOf(app);

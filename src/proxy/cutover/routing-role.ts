@@ -68,6 +68,7 @@ export interface CutoverState {
   longer?: number;
   /** The address of the node that this node forwards to. */
   address?: string;
+  exitKeys?: ViewedHold['exitKeys'];
 }
 
 /**
@@ -84,8 +85,9 @@ export function cutoverStateOf(
   const role = routingRoleOf(node, { master, index: app.index }, hold);
   const { leadsTo, waits, ports, passesTo } = role;
   const longer = hold.longer && { longer: hold.longer };
+  const exits = hold.exitKeys && { exitKeys: hold.exitKeys };
   if (passesTo === undefined)
-    return leadsTo === master && !waits && !ports ? undefined : { standing: role, ...longer };
+    return leadsTo === master && !waits && !ports ? undefined : { standing: role, ...longer, ...exits };
   const address = members.find(({ name }) => name === passesTo)?.address;
   if (address === undefined)
     throw new CoveyError(

@@ -38,6 +38,8 @@ export interface HaproxyApp extends RoutedApp, HaproxyHold {
    * requests.
    */
   readonly ports?: HoldGateState;
+  /** After a rename: backend -> the former app and backend name, which determine its exit. */
+  readonly exitKeys?: Readonly<Record<string, string>>;
   /**
    * The number of containers of each service on this node, its master, by the container name in the
    * record. Default: one each.
@@ -154,7 +156,10 @@ export function renderHaproxyApp(
             `${formatHaproxyHost(each.address, each.name)}:${peer_port}`,
           ])
         : [],
-    ...(ports && { port: (backend) => heldPortSections(backend, { app: name, ports }, settings) }),
+    ...(ports && {
+      port: (backend) =>
+        heldPortSections(backend, { app: name, ports, exitKey: app.exitKeys?.[backend.name] }, settings),
+    }),
   });
   if (app.waits === undefined && app.passesTo === undefined) return parts;
   return { ...parts, sections: [...parts.sections, ...holdSections(name, app, settings)] };

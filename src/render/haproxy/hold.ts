@@ -167,11 +167,12 @@ const DNS_WAIT = '1s';
  */
 export function heldPortSections(
   backend: PortBackend,
-  { app, ports }: { app: string; ports: HoldGateState },
+  { app, ports, exitKey }: { app: string; ports: HoldGateState; exitKey?: string | undefined },
   { hold, exits }: Pick<HaproxySettings, 'hold' | 'exits'>,
 ): HaproxySection[] {
   const { name, mode, choice, options, servers } = backend;
-  const digest = createHash('sha256').update(`${app} ${name}`).digest();
+  const key = exitKey ?? `${app} ${name}`;
+  const digest = createHash('sha256').update(key).digest();
   const exit = `exit-${digest.toString('hex', 0, 6)}-port`;
   const exitAddress = `127.${digest.readUInt8(0)}.${digest.readUInt8(1)}.${1 + (digest.readUInt8(2) % 254)}:${exits.port}`;
   const make = (kind: HaproxySection['kind'], title: string, lines: readonly string[]): HaproxySection => ({

@@ -209,6 +209,7 @@ export const commandCases: Record<string, Case> = {
   },
   records: { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
   rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: deployOutcome },
+  rename: { args: ['shop', 'store'], handlers: { Rename: operation }, lastLine: deployOutcome },
   render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
   doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
   whoami: {

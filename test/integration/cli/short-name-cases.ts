@@ -30,6 +30,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'preview app': 'preview APP feature',
   'records app': 'records accept APP --yes',
   'releases app': 'releases APP',
+  'rename app': 'rename APP store',
   'render --app': 'render --app APP',
   'restore app': 'restore APP --yes',
   'rollback app': 'rollback APP --yes',
