@@ -27,6 +27,8 @@ export const ACTION_TITLES: Record<UiAction['kind'], string> = {
   deploy: t('Deploy an app'),
   again: t('Deploy the newest commit'),
   restart: t('Restart'),
+  stop: t('Stop the app'),
+  start: t('Start the app'),
   move: t('Move'),
   snapshot: t('Take a snapshot'),
   'back-up': t('Back up now'),
@@ -67,6 +69,12 @@ function describeAction(action: UiAction): string | undefined {
             action.app.master,
           )
         : undefined;
+    case 'stop':
+      return t(
+        'Clients see the maintenance page. The app stays stopped until you start it, and keeps its data.',
+      );
+    case 'start':
+      return t('Starts the stopped services, and waits until they are healthy.');
     case 'restart':
       return t('Stops the app and starts it again, with the same commit and data.');
     case 'back-up':

@@ -7,7 +7,7 @@ export type UiAction =
   | { kind: 'deploy' }
   | { kind: 'drain'; node: string }
   | { kind: 'again' | 'restart' | 'snapshot' | 'back-up' | 'maintenance' | 'destroy'; app: App }
-  | { kind: 'drill' | 'migrate' | 'follow'; app: App }
+  | { kind: 'drill' | 'migrate' | 'follow' | 'stop' | 'start'; app: App }
   /** With `isMasterLost`, the master is down and the move is a failover. */
   | { kind: 'move'; app: App; to?: string; isLost?: boolean }
   | { kind: 'rollback'; app: App; release: PastRelease }
@@ -25,6 +25,8 @@ export interface ActionCall {
     | 'Restore'
     | 'Rollback'
     | 'Migrate'
+    | 'Stop'
+    | 'Start'
     | 'Maintenance'
     | 'Follow'
     | 'Drain'
@@ -116,6 +118,10 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
       };
     case 'drill':
       return { method: 'Drill', request: { app: app.name }, command: ['drill', app.name] };
+    case 'stop':
+      return { method: 'Stop', request: { app: app.name }, command: ['stop', app.name] };
+    case 'start':
+      return { method: 'Start', request: { app: app.name }, command: ['start', app.name] };
     case 'snapshot':
       return { method: 'Snapshot', request: { app: app.name }, command: ['snapshot', app.name] };
     case 'back-up':

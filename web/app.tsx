@@ -123,6 +123,16 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
             <button type="button" onClick={() => onAction({ kind: 'maintenance', app })}>
               {app.maintenance ? t('End maintenance') : t('Maintenance')}
             </button>
+            {app.stopped && !app.importing && (
+              <button type="button" onClick={() => onAction({ kind: 'start', app })}>
+                {t('Start the app')}
+              </button>
+            )}
+            {app.state !== 'stopped' && (
+              <button type="button" onClick={() => onAction({ kind: 'stop', app })}>
+                {t('Stop the app')}
+              </button>
+            )}
             {app.urls.length > 0 && (
               <button type="button" onClick={() => onAction({ kind: 'drill', app })}>
                 {t('Drill')}
@@ -246,14 +256,26 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
             <table>
               <tbody>
                 {containers.map(
-                  ({ node, name: container, service, state, health, completed, restarts, member }) => (
+                  ({
+                    node,
+                    name: container,
+                    service,
+                    state,
+                    health,
+                    completed,
+                    stopped,
+                    restarts,
+                    member,
+                  }) => (
                     <tr
                       key={`${node} ${container}`}
-                      class={(state === 'running' && health !== 'unhealthy') || completed ? '' : 'sick'}
+                      class={
+                        (state === 'running' && health !== 'unhealthy') || completed || stopped ? '' : 'sick'
+                      }
                     >
                       <th scope="row">{service}</th>
                       <td>
-                        {completed ? t('completed') : translateTerm(health || state)}
+                        {stopped ? t('stopped') : completed ? t('completed') : translateTerm(health || state)}
                         {member && `, ${describeMember(member)}`}
                         {restarts > 0 && `, ${t('restarted {}', formatCount(restarts, 'time'))}`}
                         {node !== app.master && `, ${t('on {}', node)}`}

@@ -35,6 +35,8 @@ export const isMasterLost = ({ master }: App, nodes: readonly Node[]): boolean =
 /** Returns a short label for the state of an app, and whether that state is a fault. */
 export function describeAppState(app: App, facts: AppFacts): { word: string; isWrong: boolean } {
   if (app.error !== '') return { word: t('invalid record'), isWrong: true };
+  if (app.importing) return { word: t('importing'), isWrong: false };
+  if (app.state === 'stopped') return { word: t('stopped'), isWrong: false };
   if (app.state === 'unknown') return { word: t('unknown'), isWrong: true };
   const containers = facts.containers.get(app.name) ?? [];
   const down = containers.filter((each) => each.down || (each.health === 'unhealthy' && !each.completed));
@@ -43,6 +45,7 @@ export function describeAppState(app: App, facts: AppFacts): { word: string; isW
   if (app.state === 'down') return { word: t('not running'), isWrong: true };
   if (app.state === 'degraded') return { word: t('degraded'), isWrong: true };
   if (app.maintenance) return { word: t('in maintenance'), isWrong: false };
+  if (app.stopped) return { word: t('{} stopped', app.stopped.services.join(', ')), isWrong: false };
   if (containers.length === 0) return { word: t('not running'), isWrong: true };
   const isStarting = containers.some(({ health }) => health === 'starting');
   return { word: isStarting ? translateTerm('starting') : t('running'), isWrong: false };

@@ -1,12 +1,13 @@
 import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
+import { indexesOfSitesNeeding } from './definition/sites.ts';
 import type { AppRecord, NamedRecord } from './record.ts';
 
 /** The fields of a record that determine which services are stopped. */
-export type StopFields = Pick<AppRecord, 'stopped' | 'ct'>;
+type StopFields = Pick<AppRecord, 'stopped' | 'ct'>;
 
-export type RecordedStop = NonNullable<AppRecord['stopped']>;
+type RecordedStop = NonNullable<AppRecord['stopped']>;
 
 export function isServiceStopped({ stopped }: Pick<AppRecord, 'stopped'>, service: string): boolean {
   return Boolean(stopped) && (stopped?.services?.includes(service) ?? true);
@@ -39,6 +40,13 @@ export const isBalancingSuspended = (record: Pick<AppRecord, 'stopped' | 'balanc
  */
 export const onlyRunningField = (record: StopFields, services?: readonly string[]): { only?: string[] } =>
   record.stopped ? { only: runningServicesOf(record, services) } : {};
+
+/** Returns the positions in the CADDYFILE of the sites that a stopped service serves. */
+export function stoppedSiteIndexes(record: StopFields & Pick<AppRecord, 'caddyfile'>): number[] {
+  if (!record.stopped) return [];
+  const hosts = stoppedServicesOf(record).flatMap((service) => [service, record.ct[service] ?? service]);
+  return indexesOfSitesNeeding(record.caddyfile, hosts);
+}
 
 /** Returns the stop after `services` have been stopped too. An empty list means the whole app. */
 export function stopAfterStopping(

@@ -55,10 +55,10 @@ export function assertSupportedByAllNodes(
       `${subject} needs a newer version of covey on ${namesOf(older)}, because every node must support ${feature}.`,
       { hint: `Finish the upgrade of the cluster. ${meanwhile}` },
     );
-  // Reports are lost if all other peers restart while a node is down. An app with settings or a
-  // wildcard shows that the cluster has passed this check before.
+  // Reports are lost if all other peers restart while a node is down. An app with settings, a
+  // stop or a wildcard shows that the cluster has passed this check before.
   const hasPassed = records.readable.some(
-    ({ record }) => record.settings || record.domains.some(isWildcardHost),
+    ({ record }) => record.settings || record.stopped || record.domains.some(isWildcardHost),
   );
   const unknown = nodes.filter(({ peer, isDown }) => !peer && !(isDown && hasPassed));
   if (unknown.length > 0)

@@ -1,6 +1,7 @@
 import { additionalNodes, balancedServicesOn, majorityOf } from '../app/definition/balanced.ts';
 import { upstreamsOf } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
+import { isServiceStopped, runningServicesOf } from '../app/stopped.ts';
 import type { BalancedNode__Output as BalancedNode } from '../generated/covey/v1/BalancedNode.ts';
 import type { ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
 import type { Member } from '../generated/covey/v1/Member.ts';
@@ -33,8 +34,20 @@ export interface LocalServiceState {
  * Returns whether a container has exited with status 0 and is not meant to run again, like a
  * one-shot migration. Docker marks it as unhealthy if it has a healthcheck.
  */
-export const isContainerCompleted = ({ state, down }: ContainerStatus): boolean =>
-  state === 'exited' && down !== true;
+export const isContainerCompleted = ({ state, down, stopped }: ContainerStatus): boolean =>
+  state === 'exited' && down !== true && stopped !== true;
+
+/**
+ * Adds to a node's report of a container why it is not running: it has completed its task, or its
+ * service is recorded as stopped. Neither its exit status nor its last health is a fault then.
+ */
+export function withExitReason(container: ContainerStatus, record: AppRecord | undefined): ContainerStatus {
+  const { service = '', state = '', oneOff } = container;
+  const isIdle = ['created', 'exited'].includes(state) && !oneOff;
+  if (record && isIdle && isServiceStopped(record, service))
+    return { ...container, stopped: true, down: false, completed: false, health: '', complaint: '' };
+  return { ...container, completed: isContainerCompleted(container) };
+}
 
 /** Returns whether a container is a problem, regardless of the other containers of its service. */
 function isFailing(container: ContainerStatus): boolean {
@@ -44,10 +57,13 @@ function isFailing(container: ContainerStatus): boolean {
   );
 }
 
-/** Returns whether the master's last report has a running container of the app. */
-export function runsOnMaster({ name, record }: ExistingRecord, nodes: readonly NodeStatus[]): boolean {
+/**
+ * Returns whether the master's last report has no running container of the app, although no stop is
+ * recorded. With a stop, the remaining services may all be finished tasks.
+ */
+export function isDownOnMaster({ name, record }: ExistingRecord, nodes: readonly NodeStatus[]): boolean {
   const containers = nodes.find((node) => node.name === record.master)?.containers;
-  return containersOf(name, containers).some(({ state }) => state === 'running');
+  return !record.stopped && !containersOf(name, containers).some(({ state }) => state === 'running');
 }
 
 /** Returns whether a reachable node reports a failed service or container of the app. */
@@ -101,7 +117,7 @@ export function serviceProblems(app: ExistingRecord, nodes: readonly NodeStatus[
     const appContainers = containersOf(name, status.containers);
     const fix = `Run \`covey logs ${name} --node ${node}\` to find the cause, then deploy the app again.`;
     const fields = { app: name, node, fix };
-    if (node === record.master && !runsOnMaster(app, nodes))
+    if (node === record.master && isDownOnMaster(app, nodes))
       return statusProblem('app-not-running', {
         ...fields,
         message: `${name} is not running on its master ${node}.`,
@@ -123,11 +139,11 @@ export function serviceProblems(app: ExistingRecord, nodes: readonly NodeStatus[
 }
 
 /**
- * Counts the healthy members of each quorum service.
+ * Counts the healthy members of each quorum service that is not stopped.
  * @param rows the result of `balancedRows`
  */
 export function quorumRows({ record }: ExistingRecord, rows: readonly BalancedNode[]): Quorum[] {
-  return (record.balanced?.quorum ?? []).map((service) => ({
+  return runningServicesOf(record, record.balanced?.quorum ?? []).map((service) => ({
     service,
     members: rows.length,
     needed: majorityOf(rows.length),
@@ -225,14 +241,16 @@ function serviceHealth(
 }
 
 /**
- * Returns the app's services that belong on the node, without those that have no container.
+ * Returns the app's services that belong on the node, without those that have no container or are stopped.
  */
 function servicesExpectedOn(node: string, record: AppRecord): readonly string[] {
-  return node === record.master ? Object.keys(record.ct) : balancedServicesOn(node, record);
+  return node === record.master
+    ? runningServicesOf(record)
+    : runningServicesOf(record, balancedServicesOn(node, record));
 }
 
 /** Returns whether sites send requests to the service, in which case it is not a one-shot task. */
-function receivesRequests(record: AppRecord, service: string): boolean {
+export function receivesRequests(record: AppRecord, service: string): boolean {
   if (record.balanced?.services.includes(service)) return true;
   return upstreamsOf(record).some(({ container }) => container === record.ct[service]);
 }
@@ -253,8 +271,10 @@ export function balancedRows(app: ExistingRecord, nodes: readonly NodeStatus[] |
     // An unreachable member is still in `nodes`, so a node that is missing from it has left.
     if (nodes !== undefined && status === undefined) return { ...row, state: 'left', faults: [] };
     if (status?.reachable !== true) return { ...row, state: 'unknown', faults: [] };
+    const expected = runningServicesOf(record, services);
+    if (expected.length === 0) return { ...row, state: 'stopped', faults: [] };
     const appContainers = containersOf(name, status.containers);
-    const healths = services.map((service) => serviceHealth(record, service, appContainers));
+    const healths = expected.map((service) => serviceHealth(record, service, appContainers));
     const states = healths.map(({ state }) => state);
     const state = (['down', 'starting'] as const).find((each) => states.includes(each)) ?? 'up';
     const members = appContainers.flatMap(({ member, ...each }) =>

@@ -59,6 +59,7 @@ export const STATUS_REASONS = {
   'verification-failed': error('backup'),
   'verification-late': error('backup'),
   'maintenance-restored': notice('maintenance'),
+  'import-unfinished': notice('import'),
   'diverged-data': notice('snapshot'),
   'nested-subvolumes': notice('volume'),
   'removed-data': notice('snapshot'),

@@ -113,13 +113,18 @@ function validateTarget(to: string, { name, master }: AppSummary, nodes: readonl
 
 /**
  * Returns the sites that a drill sends requests to.
- * @throws CoveyError `refused` if the app has no such site or is in maintenance
+ * @throws CoveyError `refused` if the app has no such site, is stopped or is in maintenance
  */
 export function drillSitesOf(app: App, path: string | undefined): DrillSite[] {
   const sites = selectDrillSites(app.urls, path);
   if (sites.length === 0) {
     throw new CoveyError('refused', `${app.name} has no site that the drill can send requests to.`, {
       hint: 'Run the drill on an app whose CADDYFILE has a hostname as its site address.',
+    });
+  }
+  if (app.stopped) {
+    throw new CoveyError('refused', `${app.name} or one of its services is stopped.`, {
+      hint: `Run \`covey start ${app.name}\` first.`,
     });
   }
   if (!app.maintenance) return sites;

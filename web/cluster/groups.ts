@@ -23,13 +23,20 @@ export interface AppGroup {
 }
 
 /** The titles of the state groups. Apps that need attention come first. */
-const STATES = { wrong: t('Unhealthy'), maintenance: t('In maintenance'), well: t('Healthy') } as const;
+const STATES = {
+  wrong: t('Unhealthy'),
+  stopped: t('Stopped'),
+  maintenance: t('In maintenance'),
+  well: t('Healthy'),
+} as const;
 
 export function groupByState(apps: readonly App[], facts: AppFacts): AppGroup[] {
-  const groups = Map.groupBy(apps, (app) =>
-    describeAppState(app, facts).isWrong ? 'wrong' : app.maintenance ? 'maintenance' : 'well',
-  );
-  return (['wrong', 'maintenance', 'well'] as const).flatMap((key) => {
+  const groups = Map.groupBy(apps, (app): keyof typeof STATES => {
+    if (describeAppState(app, facts).isWrong) return 'wrong';
+    if (app.state === 'stopped') return 'stopped';
+    return app.maintenance ? 'maintenance' : 'well';
+  });
+  return (['wrong', 'stopped', 'maintenance', 'well'] as const).flatMap((key) => {
     const members = groups.get(key);
     return members ? [{ key, title: STATES[key], apps: members }] : [];
   });

@@ -2,6 +2,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { checkTargetProblem } from '../../lib/node-ports.ts';
 import { parseYamlVariable } from '../../render/yaml.ts';
 import { type AppRecord, siteUrls } from '../record.ts';
+import { isAppStopped, stoppedSiteIndexes } from '../stopped.ts';
 
 /** The health checks that are registered with Consul for an app, on its master. */
 export interface AppChecks {
@@ -13,9 +14,16 @@ export interface AppChecks {
 /**
  * Returns the app's checks: its site addresses and the URLs in CONSUL_CHECK_URLS. A site address
  * with one of the node's own ports is skipped. That is harmless, because sites are served on ports
- * 80 and 443 regardless of the port in their address.
+ * 80 and 443 regardless of the port in their address. An app has no checks while a stop makes one
+ * of its sites show the maintenance page.
  */
-export function appChecksOf(record: Pick<AppRecord, 'urls' | 'check_urls' | 'service_json'>): AppChecks {
+export function appChecksOf(
+  record: Pick<AppRecord, 'urls' | 'check_urls' | 'service_json'> &
+    Partial<Pick<AppRecord, 'stopped' | 'ct' | 'caddyfile'>>,
+): AppChecks {
+  const { stopped, ct = {}, caddyfile = '' } = record;
+  if (isAppStopped({ stopped, ct }) || stoppedSiteIndexes({ stopped, ct, caddyfile }).length > 0)
+    return { urls: [], definition: '' };
   return {
     urls: [...new Set([...siteUrls(record).filter(isCheckable), ...(record.check_urls ?? [])])],
     definition: record.service_json ?? '',

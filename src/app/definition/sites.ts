@@ -23,7 +23,7 @@ interface SiteFields {
 /** Returns the app's containers that its sites send requests to, in order, each port once. */
 export function upstreamsOf({ caddyfile, ct }: SiteFields): Upstream[] {
   const names = new Map(Object.values(ct).map((name) => [name.toLowerCase(), name]));
-  const found = proxiesOf(caddyfile).flatMap((proxy) =>
+  const found = proxiesIn(directivesOf(caddyfile)).flatMap((proxy) =>
     targetsOf(proxy).flatMap(({ scheme, host, port }) => {
       const container = names.get(host);
       const isPlain = scheme === 'http' && !usesOtherTransport(proxy);
@@ -36,28 +36,43 @@ export function upstreamsOf({ caddyfile, ct }: SiteFields): Upstream[] {
   );
 }
 
+/**
+ * Returns the positions of the sites that need one of these hosts: they have a proxy directive
+ * without any other upstream.
+ */
+export function indexesOfSitesNeeding(caddyfile: string, hosts: readonly string[]): number[] {
+  const names = new Set(hosts.map((host) => host.toLowerCase()));
+  const needsHosts = (proxy: Directive) => {
+    const targets = targetsOf(proxy);
+    return targets.length > 0 && targets.every(({ host }) => names.has(host));
+  };
+  return directivesBySite(caddyfile).flatMap((directives, index) =>
+    proxiesIn(directives).some(needsHosts) ? [index] : [],
+  );
+}
+
 export function usesClientAuth(caddyfile: string): boolean {
   const hasClientAuth = (directives: readonly Directive[]): boolean =>
     directives.some(({ name, block = [] }) => name.text === 'client_auth' || hasClientAuth(block));
   return hasClientAuth(directivesOf(caddyfile));
 }
 
-function proxiesOf(caddyfile: string): Directive[] {
-  const proxies = (directives: readonly Directive[]): Directive[] =>
-    directives.flatMap((item) =>
-      PROXY_DIRECTIVES.includes(item.name.text) ? [item] : proxies(item.block ?? []),
-    );
-  return proxies(directivesOf(caddyfile));
+function proxiesIn(directives: readonly Directive[]): Directive[] {
+  return directives.flatMap((item) =>
+    PROXY_DIRECTIVES.includes(item.name.text) ? [item] : proxiesIn(item.block ?? []),
+  );
 }
 
-function directivesOf(caddyfile: string): Directive[] {
+const directivesOf = (caddyfile: string): Directive[] => directivesBySite(caddyfile).flat();
+
+function directivesBySite(caddyfile: string): (readonly Directive[])[] {
   let file: Caddyfile;
   try {
     file = readCaddyfile(caddyfile);
   } catch {
     return []; // edited manually; rendering reports the error
   }
-  return file.sites.flatMap(({ directives }) => expandImports(directives, file.snippets));
+  return file.sites.map(({ directives }) => expandImports(directives, file.snippets));
 }
 
 export const PROXY_DIRECTIVES: readonly string[] = ['reverse_proxy', 'php_fastcgi'];

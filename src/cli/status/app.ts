@@ -37,11 +37,11 @@ export function appCommand(): Command {
 
 export function appText(reply: AppReply, settings: readonly AppField[] = []): string {
   const { app: record, containers, volumes, releases, releasesKnown, quarantines } = reply;
-  const rows = containers.map(({ node, service, name, state, health, completed }) => [
+  const rows = containers.map(({ node, service, name, state, health, completed, stopped }) => [
     node,
     service,
     name,
-    containerStateText({ state, health, completed }),
+    containerStateText({ state, health, completed, stopped }),
   ]);
   const balanced = (record?.balanced ?? []).map((each) => [
     each.node,
@@ -74,6 +74,7 @@ function recordText(
     ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (unreachable)`]),
     ['local data', unreplicatedText(record)],
     ['state', record.error !== '' ? 'error' : appStateText(record)],
+    ['stopped', stopText(record)],
     ['deployed', formatDeployTime(record.deployDate)],
     ['deploy id', record.deployId],
     ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
@@ -102,6 +103,12 @@ function followText({ following }: App): string {
     ...(reportError ? [`The git server did not accept a commit status: ${reportError}`] : []),
   ];
   return notes.length === 0 ? settings : joinSentences([settings, ...notes]);
+}
+
+/** Example: `by alice at 2026-03-01T09:00:00Z`. */
+function stopText({ stopped, importing }: App): string {
+  if (importing) return `until the import from ${importing} has finished`;
+  return stopped ? `by ${stopped.by} at ${formatUtcTime(stopped.at, '?')}` : '';
 }
 
 function limitsText({ cpus, memoryBytes }: App): string {

@@ -48,10 +48,17 @@ export function appsText({ apps: all }: AppsReply): string {
 const stateCell = (app: App): string =>
   `${appStateText(app)}${app.trial?.until ? ` until ${formatUtcTime(app.trial.until)}` : ''}`;
 
-/** Returns `live`, `maintenance`, `down` or `down, maintenance`. Older peers report no state. */
-export function appStateText({ state, maintenance }: App): string {
-  if (state === '' || state === 'live') return maintenance ? 'maintenance' : 'live';
-  return maintenance ? `${state}, maintenance` : state;
+/**
+ * Returns a text such as `live`, `maintenance`, `down, maintenance`, `stopped`, `importing` or
+ * `live, worker stopped`. Older peers report no state.
+ */
+export function appStateText({ state, maintenance, stopped, importing }: App): string {
+  const isLive = state === '' || state === 'live';
+  return [
+    ...(isLive && maintenance ? [] : [importing ? 'importing' : state || 'live']),
+    ...(maintenance ? ['maintenance'] : []),
+    ...(stopped?.services.length ? [`${stopped.services.join(' ')} stopped`] : []),
+  ].join(', ');
 }
 
 /** Notes if the slave is missing some of the app's data, because not all of it is replicated. */
@@ -76,13 +83,18 @@ export function balancedNodeStateText({ state, faults, members }: BalancedNode):
   return details.length === 0 ? state : `${state}: ${details.join(', ')}`;
 }
 
-/** Returns `running (healthy, restarted 2 times)`, or `exited (completed)` for a finished task. */
+/**
+ * Returns `running (healthy, restarted 2 times)`, `exited (completed)` for a finished task, or
+ * `stopped` after `covey stop`.
+ */
 export function containerStateText(container: {
   state: string;
   health: string;
   completed: boolean;
+  stopped?: boolean;
   restarts?: number;
 }): string {
+  if (container.stopped) return 'stopped';
   const { state, health, completed, restarts = 0 } = container;
   const details = [
     completed ? 'completed' : health,

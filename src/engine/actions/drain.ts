@@ -10,7 +10,7 @@ import type { UpstreamRequests } from '../../proxy/caddy/requests.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
 import { type CutoverTimes, type HealthDeps, siteUpstreamsSchema, waitUntilUp } from './health.ts';
-import { defineNodeStep } from './kind.ts';
+import { defineNodeStep, serviceSubsetSchema } from './kind.ts';
 
 /** Dependencies for waiting until Caddy has no requests in flight to an app. */
 export interface InFlightDeps {
@@ -42,6 +42,8 @@ export const createDrainStep = (network: string) =>
       kind: z.literal('drain'),
       project: z.string(),
       sites: siteUpstreamsSchema,
+      /** The services that the undo waits for. Absent means all. */
+      only: serviceSubsetSchema,
       /**
        * Flush the volumes to disk meanwhile, or the snapshot after the stop would wait for that.
        */

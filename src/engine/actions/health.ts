@@ -13,7 +13,7 @@ import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { ActionOptions } from './action.ts';
 import { canonicalContainerName } from './container-names.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
-import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 
 /** The durations for readiness checks, in milliseconds. */
 export interface HealthTimes {
@@ -67,6 +67,8 @@ export const healthStep = defineNodeStep({
     sites: siteUpstreamsSchema,
     /** The IDs of containers to ignore. */
     except: z.array(z.string()).optional(),
+    /** The services to wait for. Absent means all. */
+    only: serviceSubsetSchema,
     /** Services that have run before. Without a healthcheck, they get a shorter wait. */
     known: knownImagesSchema.optional(),
     /** How long requests have been held, in milliseconds. The coordinator fills it in. */
@@ -106,7 +108,7 @@ export async function waitUntilUp(
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
   network = CLUSTER_NETWORK,
 ): Promise<Container[]> {
-  const { project, sites, except = [], isKnown, hangTimeoutMs, isUrgent = false } = target;
+  const { project, sites, except = [], only, isKnown, hangTimeoutMs, isUrgent = false } = target;
   const { holdEnds = Number.POSITIVE_INFINITY } = target;
   const waitStartedAt = performance.now();
   using deadline = createDeadline(timeout);
@@ -129,7 +131,9 @@ export async function waitUntilUp(
       signal.throwIfAborted();
       // The outcome of a one-off container (`docker compose run`) is irrelevant to the release.
       const all = (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
-      const containers = all.filter(({ id }) => !except.includes(id));
+      const isAwaited = ({ id, service }: Container) =>
+        !except.includes(id) && (only?.includes(service) ?? true);
+      const containers = all.filter(isAwaited);
       if (!isUrgent) deadline.extend(containers);
       const broken = containers.find((each) => isBroken(each, sites));
       if (broken)
@@ -144,10 +148,7 @@ export async function waitUntilUp(
       const waiting = results.flatMap((pending) => pending ?? []);
       if (containers.length > 0 && waiting.length === 0) {
         const replaced = new Set(containers.map(({ service }) => service));
-        return [
-          ...containers,
-          ...all.filter(({ id, service }) => except.includes(id) && !replaced.has(service)),
-        ];
+        return [...containers, ...all.filter((each) => !isAwaited(each) && !replaced.has(each.service))];
       }
       signal.throwIfAborted();
       const names = waiting.map(({ container }) => container).join(', ') || 'the first container';
@@ -175,6 +176,8 @@ interface ReadinessTarget {
   sites: readonly Upstream[];
   /** The IDs of containers to ignore. */
   except?: readonly string[] | undefined;
+  /** The services to wait for. Absent means all. */
+  only?: readonly string[] | undefined;
   /**
    * Returns whether a container has run before, and so is expected to work. Absent means none has.
    */

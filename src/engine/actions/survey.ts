@@ -39,7 +39,7 @@ export const surveyResult = z.object({
   slowStop: z.number().optional(),
   /** The images of the existing containers. */
   images: imageIdsSchema,
-  /** Whether any of the app's containers is running. */
+  /** Whether a container of any service is running. One-off containers are ignored. */
   running: z.boolean(),
   /**
    * Volume -> its newest snapshot and the time of that snapshot, in milliseconds since the epoch.
@@ -64,6 +64,8 @@ export const surveyResult = z.object({
        * The container's role among the members of its service, if it is healthy and reports one.
        */
       role: z.enum(['leader', 'replica']).optional(),
+      /** The container has exited with status 0, and Docker does not restart it. */
+      completed: z.boolean().optional(),
     }),
   ),
   /** For an app on several nodes: whether this node serves its sites, and all hosts over TLS. */
@@ -200,8 +202,9 @@ export const surveyStep = defineNodeStep({
         spare: isSpare(container, deployRoot),
         lasting: isLasting(container, deployRoot),
         role: container.health === 'healthy' ? container.member?.role : undefined,
+        ...(isCompleted(container) && { completed: true }),
       })),
-      running: containers.some(({ state }) => state === 'running' || state === 'restarting'),
+      running: containers.some(({ state, oneOff }) => !oneOff && ['running', 'restarting'].includes(state)),
       slowStop: extraStopSeconds(containers.filter(({ state }) => state === 'running')),
       // An image that is named by its digest or ID cannot change, whatever is built later.
       images: Object.fromEntries(
@@ -239,6 +242,9 @@ export const surveyStep = defineNodeStep({
     ];
   },
 });
+
+const isCompleted = ({ state, exitCode, alwaysRestarted, oneOff }: Container): boolean =>
+  state === 'exited' && exitCode === 0 && !alwaysRestarted && !oneOff;
 
 function mountsOf(containers: readonly Container[]): NodeSurvey['mounted'] {
   return containers

@@ -1,6 +1,7 @@
 import { additionalNodes, isFullyBalanced } from '../../app/definition/balanced.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
+import { isBalancingSuspended, onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -31,6 +32,11 @@ interface Roles {
   stoppedLast: string | undefined;
 }
 
+/** Returns whether only the master gets requests, because a multi-node service is stopped. */
+function isSuspended({ existing, record }: DeployInput): boolean {
+  return isBalancingSuspended(record) || (existing !== undefined && isBalancingSuspended(existing.record));
+}
+
 function rolesOf(input: DeployInput): Roles {
   const { existing, record, additionalSurveys, survey, oldSurvey = survey } = input;
   const old = existing?.record;
@@ -48,6 +54,7 @@ function rolesOf(input: DeployInput): Roles {
   const isMasterFirst = isRunningElsewhere && !(oldSurvey.running && (oldSurvey.answers?.http ?? true));
   const isCovered =
     old !== undefined &&
+    !isSuspended(input) &&
     runningOld.some((node) => additionalSurveys[node]?.running && additionalSurveys[node].answers?.https) &&
     isFullyBalanced(old) &&
     isFullyBalanced(record);
@@ -83,7 +90,7 @@ export function isOldMasterStoppedLast({ existing, record, data }: DeployInput):
  * Returns a node's rank in the update order of quorum members: unhealthy members first, then
  * followers, then the leader.
  */
-function updateRankOf({ balanced }: AppRecord, survey: NodeSurvey | undefined): number {
+export function updateRankOf({ balanced }: AppRecord, survey: NodeSurvey | undefined): number {
   const roles = (balanced?.quorum ?? []).map(
     (service) => survey?.containers.find((each) => each.service === service && each.role)?.role,
   );
@@ -96,10 +103,10 @@ function updateRankOf({ balanced }: AppRecord, survey: NodeSurvey | undefined): 
  * @throws CoveyError `refused`
  */
 export function assertQuorumReachable({ record, additionalSurveys, data }: DeployInput): void {
-  const { quorum } = record.balanced ?? {};
+  const quorum = runningServicesOf(record, record.balanced?.quorum ?? []);
   const unreachable = additionalNodes(record).filter((node) => additionalSurveys[node] === undefined);
   // A failover must proceed regardless.
-  if (quorum === undefined || unreachable.length === 0 || data.from === 'replicas') return;
+  if (quorum.length === 0 || unreachable.length === 0 || data.from === 'replicas') return;
   const services = quorum.join(', ');
   throw new CoveyError(
     'refused',
@@ -159,14 +166,25 @@ function addRollingUpdate(steps: PlanBuilder, input: DeployInput, nodes: readonl
   const services = servicesOf(record);
   const ct = Object.fromEntries(Object.entries(record.ct).filter(([service]) => services.includes(service)));
   const sites = upstreamsOf({ caddyfile: record.caddyfile, ct });
+  const only = onlyRunningField(record, services);
+  const starting = runningServicesOf(record, services);
+  const title =
+    starting.length > 0 ? `start ${starting.join(', ')}` : 'create the containers without starting them';
   const local = release.volumes.filter(({ replicated }) => !replicated).map(({ full }) => full);
   for (const node of nodes) {
     const wasServing = runningOld.includes(node);
     if (wasServing) addRouteAway(steps, input, node);
     if (wasServing) addStopOnNode(steps, input, node);
     const newVolumes = local.filter((full) => !additionalSurveys[node]?.volumes.includes(full));
-    steps.add(node, `start ${services.join(', ')}`, { kind: 'start', folder, project, newVolumes, services });
-    steps.add(node, 'wait until the containers are healthy', { kind: 'health', folder, project, sites });
+    steps.add(node, title, { kind: 'start', folder, project, newVolumes, services, ...only });
+    if (starting.length > 0)
+      steps.add(node, 'wait until the containers are healthy', {
+        kind: 'health',
+        folder,
+        project,
+        sites,
+        ...only,
+      });
     if (wasServing) addRouteBack(steps, input, node);
   }
 }
@@ -228,7 +246,7 @@ export function balanceWarnings({ record, additionalSurveys, existing }: DeployI
     .map((node) =>
       createWarning('node-skipped', {
         node,
-        message: `${node} is skipped for now. It starts ${services} of this release automatically as soon as it can.`,
+        message: `${node} is skipped for now. It ${isBalancingSuspended(record) ? 'updates' : 'starts'} ${services} of this release automatically as soon as it can.`,
       }),
     );
 }
@@ -238,11 +256,13 @@ function servicesOf({ balanced }: AppRecord): string[] {
 }
 
 function addRouteAway(steps: PlanBuilder, input: DeployInput, node: string): void {
+  if (isSuspended(input)) return;
   const action = { ...balanceOf(input), in: false, record: '' };
   steps.add(node, 'route requests to the other nodes', action, 'out');
 }
 
 function addRouteBack(steps: PlanBuilder, input: DeployInput, node: string): void {
+  if (isSuspended(input)) return;
   const action = { ...balanceOf(input), in: true, record: JSON.stringify(input.record) };
   steps.add(node, 'route requests to this node again', action, 'in');
 }
@@ -263,5 +283,12 @@ function addStopOnNode(
     (node === record.master ? oldSurvey : additionalSurveys[node]) ?? {};
   const deployment = deploymentOf(root, name, identity.project, record);
   const services = servicesOf(record);
-  steps.add(node, 'stop the containers', { kind: 'stop', ...deployment, images, running, services });
+  steps.add(node, 'stop the containers', {
+    kind: 'stop',
+    ...deployment,
+    images,
+    running,
+    services,
+    ...onlyRunningField(record, services),
+  });
 }

@@ -1,5 +1,6 @@
 import { hasOwnPorts, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -34,6 +35,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     kind: 'drain',
     project,
     sites: upstreamsOf(old),
+    ...onlyRunningField(old),
     ...(old.volumes.length > 0 && { flush: true }),
   });
 }
@@ -43,7 +45,7 @@ const MAX_EXTRA_HOLD_S = 240;
 
 /** Warns if the plan stops containers that have a long `stop_grace_period`. */
 export function slowStopWarnings(steps: readonly Step[], { slowStop = 0 }: NodeSurvey): Problem[] {
-  if (slowStop === 0 || !steps.some(({ action }) => action.kind === 'stop')) return [];
+  if (slowStop === 0 || !steps.some(({ action }) => ['stop', 'restart'].includes(action.kind))) return [];
   const message = `The app's containers may take up to ${slowStop + 10} s to stop, because of their \`stop_grace_period\`. No request is served during that time.`;
   if (slowStop <= MAX_EXTRA_HOLD_S) return [createWarning('slow-stop', { message })];
   return [
@@ -76,7 +78,8 @@ function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boo
   const isServed =
     hasSite(old) === hasSite(next) &&
     (hasSite(old) || [old, next].every(({ haproxy }) => hasOwnPorts(haproxy)));
-  return isServed && survey.running && !inMaintenance && survey.holds && nextSurvey.holds;
+  const showsMaintenancePage = inMaintenance || isAppStopped(old);
+  return isServed && survey.running && !showsMaintenancePage && survey.holds && nextSurvey.holds;
 }
 
 /**

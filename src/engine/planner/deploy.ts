@@ -1,5 +1,6 @@
 import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
+import { assertScriptCanRun, staysStoppedWarnings } from '../../app/stopped.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, type ReleaseSources } from '../plan.ts';
 import {
   addAdditionalNodeCleanup,
@@ -23,6 +24,7 @@ import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
   addAdmit,
   addCleanup,
+  addHaltAfterScripts,
   addPrune,
   addSlaveFetch,
   addSlaveImages,
@@ -54,6 +56,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
   assertQuorumReachable(input);
   assertVolumeDrivers(input);
   assertCopiesStayOnNode(input);
+  if (runsScript(input)) assertScriptCanRun({ name, record }, 'update.sh');
   const startFirstOrReason = chooseStartFirst(input);
   const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
   const steps = createPlanBuilder(input.coordinator);
@@ -105,6 +108,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
     operation: target ? 'rollback' : 'deploy',
     steps: steps.list,
     warnings: [
+      ...staysStoppedWarnings({ name, record }),
       ...deployPlanWarnings(input),
       ...volumeDriverWarnings(input),
       ...dataPathWarnings(input),
@@ -179,7 +183,7 @@ function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources[
   const update = { script: 'update.sh', args: ['-r', repo, '-b', branch] };
   // A tenant's script runs in one of the app's containers, so the app must be started first.
   const runsInContainer = runsScript(input) && Boolean(record.owner);
-  if (runsScript(input) && !runsInContainer)
+  if (runsScript(input) && !runsInContainer) {
     steps.add(record.master, 'run update.sh', {
       kind: 'script',
       folder,
@@ -188,6 +192,8 @@ function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources[
       newVolumes,
       ...(input.existing?.record.master === record.master && { inherits: true }),
     });
+    addHaltAfterScripts(steps, identity.project, record);
+  }
   // update.sh may change the data in any way, so no service is known to work.
   const known = runsScript(input) ? {} : knownGoodServices(input, newVolumes);
   addStart(steps, input, { newVolumes, known, script: runsInContainer ? update : undefined });

@@ -3,12 +3,14 @@ import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import { normaliseRepo } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
+import { assertNotImporting, assertScriptCanRun, staysStoppedWarnings } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { BEFORE_MIGRATE_LABEL } from '../../volumes/snapshot-name.ts';
 import { type Action, createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
 import { volumeInUseWarnings } from './cutover.ts';
+import { addHaltAfterScripts } from './release-steps.ts';
 import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
 import { addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
 
@@ -33,6 +35,10 @@ export interface MigrateInput extends VolumePlanInput {
 export function planMigrate(input: MigrateInput): Plan {
   const { existing: target, source, common, requestId } = input;
   const { master } = target.record;
+  assertNotImporting(source, 'copy the data of');
+  assertNotImporting(target, 'replace the data of');
+  const scripts = scriptsOf(input);
+  for (const { script } of scripts) assertScriptCanRun(target, script);
   const steps = createPlanBuilder(input.coordinator);
   const transfer = addSourceTransfer(steps, input);
   const maintenance = { kind: 'maintenance', operation: requestId } as const;
@@ -45,7 +51,10 @@ export function planMigrate(input: MigrateInput): Plan {
   steps.add(master, `release the lock on ${source.name}`, unlock);
   // A tenant's scripts run in one of the app's containers, so the app must be started first.
   const runsInContainer = Boolean(target.record.owner);
-  if (!runsInContainer) addScripts(steps, input);
+  if (!runsInContainer && scripts.length > 0) {
+    addScripts(steps, input);
+    addHaltAfterScripts(steps, input.project, target.record);
+  }
   app.start({}, () => runsInContainer && addScripts(steps, input));
   steps.seal('mark the migration as complete');
   if (!input.inMaintenance)
@@ -56,7 +65,11 @@ export function planMigrate(input: MigrateInput): Plan {
     const drop = { kind: 'drop', snapshots: {}, from: transfer.from } as const;
     steps.add(master, `remove the received snapshots of ${source.name}`, drop);
   }
-  const warnings = [...migrateWarnings(input, common), ...volumeInUseWarnings(steps.list, input.survey)];
+  const warnings = [
+    ...staysStoppedWarnings(target),
+    ...migrateWarnings(input, common),
+    ...volumeInUseWarnings(steps.list, input.survey),
+  ];
   return { app: target.name, operation: 'migrate', steps: steps.list, warnings };
 }
 
@@ -95,23 +108,39 @@ function addDataReplacement(steps: PlanBuilder, input: MigrateInput, snapshotSte
   steps.add(existing.record.master, 'restore the volumes from the snapshots', restore);
 }
 
-/** Adds the scripts that adapt the copied data to the target. */
-function addScripts(
-  steps: PlanBuilder,
-  { root, project, existing, source, release, update }: MigrateInput,
-): void {
-  const { master, repo_url: repo, branch, owner } = existing.record;
+interface MigrateScript {
+  script: string;
+  args: string[];
+  /** Distinguishes the script's step from that of the other script. */
+  suffix?: string;
+}
+
+/** Returns the scripts that adapt the copied data to the target. */
+function scriptsOf({ existing, source, release, update }: MigrateInput): MigrateScript[] {
+  const { repo_url: repo, branch } = existing.record;
   const targetArgs = ['-r', normaliseRepo(repo), '-b', branch];
   const sourceArgs = ['-R', normaliseRepo(source.record.repo_url), '-B', source.record.branch];
+  const postMigrate = {
+    script: 'post_migrate.sh',
+    args: [...sourceArgs, ...targetArgs],
+    suffix: 'post_migrate',
+  };
+  return [
+    ...(release.hasPostMigrateScript ? [postMigrate] : []),
+    ...(update && release.hasUpdateScript ? [{ script: 'update.sh', args: targetArgs }] : []),
+  ];
+}
+
+function addScripts(steps: PlanBuilder, input: MigrateInput): void {
+  const { root, project, existing } = input;
+  const { master, owner } = existing.record;
   const directory = deployDirectory(root, existing.name, existing.record);
   const deployment = { folder: directory, project };
-  const run = (script: string, args: string[], suffix?: string) => {
+  for (const { script, args, suffix } of scriptsOf(input)) {
     const scriptFields = { ...deployment, script, args };
     const onHost: Action = { kind: 'script', ...scriptFields, newVolumes: [], inherits: true };
     steps.add(master, `run ${script}`, owner ? { kind: 'inside', ...scriptFields } : onHost, suffix);
-  };
-  if (release.hasPostMigrateScript) run('post_migrate.sh', [...sourceArgs, ...targetArgs], 'post_migrate');
-  if (update && release.hasUpdateScript) run('update.sh', targetArgs);
+  }
 }
 
 /**

@@ -1,4 +1,5 @@
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
+import { onlyRunningField } from '../../app/stopped.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
@@ -61,7 +62,13 @@ function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
   if (isOldMasterStoppedLast(input)) return;
   const { images, running } = oldSurvey;
   const deployment = deploymentOf(input.root, name, project, old);
-  steps.add(old.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
+  steps.add(old.master, 'stop the containers', {
+    kind: 'stop',
+    ...deployment,
+    images,
+    running,
+    ...onlyRunningField(old),
+  });
 }
 
 /**

@@ -5,6 +5,7 @@ import { clearScopeOf } from '../../app/plain-project.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
 import { isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
+import { isAppStopped, onlyRunningField, stoppedServicesOf } from '../../app/stopped.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
@@ -95,7 +96,10 @@ export function addSlaveImages(steps: PlanBuilder, input: DeployInput, built: st
   addPruneOn(steps, input, slave, { from: [built, ready], which: 'ready' });
 }
 
-/** Starts a release after the previous one has stopped. */
+/**
+ * Starts a release after the previous one has stopped. Services that the record lists as stopped
+ * only get their containers and volumes.
+ */
 export function addStart(
   steps: PlanBuilder,
   { identity, folder, record, existing }: DeployInput,
@@ -112,17 +116,29 @@ export function addStart(
   const { master } = record;
   const registered = existing?.record.master === master ? existing.record : undefined;
   const inherits = registered !== undefined && { inherits: true };
-  steps.add(master, 'start the containers', { kind: 'start', folder, project, newVolumes, ...inherits });
+  const only = onlyRunningField(record);
+  const isStopped = isAppStopped(record);
+  const title = isStopped ? 'create the containers without starting them' : 'start the containers';
+  steps.add(master, title, { kind: 'start', folder, project, newVolumes, ...inherits, ...only });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);
-  steps.add(master, 'wait until the containers are healthy', {
-    kind: 'health',
-    folder,
-    project,
-    sites,
-    known,
-  });
+  if (!isStopped)
+    steps.add(master, 'wait until the containers are healthy', {
+      kind: 'health',
+      folder,
+      project,
+      sites,
+      known,
+      ...only,
+    });
   steps.add(master, 'register the Consul health checks', registerAction(name, record, registered));
+}
+
+/** Stops the services that are recorded as stopped, in case a script has started them. */
+export function addHaltAfterScripts(steps: PlanBuilder, project: string, record: AppRecord): void {
+  if (!record.stopped) return;
+  const halt = { kind: 'halt', project, only: stoppedServicesOf(record) } as const;
+  steps.add(record.master, 'make sure that the stopped services are not running', halt);
 }
 
 /** Adds the cleanup after the commit. Each node that had a role keeps what its new role needs. */

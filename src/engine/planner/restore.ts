@@ -1,5 +1,6 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { staysStoppedWarnings } from '../../app/stopped.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -38,6 +39,7 @@ export function planRestore(input: RestoreInput): Plan {
     operation: 'restore',
     steps: steps.list,
     warnings: [
+      ...staysStoppedWarnings(existing),
       ...choices.map((choice) => volumeRestoredWarning(choice, input.now)),
       safetySnapshotWarning(name, BEFORE_RESTORE_LABEL),
       ...outdatedReplicaWarnings({ record, choices, live }),

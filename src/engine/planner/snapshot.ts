@@ -1,6 +1,7 @@
 import type { AppBackupSettings } from '../../app/definition/backup.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { deployDirectory, deploymentOf } from '../../app/record.ts';
+import { isAppStopped, isServiceStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -23,7 +24,7 @@ export interface VolumePlanInput {
 /**
  * Plans one set of snapshots of the volumes on the master. With `stop`, the app is stopped
  * meanwhile. `to` names a node that also receives the snapshots. `around` contains the app's pre-
- * and post-backup commands, which only run if the app is running.
+ * and post-backup commands, which only run if the app is running and neither's service is stopped.
  */
 export function planSnapshot(
   input: VolumePlanInput & {
@@ -34,8 +35,11 @@ export function planSnapshot(
   },
 ): Plan {
   const { existing, volumes, to, project } = input;
-  const { before, after } = (input.survey.running && input.around) || {};
   const { name, record } = existing;
+  const isHookStopped = [input.around?.before, input.around?.after].some(
+    (hook) => hook && isServiceStopped(record, hook.service),
+  );
+  const { before, after } = (input.survey.running && !isHookStopped && input.around) || {};
   const steps = createPlanBuilder(input.coordinator);
   const app = restartSteps(steps, input);
   // An app that an operator has stopped stays stopped.
@@ -91,7 +95,10 @@ export function planClone(
   return { app: existing.name, operation: 'clone', steps: steps.list, warnings: [] };
 }
 
-/** Returns functions that add the steps to stop the running release and to start it again. */
+/**
+ * Returns functions that add the steps to stop the running release and to start it again. Services
+ * that the record lists as stopped stay stopped.
+ */
 export function restartSteps(
   steps: PlanBuilder,
   { root, project, existing, survey, inMaintenance }: VolumePlanInput,
@@ -100,21 +107,30 @@ export function restartSteps(
   const deployment = deploymentOf(root, name, project, record);
   const { folder } = deployment;
   const { images, running } = survey;
+  const only = onlyRunningField(record);
   return {
     stop: () => {
       addHold(steps, { project, old: record, next: record, survey, nextSurvey: survey, inMaintenance });
-      steps.add(record.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
+      steps.add(record.master, 'stop the containers', {
+        kind: 'stop',
+        ...deployment,
+        images,
+        running,
+        ...only,
+      });
     },
     /**
      * `known`: the services that restart on unchanged data. `onStart`: adds steps before the health
      * check.
      */
     start: (known: KnownServiceImages = {}, onStart: () => void = () => undefined) => {
+      if (isAppStopped(record)) return;
       steps.add(record.master, 'start the containers', {
         kind: 'start',
         ...deployment,
         newVolumes: [],
         inherits: true,
+        ...only,
       });
       onStart();
       const sites = upstreamsOf(record);
@@ -124,6 +140,7 @@ export function restartSteps(
         project,
         sites,
         known,
+        ...only,
       });
     },
   };

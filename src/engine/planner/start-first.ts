@@ -1,6 +1,7 @@
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { canReplaceUpstreams } from '../../app/replace-upstreams.ts';
+import { isAppStopped } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -31,7 +32,9 @@ export function findStartFirstDeploy(input: DeployInput): StartFirstDeploy | str
   const { existing, record, release, survey } = input;
   const { swap } = release;
   if (!existing || existing.record.master !== record.master || input.inMaintenance || !swap) return undefined;
+  if (isAppStopped(record)) return undefined;
   const { record: old } = existing;
+  if (old.stopped) return 'one of its services is stopped';
   const { services, kept, changed } = swap;
   const list = (names: readonly string[]) => names.join(', ');
   if (changed.length > 0) return `${list(changed)} may change too`;

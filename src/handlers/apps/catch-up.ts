@@ -3,6 +3,7 @@ import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
 import { releaseSettingsOf } from '../../app/settings/settings.ts';
+import { isBalancingSuspended, onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
@@ -20,7 +21,7 @@ import { lookUpArchitecture } from './deploy/architectures.ts';
  * Updates the services that this node runs as an additional node of an app to the recorded release.
  * The node missed that release because it was down, or because it was the master at the time. While
  * it recreates the services, or if it cannot, the other nodes serve its requests. Does nothing if
- * the record assigns no services to this node.
+ * the record assigns no services to this node. Stopped services only get their containers.
  * Errors: `locked` during another operation on the app, `cancelled` if one has started meanwhile,
  * and those of the steps. The caller retries.
  */
@@ -39,7 +40,12 @@ export async function catchUpServices(deps: EngineContext, app: string, signal: 
     await assertRecordUnchanged(kv, app, index, operation.signal);
     const step: LocalStepRunner = (title, action) => operation.prepare(node, title, action);
     const balance = { kind: 'balance', name: app, project: here.project, record: '', index } as const;
-    const routeToOtherNodes = () => step('route requests to the other nodes', { ...balance, in: false });
+    // This node gets no requests while one of its services is stopped.
+    const isServing = !isBalancingSuspended(record);
+    const routeToOtherNodes = async () => {
+      if (isServing) await step('route requests to the other nodes', { ...balance, in: false });
+    };
+    const only = onlyRunningField(record, services);
     try {
       if (failure) throw failure;
       if (isSlave) await prepare(step);
@@ -50,7 +56,7 @@ export async function catchUpServices(deps: EngineContext, app: string, signal: 
       throw thrown;
     }
     await routeToOtherNodes();
-    await step(`start ${services.join(', ')}`, { kind: 'start', ...here, newVolumes: [], services });
+    await step(`start ${services.join(', ')}`, { kind: 'start', ...here, newVolumes: [], services, ...only });
     // After all nodes were down, quorum members wait for each other. Waiting for health here would
     // hold the lock that the next member needs in order to start.
     const lacksQuorum =
@@ -59,8 +65,8 @@ export async function catchUpServices(deps: EngineContext, app: string, signal: 
         { name: app, record, index },
         ifAvailable(() => memory.nodes()),
       );
-    if (!lacksQuorum)
-      await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [] });
+    if (!lacksQuorum && runningServicesOf(record, services).length > 0)
+      await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [], ...only });
     await step('clean up the previous release', {
       kind: 'clear',
       ...here,
@@ -70,7 +76,7 @@ export async function catchUpServices(deps: EngineContext, app: string, signal: 
       leftTo: '',
       past,
     });
-    await step('route requests to this node again', { ...balance, in: true });
+    if (isServing) await step('route requests to this node again', { ...balance, in: true });
     await pruneImages(step, assignment, keep);
   });
 }

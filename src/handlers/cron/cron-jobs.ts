@@ -5,6 +5,7 @@ import { cronOperation, withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
 import { deployDirectory, parseDeployDate } from '../../app/record.ts';
+import { isAppStopped, isServiceStopped } from '../../app/stopped.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
@@ -70,7 +71,7 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
   /** The stored runs of the apps whose master is this node. */
   let runsByApp = new Map<string, StoredRuns>();
   /** The jobs that those apps currently declare. */
-  let declared: { app: string; command: NamedSchedule | CronJob }[] = [];
+  let declared: { app: string; command: NamedSchedule | CronJob; isStopped: boolean }[] = [];
   /** The release directories of those apps that have variables. */
   let releasesWithVariables = new Map<string, string>();
 
@@ -115,6 +116,16 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
     );
     const invocation = { project, name, service, command };
     return runInService(engine, invocation, { signal, timeoutMs: CRON_JOB_TIMEOUT_MS, filter });
+  }
+
+  /** Stores a run of a stopped service as done, so that it is not made up for after the start. */
+  async function skipRun(
+    app: string,
+    { name, schedule }: NamedSchedule,
+    last: CronRun | undefined,
+  ): ReturnType<ScheduledJob['run']> {
+    const skipped = { schedule, at: Date.now(), tried: last?.tried };
+    return (await storeRun(app, name, skipped, last?.at)) ? 'done' : 'soon';
   }
 
   async function runCronJob(
@@ -218,11 +229,16 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
       );
       declared = own.flatMap(({ name: app, record }) =>
         [...(record.cron ?? []), ...(record.update ? [{ ...record.update, name: UPDATE_JOB }] : [])].map(
-          (command) => ({ app, command }),
+          (command) => ({
+            app,
+            command,
+            isStopped:
+              'service' in command ? isServiceStopped(record, command.service) : isAppStopped(record),
+          }),
         ),
       );
       const deployed = new Map(own.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
-      return declared.map(({ app, command }) => {
+      return declared.map(({ app, command, isStopped }) => {
         const last = runsByApp.get(app)?.runs[command.name];
         const from = last?.schedule === command.schedule ? last.at : (deployed.get(app) ?? Date.now());
         return {
@@ -230,19 +246,21 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
           subject: { app },
           due: Math.min(nextRun(command, from), last?.retryAt ?? Number.POSITIVE_INFINITY),
           retry: RETRY_MS,
-          run: (signal) =>
-            'command' in command
+          run: (signal) => {
+            if (isStopped) return skipRun(app, command, last);
+            return 'command' in command
               ? runCronJob(app, command, last, signal)
-              : runUpdate(app, command, last, signal),
+              : runUpdate(app, command, last, signal);
+          },
         };
       });
     },
     checks: defineChecks('Run `docker logs covey-peer` to see the cause.', {
       'commands by the clock': async () =>
         combineAppFindings(
-          declared.flatMap(({ app, command: { name } }) => {
+          declared.flatMap(({ app, command: { name }, isStopped }) => {
             const failure = runsByApp.get(app)?.runs[name]?.error;
-            return failure === undefined ? [] : jobFinding(app, name, failure);
+            return failure === undefined || isStopped ? [] : jobFinding(app, name, failure);
           }),
           'no cron job or scheduled update has failed',
         ),

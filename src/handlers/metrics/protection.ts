@@ -1,3 +1,4 @@
+import { runningServicesOf } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows } from '../../cluster/services.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -42,7 +43,7 @@ export interface MemberHealth {
 /** Returns every member that the quorum services should have. One on a dead node is unhealthy. */
 export function memberHealth(apps: readonly ExistingRecord[], nodes: readonly NodeStatus[]): MemberHealth[] {
   return apps.flatMap((app) =>
-    (app.record.balanced?.quorum ?? []).flatMap((service) =>
+    runningServicesOf(app.record, app.record.balanced?.quorum ?? []).flatMap((service) =>
       balancedRows(app, nodes).map(({ node, members }) => ({
         app: app.name,
         service,

@@ -3,6 +3,7 @@ import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
 import { unreplicatedLocations } from '../../app/outside-resources.ts';
 import { siteUrls } from '../../app/record.ts';
+import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { type AppRecords, appNotFoundError, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
@@ -79,6 +80,7 @@ function appRows(
     urls: siteUrls(record),
     volumes: record.volumes,
     maintenance: inMaintenance.has(name),
+    ...stopFieldsOf(record),
     generation: index,
     error: '',
     unreplicated: unreplicatedOf(record),
@@ -95,6 +97,13 @@ function appRows(
     error,
   }));
   return [...readable, ...unreadable].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function stopFieldsOf(record: ExistingRecord['record']): Pick<App, 'stopped' | 'importing'> {
+  if (!record.stopped) return {};
+  const { by, at } = record.stopped;
+  const services = isAppStopped(record) ? [] : stoppedServicesOf(record);
+  return { stopped: { services, by, at }, importing: record.importing?.source ?? '' };
 }
 
 function sourceTextOf({ settings }: ExistingRecord['record']): string {

@@ -1,7 +1,8 @@
 import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
+import { isAppStopped } from '../../app/stopped.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
-import { balancedRows, hasServiceFaults, runsOnMaster } from '../../cluster/services.ts';
+import { balancedRows, hasServiceFaults, isDownOnMaster } from '../../cluster/services.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -18,7 +19,7 @@ export interface ClusterHealth {
   hasLeader: boolean | undefined;
 }
 
-export type AppHealthState = 'live' | 'degraded' | 'down' | 'unknown';
+export type AppHealthState = 'live' | 'degraded' | 'down' | 'stopped' | 'unknown';
 
 /** Errors: those of `Memory.nodes`. */
 export function clusterHealth(memory: Memory): ClusterHealth {
@@ -98,6 +99,7 @@ function unreachableFix(health: ClusterHealth, node: string): string {
 }
 
 export function appHealthState(app: ExistingRecord, health: ClusterHealth): AppHealthState {
+  if (isAppStopped(app.record)) return 'stopped';
   const { master } = app.record;
   const runsElsewhere = balancedRows(app, health.nodes).some(
     ({ node, state }) => node !== master && state === 'up',
@@ -105,7 +107,7 @@ export function appHealthState(app: ExistingRecord, health: ClusterHealth): AppH
   const withoutMaster = runsElsewhere ? 'degraded' : 'down';
   if (isDead(health, master)) return withoutMaster;
   if (!isReachable(health, master)) return runsElsewhere ? 'degraded' : 'unknown';
-  if (!runsOnMaster(app, health.nodes)) return withoutMaster;
+  if (isDownOnMaster(app, health.nodes)) return withoutMaster;
   const hasUnreachableNode = additionalNodes(app.record).some(
     (node) => health.nodes.some(({ name }) => name === node) && !isReachable(health, node),
   );
@@ -120,10 +122,13 @@ export function deadMasterProblems(apps: readonly ExistingRecord[], health: Clus
       const { master } = app.record;
       // Without a majority, this node may be the one that is cut off.
       const caveat = health.hasLeader === false ? ' or cut off from this node' : '';
+      const state = isAppStopped(app.record)
+        ? 'stopped and cannot be started'
+        : `${appHealthState(app, health)}${caveat}`;
       return statusProblem('master-down', {
         app: app.name,
         node: master,
-        message: `${app.name} is ${appHealthState(app, health)}${caveat}: its master ${master} is not alive.`,
+        message: `${app.name} is ${state}: its master ${master} is not alive.`,
         fix: recoveryFix(app, health),
       });
     });

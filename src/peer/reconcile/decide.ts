@@ -1,6 +1,7 @@
 import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { hasPlainProject, isManagedContainer } from '../../app/plain-project.ts';
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
+import { isAppStopped, isBalancingSuspended, isServiceStopped } from '../../app/stopped.ts';
 import type { RecordedApp, ViewedApp } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 
@@ -18,8 +19,8 @@ export interface ReconcileSituation {
   /** The app had a record when this node last ran and has none now, while other apps have one. */
   isDestroyed: boolean;
   /**
-   * The app has not run since the peer started, or covey stopped it. An app that a user stopped is
-   * not due and stays stopped.
+   * The app has not run since the peer started, covey stopped it temporarily, or its recorded stop
+   * has changed. An app that a user stopped through Docker is not due and stays stopped.
    */
   isDue: boolean;
   /** When the machine booted, in Unix milliseconds. */
@@ -118,8 +119,25 @@ export function decideReconciliation(
     return situation.isDue && !isUp(situation)
       ? { verdict: 'wait', soon: false, why: "the app's record cannot be read" }
       : { verdict: 'settled' };
+  const unwanted = runningDespiteStop(situation, app);
+  if (unwanted.length > 0) {
+    if (situation.inBackOff.has('stop')) return WAIT_FOR_RETRY;
+    return preconditions?.isLocked
+      ? WAIT_FOR_OPERATION
+      : stop(unwanted, 'its service is recorded as stopped');
+  }
   if (app.record.master === node) return decideAsMaster(situation, app);
   return decideForOtherMaster({ ...situation, containers: containersOfApp(situation, app) }, app);
+}
+
+/**
+ * Returns the active containers of stopped services. The node may have missed the stop, or a user
+ * may have started them through Docker. One-off containers may run while an app is stopped.
+ */
+function runningDespiteStop(situation: ReconcileSituation, { record }: RecordedApp): Container[] {
+  return situation.containers
+    .filter(({ oneOff, service, state }) => !oneOff && state !== 'dead' && isServiceStopped(record, service))
+    .filter(isActiveIn(situation));
 }
 
 /** Omits the containers of a compose project that only has the same name as the app. */
@@ -172,7 +190,8 @@ function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): Reconc
     if (inBackOff.has('clear')) return WAIT_FOR_RETRY;
     return preconditions?.isLocked ? WAIT_FOR_OPERATION : { verdict: 'clear' };
   }
-  if (!isDue || isUp(situation)) return { verdict: 'settled' };
+  const containers = situation.containers.filter(({ service }) => !isServiceStopped(app.record, service));
+  if (!isDue || isAppStopped(app.record) || isUp({ ...situation, containers })) return { verdict: 'settled' };
   if (isForbidden)
     return { verdict: 'wait', soon: true, why: 'the lease is not held, so the app may have failed over' };
   if (preconditions?.isLocked) return WAIT_FOR_OPERATION;
@@ -229,7 +248,7 @@ function decideForOtherMaster(
   if (
     services.length > 0 &&
     !foreign.some(({ oneOff }) => !oneOff) &&
-    !isAsRecorded(situation, services, directory)
+    !isAsRecorded(situation, record, directory)
   )
     todo.push('follow');
   if (releaseNeedsOf(node, record)?.images === 'all' && !situation.hasRelease) todo.push('fetch');
@@ -279,15 +298,19 @@ function isUp({ containers, bootedAt }: ReconcileSituation): boolean {
  * Returns true if the services of the release in `directory` are here. Ignores one-off containers.
  */
 function isAsRecorded(
-  { containers, isOut, isDue }: ReconcileSituation,
-  services: readonly string[],
+  { node, containers, isOut, isDue }: ReconcileSituation,
+  record: AppRecord,
   directory: string,
 ): boolean {
   const serviceContainers = containers.filter(({ oneOff }) => !oneOff);
-  if (isOut || serviceContainers.some(({ workingDir }) => workingDir !== directory)) return false;
-  return services.every((service) =>
-    serviceContainers.some((each) => each.service === service && (!isDue || each.state === 'running')),
-  );
+  if (isOut && !isBalancingSuspended(record)) return false;
+  if (serviceContainers.some(({ workingDir }) => workingDir !== directory)) return false;
+  return balancedServicesOn(node, record).every((service) => {
+    const mustRun = isDue && !isServiceStopped(record, service);
+    return serviceContainers.some(
+      (each) => each.service === service && (!mustRun || each.state === 'running'),
+    );
+  });
 }
 
 /**

@@ -123,6 +123,24 @@ export async function isAppLocked(
   }
 }
 
+/**
+ * Returns true if Consul's leader has another record of the app than this node's view. If Consul is
+ * unavailable, returns false, because the view is the newest state that this node can know.
+ */
+export async function isRecordOutdated(
+  { kv }: ReconcileInspectDeps,
+  { name, record }: { name: string; record: AppRecord },
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const entry = await kv.get(`${APP_PREFIX}${name}`, { signal, consistent: true });
+    return entry !== undefined && parseRecord(name, entry.value).revision !== record.revision;
+  } catch (thrown) {
+    if (asCoveyError(thrown).code === 'unavailable') return false;
+    throw thrown;
+  }
+}
+
 /** Queries the preconditions for starting an app as its master. Stops at the first that fails. */
 export async function queryStartPreconditions(
   deps: ReconcileInspectDeps,

@@ -1,6 +1,7 @@
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory, hasUnderscores } from '../../app/record.ts';
-import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
+import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
+import { appIn, type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { startRelease } from '../../engine/actions/containers.ts';
 import type { RestartApp } from '../../lease/keeper.ts';
@@ -22,6 +23,7 @@ import {
   appNamesToReconcile,
   buildReconcileSituation,
   isAppLocked,
+  isRecordOutdated,
   type LocalAppResources,
   queryStartPreconditions,
   type ReconcileInspectDeps,
@@ -114,6 +116,8 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
   const logFilter = createLogFilter();
   /** The apps of other masters for which Consul has a conflicting record. */
   let disputed: readonly string[] = [];
+  /** The services that were recorded as stopped in the previous pass, by app. */
+  let stoppedBefore = new Map<string, readonly string[]>();
 
   const wakeIn = (ms: number) => void setTimeout(wake, ms + TIMER_SLACK_MS).unref();
   let pollTimer: NodeJS.Timeout | undefined;
@@ -158,7 +162,11 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     // A fetch needs no lock, and yields to operations automatically.
     if (verdict !== 'stop' && verdict !== 'clear' && verdict !== 'follow')
       return decideReconciliation(current);
-    const preconditions = { isLocked: await isAppLocked(deps, name, signal), isToBeUndone: false };
+    // `covey start` may have finished and released its lock before this node has its record.
+    const mayHaveStarted = async () =>
+      verdict === 'stop' && record?.stopped ? isRecordOutdated(deps, { name, record }, signal) : false;
+    const isLocked = (await isAppLocked(deps, name, signal)) || (await mayHaveStarted());
+    const preconditions = { isLocked, isToBeUndone: false };
     return decideReconciliation({ ...current, asked: preconditions });
   }
 
@@ -185,7 +193,12 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       const directory = deployDirectory(deps.deployRoot, name, record);
       await startRelease(
         deps,
-        { folder: directory, project, underscores: hasUnderscores(project, record) },
+        {
+          folder: directory,
+          project,
+          underscores: hasUnderscores(project, record),
+          ...onlyRunningField(record),
+        },
         { signal },
       );
     }
@@ -295,6 +308,16 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     }
   }
 
+  /** Makes the apps due whose stop has ended, because an additional node may have missed the start. */
+  function markEndedStops(view: ClusterView): void {
+    for (const [name, services] of stoppedBefore) {
+      const record = recordOf(view, name);
+      if (record && record.master !== node && runningServicesOf(record, services).length > 0) due.add(name);
+    }
+    const stopped = recordedAppsIn(view).filter(({ record }) => record.stopped);
+    stoppedBefore = new Map(stopped.map(({ name, record }) => [name, stoppedServicesOf(record)]));
+  }
+
   async function runPass(view: ClusterView, signal: AbortSignal): Promise<void> {
     releases.begin(view, signal);
     const local = await scanLocalResources(deps, { view, signal });
@@ -311,6 +334,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     }
     // `covey records accept` can return an app to this node, and no operation starts it then.
     for (const name of disputed) if (recordOf(view, name)?.master === node) due.add(name);
+    markEndedStops(view);
     const inDispute = (view.disputes ?? []).map(({ app }) => app);
     disputed = inDispute.filter((app) => recordOf(view, app)?.master !== node);
     const starts: Promise<boolean>[] = [];

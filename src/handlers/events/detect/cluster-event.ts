@@ -13,13 +13,15 @@ export const CLUSTER_EVENT_KINDS = {
   'reach.back': 'A node can reach the peer of another node again',
   'app.deployed': 'An app was deployed or moved: its release, master or slave changed',
   'app.takeover': 'An app failed over: its master changed while the previous master was lost',
+  'app.stopped': 'An app or some of its services were stopped on request',
+  'app.started': 'A stopped app or some of its stopped services were started',
   'app.changed': "Another field of an app's record changed",
   'app.gone': "An app's record was removed",
   'maintenance.on': 'An app, or the sites of a swarm key, entered maintenance',
   'maintenance.off': 'An app, or the sites of a swarm key, left maintenance',
   'container.started': 'A container of an app started',
   'container.restarted': 'Docker restarted a container under its restart policy',
-  'container.died': 'A running container stopped or was removed',
+  'container.died': 'A running container stopped or was removed, and not by `covey stop`',
   'container.unhealthy': 'A container became unhealthy',
   'container.healthy': 'A container became healthy',
   'quarantine.begun':
@@ -87,6 +89,8 @@ interface Details {
   'reach.back': { to: string };
   'app.deployed': RecordDetails & { fromMaster: string; fromSlave: string };
   'app.takeover': RecordDetails & { fromMaster: string; fromSlave: string };
+  'app.stopped': { generation: string; services: string };
+  'app.started': { generation: string; services: string };
   'app.changed': { generation: string };
   'app.gone': NoDetails;
   'maintenance.on': NoDetails;

@@ -1,3 +1,5 @@
+import type { AppRecord } from '../../../app/record.ts';
+import { runningServicesOf, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { ViewedApp } from '../../../cluster/view.ts';
 import type { ContainerStatus } from '../../../generated/covey/v1/ContainerStatus.ts';
 import { singleLine } from '../../../lib/output-block.ts';
@@ -194,6 +196,8 @@ function recordEvents(
           was.master !== is.master ||
           was.slave !== is.slave ||
           was.commit !== is.commit)));
+  const stops = was && is && !isRelease ? stopEvents(was, is, { at, app, generation: `${index}` }) : [];
+  if (stops.length > 0) return stops;
   // This includes the case that the old or the new record is unreadable, so that they cannot be
   // compared.
   if (!isRelease)
@@ -225,6 +229,23 @@ function recordEvents(
     ];
   const from = was === undefined || was.master === master ? '' : ` It previously ran on ${was.master}.`;
   return [createClusterEvent('app.deployed', origin, `${app} was deployed ${where}.${from}`, details)];
+}
+
+function stopEvents(
+  was: AppRecord,
+  is: AppRecord,
+  { at, app, generation }: { at: number; app: string; generation: string },
+): ClusterEvent[] {
+  const event = (change: 'stopped' | 'started', services: readonly string[]) => {
+    if (services.length === 0) return [];
+    const text = `covey ${change} ${services.join(', ')} of ${app}.`;
+    const details = { generation, services: services.join(' ') };
+    return [createClusterEvent(`app.${change}`, { at, app, node: is.master }, text, details)];
+  };
+  return [
+    ...event('stopped', runningServicesOf(was, stoppedServicesOf(is))),
+    ...event('started', runningServicesOf(is, stoppedServicesOf(was))),
+  ];
 }
 
 /**
@@ -385,6 +406,7 @@ const withDefaults = (container: ContainerStatus): Required<ContainerStatus> => 
   complaint: '',
   member: null,
   completed: false,
+  stopped: false,
   ...container,
 });
 
@@ -413,7 +435,7 @@ function containerEvents(
         details,
       ),
     );
-  else if (isUp(was) && !isUp(container)) found.push(diedEvent(nodeContainer, at));
+  else if (isUp(was) && !isUp(container) && !container.stopped) found.push(diedEvent(nodeContainer, at));
   if (health !== was.health && isUp(container) && (health === 'unhealthy' || health === 'healthy'))
     found.push(
       createClusterEvent(

@@ -1,0 +1,172 @@
+import { z } from 'zod';
+import type { SecretFiles } from '../../docker/compose/secret-files.ts';
+import {
+  refreshSecretVariables,
+  restoreSecrets,
+  type SavedSecrets,
+  saveSecrets,
+} from '../../docker/compose/secret-refresh.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { warningFields } from '../../lib/warnings.ts';
+import { type ActionOptions, createLineReporter } from './action.ts';
+import {
+  type ComposeDeps,
+  preStopWarningsOf,
+  type RegainImage,
+  runPreStopHooks,
+  startRelease,
+  stopInDependencyOrder,
+} from './containers.ts';
+import { type InFlightDeps, waitUntilDrained } from './drain.ts';
+import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
+
+interface ResumeDeps extends ComposeDeps {
+  regainImage: RegainImage;
+  secrets: Pick<SecretFiles, 'folder' | 'findStored'>;
+}
+
+interface RestartDeps extends ResumeDeps {
+  /** The secrets that containers had before a restart, by project and operation ID. */
+  savedSecrets: Map<string, SavedSecrets | undefined>;
+}
+
+/** How long the secrets from before a restart stay in memory for its undo. */
+const SAVED_SECRETS_LIFETIME_MS = 30 * 60_000;
+
+/** The stop timeout for containers that have failed to start. */
+const UNDO_GRACE_SECONDS = 2;
+
+const selectionSchema = z.object({
+  ...releaseLocationFields,
+  underscores: z.boolean().optional(),
+  /** The services of the node, if it is not the master. */
+  services: serviceSubsetSchema,
+  /** The services to start. Absent means all of the node's. */
+  only: serviceSubsetSchema,
+});
+type Selection = z.output<typeof selectionSchema>;
+
+/**
+ * Waits for in-flight requests, then stops the services in `only`, or all of them, so that Docker
+ * does not start them again. The routes must no longer send requests to them.
+ */
+export const haltStep = defineNodeStep({
+  schema: z.object({ kind: z.literal('halt'), project: z.string(), only: serviceSubsetSchema }),
+  run: async (deps: InFlightDeps, action, options) => {
+    const { engine } = deps;
+    const { signal } = options;
+    const containers = await selectedContainers(engine, action, signal);
+    const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
+    if (running.length > 0) await waitUntilDrained(deps, { project: action.project, only: running }, options);
+    for (const container of containers) await preventAutomaticStart(engine, container, signal);
+    return stopGracefully(engine, containers, options);
+  },
+  warnings: preStopWarningsOf,
+  undo: null, // The record states that these services are stopped.
+});
+
+/** Starts stopped services of the recorded release. Undo: stops them, and keeps their containers. */
+export const resumeStep = defineNodeStep({
+  schema: selectionSchema.extend({ kind: z.literal('resume') }),
+  app: 'starts',
+  run: async (deps: ResumeDeps, { kind: _, ...selection }, options) => {
+    await refreshSecretVariables(deps.secrets, selection, options.signal);
+    await startSelection(deps, selection, options);
+  },
+  undo: async ({ engine }, action, _result, { signal }) => {
+    const containers = await selectedContainers(engine, action, signal);
+    for (const container of containers) await preventAutomaticStart(engine, container, signal);
+    // A database may be recovering its data, so it gets its full grace period.
+    await stopInDependencyOrder(engine, containers, { signal });
+  },
+});
+
+/**
+ * Stops services and starts them with the current secrets. Compose recreates a container only if
+ * one of its variables has changed.
+ *
+ * Undo: starts the services with the secrets that they had before, unless the peer has restarted in
+ * between. If they cannot start, that is reported and not retried, because retrying would block the
+ * deploy that repairs the app.
+ */
+export const restartStep = defineNodeStep({
+  schema: selectionSchema.extend({ kind: z.literal('restart') }),
+  run: async (deps: RestartDeps, { kind: _, ...selection }, options) => {
+    const { engine, savedSecrets } = deps;
+    const { signal } = options;
+    const key = savedSecretsKey(selection, options);
+    if (!savedSecrets.has(key)) {
+      savedSecrets.set(key, await saveSecrets(selection));
+      setTimeout(() => savedSecrets.delete(key), SAVED_SECRETS_LIFETIME_MS).unref();
+    }
+    await refreshSecretVariables(deps.secrets, selection, signal);
+    const result = await stopGracefully(engine, await selectedContainers(engine, selection, signal), options);
+    await startSelection(deps, selection, options);
+    return result;
+  },
+  warnings: preStopWarningsOf,
+  undo: async (deps, { kind: _, ...selection }, _result, options) => {
+    const { engine, savedSecrets } = deps;
+    const { signal, report } = options;
+    const saved = savedSecrets.get(savedSecretsKey(selection, options));
+    const wereReplaced = saved !== undefined && (await restoreSecrets(selection, saved));
+    // A container that is still stopping would not be started. Stopping it again waits for it.
+    const stopping = await engine.stoppingContainers(selection.project, { signal });
+    const containers = await selectedContainers(engine, selection, signal);
+    await Promise.all(
+      containers.map(({ id }) => {
+        if (stopping.includes(id)) return engine.stopContainer(id, { signal });
+        return wereReplaced && engine.stopContainer(id, { graceSeconds: UNDO_GRACE_SECONDS, signal });
+      }),
+    );
+    try {
+      const keepSecretFiles = saved !== undefined;
+      await startRelease(deps, selection, { signal, onLine: createLineReporter(report), keepSecretFiles });
+    } catch (thrown) {
+      const { code, message } = asCoveyError(thrown);
+      if (code === 'unavailable' || signal.aborted) throw thrown;
+      return [`could not start the containers again: ${message}`];
+    }
+    return wereReplaced ? [PREVIOUS_SECRETS_REMARK] : [];
+  },
+});
+
+const PREVIOUS_SECRETS_REMARK =
+  'runs the containers with the previous values of their secrets. Correct the secrets, because the next start uses the stored values';
+
+const savedSecretsKey = ({ project }: Selection, { mandate }: ActionOptions): string =>
+  `${project} ${mandate.operation}`;
+
+/** Returns the containers of the selected services. One-off containers belong to their users. */
+async function selectedContainers(
+  engine: Pick<Engine, 'containers'>,
+  { project, only }: Pick<Selection, 'project' | 'only'>,
+  signal: AbortSignal,
+): Promise<Container[]> {
+  const all = await engine.containers({ project, signal });
+  return all.filter(({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true));
+}
+
+/** Stops containers after their `pre_stop` hooks. Returns the step's result for failed hooks. */
+async function stopGracefully(engine: Engine, containers: readonly Container[], options: ActionOptions) {
+  const warnings: Problem[] = [];
+  const beforeStop = async (container: Container) => {
+    options.report(-1, `stopping ${container.name}`);
+    warnings.push(...(await runPreStopHooks(engine, container, options)));
+  };
+  await stopInDependencyOrder(engine, containers, { signal: options.signal, beforeStop });
+  return warnings.length > 0 ? warningFields(warnings) : undefined;
+}
+
+async function startSelection(
+  deps: ResumeDeps,
+  selection: Selection,
+  { signal, report }: ActionOptions,
+): Promise<void> {
+  await startRelease(deps, selection, { signal, onLine: createLineReporter(report) });
+  const containers = await selectedContainers(deps.engine, selection, signal);
+  await restoreRestartPolicies(deps, selection, containers, signal);
+}

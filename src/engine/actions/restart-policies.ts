@@ -1,0 +1,66 @@
+import { z } from 'zod';
+import type { Compose } from '../../docker/compose/compose.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
+
+const policiesSchema = z.object({
+  services: z.record(
+    z.string(),
+    z.object({
+      restart: z.string().nullish(),
+      deploy: z
+        .object({
+          restart_policy: z
+            .object({ condition: z.string().nullish(), max_attempts: z.number().nullish() })
+            .nullish(),
+        })
+        .nullish(),
+    }),
+  ),
+});
+
+/** Returns a service's policy in the syntax of `restart`, such as `always` or `on-failure:3`. */
+export function declaredRestartPolicy(model: unknown, service: string): string {
+  const { restart, deploy } = policiesSchema.safeParse(model).data?.services[service] ?? {};
+  const { condition, max_attempts: attempts } = deploy?.restart_policy ?? {};
+  // Compose prefers `deploy.restart_policy` if a service has both.
+  if (!condition) return restart || 'no';
+  if (condition === 'on-failure') return attempts ? `on-failure:${attempts}` : condition;
+  return condition === 'none' ? 'no' : condition;
+}
+
+/**
+ * Keeps Docker from starting a stopped container when the daemon starts. Docker does that for the
+ * policy `always`, and for `on-failure` if the container was killed or exited with an error.
+ *
+ * `always` becomes `unless-stopped` permanently, which behaves the same while the container runs.
+ * `restoreRestartPolicies` brings `on-failure` back.
+ */
+export async function preventAutomaticStart(
+  engine: Pick<Engine, 'setRestartPolicy'>,
+  { id, restartable, alwaysRestarted }: Container,
+  signal: AbortSignal,
+): Promise<void> {
+  if (restartable) await engine.setRestartPolicy(id, alwaysRestarted ? 'unless-stopped' : 'no', { signal });
+}
+
+/** Gives containers the `on-failure` policy that `preventAutomaticStart` has removed. */
+export async function restoreRestartPolicies(
+  { engine, compose }: { engine: Pick<Engine, 'setRestartPolicy'>; compose: Pick<Compose, 'config'> },
+  { folder, project }: { folder: string; project: string },
+  containers: readonly Container[],
+  signal: AbortSignal,
+): Promise<void> {
+  const pinned = await readPinnedModel(folder);
+  const candidates = containers.filter(
+    ({ restartable, service }) =>
+      !restartable && (!pinned || declaredRestartPolicy(pinned, service) !== 'no'),
+  );
+  if (candidates.length === 0) return;
+  // Loading the model is slow, but the pinned file conceals a policy that comes from a variable.
+  const model = await compose.config(folder, project, { signal });
+  for (const { id, service } of candidates) {
+    const [name, retries = '0'] = declaredRestartPolicy(model, service).split(':');
+    if (name === 'on-failure') await engine.setRestartPolicy(id, { retries: Number(retries) }, { signal });
+  }
+}
