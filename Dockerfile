@@ -4,7 +4,7 @@ FROM node:24-trixie-slim AS deps
 COPY --from=docker/compose-bin:v2.40.3 /docker-compose /usr/libexec/docker/cli-plugins/docker-compose
 RUN apt-get update && apt-get install -y --no-install-recommends \
       btrfs-progs ca-certificates curl docker-buildx docker-cli e2fsprogs git git-lfs libnet-ssleay-perl openssh-client \
-      restic tini util-linux zstd \
+      restic rsync tini util-linux zstd \
  && rm -rf /var/lib/apt/lists/* \
  # An app's update.sh may call either `docker compose` or `docker-compose`.
  && ln -s /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/docker-compose \

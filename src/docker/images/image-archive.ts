@@ -117,7 +117,7 @@ const blobPath = (digest: string) => `blobs/${digest.replace(':', '/')}`;
  * Returns an archive's metadata files: `manifest.json` for the graph driver's store, and the OCI
  * layout for containerd's.
  */
-function describeImages(
+export function describeImages(
   images: readonly LoadedImage[],
   layerPath: (digest: string) => string,
 ): { name: string; content: Buffer }[] {

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** Splits `host:5000/a/b:1` for Docker's API. Errors: `invalid` for a name by digest. */
@@ -47,6 +48,29 @@ export function assertRetainedImageName(name: string): void {
     },
   );
 }
+
+/** The prefix of the tags of images that an import has sent. No tenant may use it in a compose file. */
+export const IMPORTED_IMAGE_PREFIX = 'covey-import/';
+
+const shortDigest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 24);
+
+/** Returns the pattern of the repositories with a tenant's imported images. */
+export const importedImagePattern = (owner: string): string =>
+  `${IMPORTED_IMAGE_PREFIX}${shortDigest(owner)}-*`;
+
+/**
+ * Returns the repository of an app's imported images. It depends on the owner too, because the app
+ * may not exist yet, so that two owners can send images for the same name.
+ * @param owner the tenant, or empty
+ */
+export const importedImageRepository = (app: string, owner: string): string =>
+  importedImagePattern(owner).replace('*', shortDigest(app));
+
+/** Returns the tag of an imported image. `sourceId` is its ID on the old host, which may differ here. */
+export const importedImageName = (app: string, owner: string, sourceId: string): string =>
+  `${importedImageRepository(app, owner)}:${sourceId.replace(/^sha256:/, '')}`;
+
+export const isImageId = (text: string): boolean => /^sha256:[0-9a-f]{64}$/.test(text);
 
 /** Returns the usual short form of a name: `node:24` for `docker.io/library/node:24`. */
 export const shortImageName = (name: string): string =>

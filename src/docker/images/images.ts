@@ -4,7 +4,12 @@ import type Docker from 'dockerode';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { type DockerCallOptions, fetchDockerInfo, type RunDockerRequest } from '../docker-call.ts';
-import { builtImageName, RETAINED_IMAGE_PREFIX, splitImageName } from './image-name.ts';
+import {
+  builtImageName,
+  IMPORTED_IMAGE_PREFIX,
+  RETAINED_IMAGE_PREFIX,
+  splitImageName,
+} from './image-name.ts';
 
 /** Docker API calls on images. Errors: as `Engine`. */
 export interface ImageApi {
@@ -100,7 +105,8 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
       const { RepoDigests, Config } = await call(`inspect image ${name}`, options, inspect);
       // In containerd's store, a locally built image also has a digest for each of its tags.
       if (Config?.Labels?.['com.docker.compose.project'] !== undefined) return undefined;
-      return (RepoDigests ?? []).find((each) => !each.startsWith(RETAINED_IMAGE_PREFIX));
+      const localPrefixes = [RETAINED_IMAGE_PREFIX, IMPORTED_IMAGE_PREFIX];
+      return (RepoDigests ?? []).find((each) => !localPrefixes.some((prefix) => each.startsWith(prefix)));
     },
 
     async images(options) {

@@ -33,6 +33,8 @@ export const imageVolumesStep = defineNodeStep({
     newest: z.boolean().optional(),
     /** Images by name that are used instead of pulled, if this node has them. Builds still run. */
     reuse: imageIdsSchema.optional(),
+    /** Service -> the tag of the image that an import has sent. It is neither built nor pulled. */
+    imported: z.record(z.string(), z.string()).optional(),
     /** The tenant who owns the app. */
     owner: z.string().optional(),
   }),
@@ -50,6 +52,9 @@ export const imageVolumesStep = defineNodeStep({
       const id = isBuilt ? undefined : action.reuse?.[name];
       if (id !== undefined && (await engine.imageId(id, { signal })) !== undefined) reused[service] = id;
     }
+    for (const [service, name] of Object.entries(action.imported ?? {}))
+      if (Object.hasOwn(declared, service))
+        reused[service] = await importedImageId(deps, service, name, signal);
     const others = Object.keys(declared).filter((service) => !(service in reused));
     const { ids: fresh, origins } = await pullOrBuild(
       deps,
@@ -80,3 +85,17 @@ export const imageVolumesStep = defineNodeStep({
   },
   undo: ({ engine }, { project }, _result, { signal }) => removeBuildAliases(engine, project, signal),
 });
+
+/** @throws CoveyError `not-found` if this node has not received the image */
+async function importedImageId(
+  { engine, node }: BuildDeps,
+  service: string,
+  name: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const id = await engine.imageId(name, { signal });
+  if (id !== undefined) return id;
+  throw new CoveyError('not-found', `${node} has not received the imported image of service ${service}.`, {
+    hint: 'Run `covey import` again, which sends the image.',
+  });
+}

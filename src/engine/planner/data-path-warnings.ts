@@ -6,11 +6,10 @@ import { type NewDataVolume, newDataVolumes } from './volume-filling.ts';
 
 /** Returns warnings about the data that an app with settings starts or stops replicating, or loses. */
 export function dataPathWarnings(input: DeployInput): Problem[] {
+  // An import fills the new volumes afterwards.
+  const newVolumes = input.record.importing ? [] : newDataVolumes(input);
   return [
-    ...newDataVolumes(input).flatMap((each) => [
-      ...newVolumeWarnings(each),
-      ...earlierDataWarnings(each, input),
-    ]),
+    ...newVolumes.flatMap((each) => [...newVolumeWarnings(each), ...earlierDataWarnings(each, input)]),
     ...lostProtectionWarnings(input),
     ...unprotectedDataWarnings(input),
   ];

@@ -41,7 +41,9 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
   const taken = [...survey.volumes, ...restored, ...shared, ...(existing?.record.volumes ?? [])];
   const paths = release.summary?.paths ?? [];
   return paths.flatMap((path) => {
-    const { volume: name, seed } = path;
+    const { volume: name } = path;
+    // An import fills the volumes with the data of the old host.
+    const seed = record.importing ? undefined : path.seed;
     if (name === undefined || !record.volumes.includes(name) || taken.includes(name)) return [];
     const volume = {
       name,
@@ -49,7 +51,7 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
       nested: paths.flatMap((other) => (other.volume && subpathOf(path.path, other.path)) || []),
       ...(seed !== undefined && { seed }),
     };
-    return [{ path, volume, copy: findCopySource(input, path) }];
+    return [{ path, volume, copy: record.importing ? undefined : findCopySource(input, path) }];
   });
 }
 

@@ -24,6 +24,7 @@ import { defaultHostFor } from './base-domain.ts';
 import { chooseNodes } from './choose-nodes.ts';
 import { assertSettingsSupported, nodeCandidates, reportedNodes } from './cluster-nodes.ts';
 import { domainDnsWarnings, type ResolveHost } from './domain-dns.ts';
+import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import { requestedRelease } from './requested-settings.ts';
 
 export interface UpDeps extends DeployDeps {
@@ -93,11 +94,12 @@ async function resolveUp(
   deps: UpDeps,
   request: UpRequest,
   records: AppRecords,
-  { tenant, signal }: Pick<AppOperation, 'tenant' | 'signal'>,
+  { tenant, caller, signal }: Pick<AppOperation, 'tenant' | 'caller' | 'signal'>,
 ): Promise<ResolvedUp> {
   const { app } = request;
   assertRecordReadable(records, app);
   const existing = records.readable.find(({ name }) => name === app);
+  assertImportAllowed(request, existing);
   const { settings, commit } = requestedRelease(request, existing);
   const identity = identityOf(app, records, tenant);
 
@@ -126,6 +128,7 @@ async function resolveUp(
       update: request.update,
       images: null,
       data: { from: 'volumes' },
+      ...importFieldsOf(request, { existing, owner: owner?.name ?? '', by: caller?.name ?? deps.node }),
     },
     owner,
     members,
