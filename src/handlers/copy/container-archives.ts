@@ -1,0 +1,66 @@
+import { Readable } from 'node:stream';
+import Docker from 'dockerode';
+import { callDocker, type DockerRequest } from '../../docker/docker-call.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { type ByteString, quotePath, type TreeItem } from '../../lib/file-copy/entries.ts';
+import { type DeclaredMounts, mountsOfContainer } from './mounts.ts';
+import { tarToTree, toDockerPath, treeToTar } from './tar-archive.ts';
+
+/**
+ * Docker's archive API, which also works on a stopped container. Docker locks the container during
+ * a request, which blocks `docker inspect` and `docker stop`. A request must therefore never wait
+ * for a client.
+ */
+export interface ContainerArchives {
+  mounts(container: string, signal: AbortSignal): Promise<DeclaredMounts>;
+  /** Streams a path without following a final link. Yields nothing if the path does not exist. */
+  read(container: string, path: ByteString, signal: AbortSignal): AsyncGenerator<TreeItem, void>;
+  /** Extracts entries into `directory`, below the name `base`. It is not atomic. */
+  write(
+    container: string,
+    destination: { directory: ByteString; base: ByteString },
+    items: AsyncIterable<TreeItem>,
+    signal: AbortSignal,
+  ): Promise<void>;
+}
+
+const INSPECT_TIMEOUT_MS = 30_000;
+const TRANSFER_TIMEOUT_MS = 60 * 60_000;
+
+export function createContainerArchives(socket: string): ContainerArchives {
+  const docker = new Docker({ socketPath: socket });
+  const transfer = <T>(action: string, signal: AbortSignal, work: DockerRequest<T>) =>
+    callDocker(action, { socket, signal, timeoutMs: TRANSFER_TIMEOUT_MS }, work);
+
+  return {
+    mounts: (container, signal) =>
+      callDocker(
+        `inspect container ${container}`,
+        { socket, signal, timeoutMs: INSPECT_TIMEOUT_MS },
+        async (abortSignal) =>
+          mountsOfContainer(await docker.getContainer(container).inspect({ abortSignal })),
+      ),
+
+    async *read(container, path, signal) {
+      const dockerPath = toDockerPath(path);
+      const archive = await transfer(`read ${quotePath(path)}`, signal, (abortSignal) =>
+        docker.getContainer(container).getArchive({ path: dockerPath, abortSignal }),
+      ).catch((thrown: unknown) => {
+        if (!/could not find the file/i.test(asCoveyError(thrown).message)) throw thrown;
+      });
+      if (archive) yield* tarToTree(archive as Readable);
+    },
+
+    async write(container, { directory, base }, items, signal) {
+      const options = { path: toDockerPath(directory), noOverwriteDirNonDir: true };
+      const archive = Readable.from(treeToTar(items, base), { objectMode: false });
+      try {
+        await transfer(`write to ${quotePath(directory)}`, signal, (abortSignal) =>
+          docker.getContainer(container).putArchive(archive, { ...options, abortSignal }),
+        );
+      } finally {
+        archive.destroy();
+      }
+    },
+  };
+}
