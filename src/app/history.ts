@@ -66,7 +66,7 @@ const MAX_LIGHT_ENTRIES = 10;
  */
 const MAX_PASSIVE_OPERATIONS = 5;
 const isPassive = ({ operation }: PastOperation): boolean =>
-  operation === 'snapshot' || operation === 'clone' || isCron(operation);
+  ['snapshot', 'clone', 'restart'].includes(operation) || isCron(operation);
 
 /** The size limit of one app's history in Consul. */
 const MAX_HISTORY_BYTES = 16 * 1024;

@@ -12,6 +12,7 @@ import { failoverFeature } from '../handlers/failover/feature.ts';
 import { filesFeature } from '../handlers/files/feature.ts';
 import { followFeature } from '../handlers/follow/feature.ts';
 import { imagesFeature } from '../handlers/images/feature.ts';
+import { lifecycleFeature } from '../handlers/lifecycle/feature.ts';
 import { maintenanceFeature } from '../handlers/maintenance/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
 import { nodesFeature } from '../handlers/nodes/feature.ts';
@@ -57,6 +58,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const apps = appsFeature(core, operations, secrets, volumes);
   const up = upFeature(core, operations, secrets);
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates);
+  const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);
   const status = statusFeature(core, follow, backups);
   const webUi = webUiFeature(core, access, follow);
@@ -75,7 +77,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     releases,
     containersFeature(core, releases, images),
     backups,
-    plansFeature(apps, up, volumes, backups),
+    lifecycle,
+    plansFeature(apps, up, volumes, backups, lifecycle),
     renameFeature(core, operations, secrets, volumes),
     filesFeature(core, backups),
     certificates,

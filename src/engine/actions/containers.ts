@@ -5,6 +5,7 @@ import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
 import { isPinnedRelease, readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
 import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
 import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
+import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageId } from '../../docker/images/image-name.ts';
@@ -61,6 +62,8 @@ export const stopStep = defineNodeStep({
     /** The running images by name. A peer of version 0.1.0 restores these names before the undo. */
     images: imageIdsSchema,
     running: z.boolean(),
+    /** The services that the undo starts, if the others are recorded as stopped. */
+    only: serviceSubsetSchema,
     underscores,
     services: serviceSubsetSchema,
   }),
@@ -69,7 +72,8 @@ export const stopStep = defineNodeStep({
     return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
   warnings: preStopWarningsOf,
-  undo: async (deps, { folder, project, running, underscores, services }, _result, { signal, report }) => {
+  undo: async (deps, action, _result, { signal, report }) => {
+    const { folder, project, running, underscores, services, only } = action;
     if (!running) return;
     const { engine } = deps;
     // A container that is still stopping would not be started. Stopping it again waits for it.
@@ -77,7 +81,7 @@ export const stopStep = defineNodeStep({
     const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
     await stopInDependencyOrder(engine, stopping, { signal });
-    const release = { folder, project, underscores, services };
+    const release = { folder, project, underscores, services, only };
     await startRelease(deps, release, { signal, onLine: createLineReporter(report) });
   },
 });
@@ -89,6 +93,8 @@ export const stopStep = defineNodeStep({
 export const startStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('start'),
+    /** The services to start. The others are recorded as stopped, and only get their containers. */
+    only: serviceSubsetSchema,
     ...releaseLocationFields,
     newVolumes: z.array(z.string()),
     inherits,
@@ -102,7 +108,10 @@ export const startStep = defineNodeStep({
     { signal, report },
   ) => {
     await removeDroppedServices(deps, release, signal);
-    await startRelease(deps, release, { signal, onLine: createLineReporter(report) });
+    const options = { signal, onLine: createLineReporter(report) };
+    const { only, ...allServices } = release;
+    if (only) await startRelease(deps, allServices, { ...options, noStart: true });
+    await startRelease(deps, release, options);
   },
   undo: async (deps, action, _result, { signal }) => undoReleaseStart(deps, action, signal),
 });
@@ -286,6 +295,8 @@ interface FetchedRelease {
   underscores?: boolean | undefined;
   /** The services to start. Absent means all. */
   services?: readonly string[] | undefined;
+  /** Starts only these, and leaves the containers of the other services as they are. */
+  only?: readonly string[] | undefined;
 }
 
 /**
@@ -297,17 +308,21 @@ interface FetchedRelease {
 export async function startRelease(
   deps: StartReleaseDeps,
   release: FetchedRelease,
-  options: { signal: AbortSignal; onLine?: (line: string) => void },
+  options: { signal: AbortSignal; onLine?: (line: string) => void } & UpOptions,
 ): Promise<void> {
   const { compose, engine } = deps;
-  const { folder, project, services, underscores } = release;
+  const { folder, project, services, underscores, only } = release;
+  if (only?.length === 0) return;
   const { signal } = options;
   const reusesContainers =
     !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
   const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
   await withFailedContainerLogs(engine, { project, signal }, async () => {
-    if (reusesContainers) return compose.start(folder, project, { ...options, services });
-    const up = () => compose.up(folder, project, { ...options, services, underscores, forceRecreate });
+    // `compose start` would also start the dependencies of a service.
+    if (reusesContainers && !only && !options.noStart)
+      return compose.start(folder, project, { ...options, services });
+    const selection = { services, only, forceRecreate, ...(reusesContainers && { noRecreate: true }) };
+    const up = () => compose.up(folder, project, { ...options, ...selection, underscores });
     await up().catch(async (thrown) => {
       // Check for lost images only after a failure: it takes time, and requests are held.
       if (asCoveyError(thrown).code !== 'failed' || !(await regainImages(deps, release, signal)))

@@ -25,6 +25,7 @@ import { buildStep, pruneStep, retainStep } from './images.ts';
 import { importStep } from './import-volumes.ts';
 import { inspectStep } from './inspect.ts';
 import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
+import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
 import { withRedactedOutput } from './redacted-output.ts';
 import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
 import { renameSecretsStep } from './rename-secrets.ts';
@@ -51,6 +52,7 @@ export const containerSteps = stepGroup(
   healthStep,
 );
 export const proxySteps = stepGroup(checkStep, drainStep, balanceStep, standInStep, retireStep);
+export const lifecycleSteps = stepGroup(haltStep, resumeStep, restartStep);
 export const certificateSteps = stepGroup(certificatesStep);
 export const registrationSteps = stepGroup(registerStep);
 export const tenantSteps = stepGroup(admitStep);
@@ -81,6 +83,7 @@ export const stepKinds = [
   ...imageSteps.kinds,
   ...containerSteps.kinds,
   ...proxySteps.kinds,
+  ...lifecycleSteps.kinds,
   ...certificateSteps.kinds,
   ...registrationSteps.kinds,
   ...tenantSteps.kinds,

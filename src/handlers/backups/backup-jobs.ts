@@ -150,7 +150,7 @@ export function backupJobs(deps: {
       const { every: defaultIntervalMs = 0, hours, last } = backupState() ?? {};
       if (defaultIntervalMs === 0) return [];
       return recordedAppsIn(view)
-        .filter(({ record }) => record.master === node)
+        .filter(({ record }) => record.master === node && !record.importing)
         .flatMap(({ name: app, record }): ScheduledJob[] => {
           const every = backupIntervalMs(record, defaultIntervalMs);
           if (every === 0) return [];

@@ -59,7 +59,7 @@ export function backupProblems(
         fix: `Run \`covey backup-store${configuredAt === 0 ? ' URL' : ''} --every 1d\`.`,
       });
     }
-    if (every === 0) return [];
+    if (every === 0 || record.importing) return [];
     const from = Math.max(configuredAt, parseDeployDate(record.deploy_date) ?? 0);
     return check(name, last?.get(name) ?? {}, every, from);
   });

@@ -1,4 +1,5 @@
 import { type AppRecord, siteUrls } from '../../app/record.ts';
+import { isAppStopped } from '../../app/stopped.ts';
 import type { Container } from '../../docker/engine.ts';
 
 /** The exit codes of a container that `docker stop` has stopped: success, SIGKILL and SIGTERM. */
@@ -10,9 +11,10 @@ const STOP_EXIT_CODES = [0, 137, 143];
  * consists only of finished tasks.
  */
 export function isStoppedByUser(
-  record: Pick<AppRecord, 'urls' | 'haproxy'>,
+  record: Pick<AppRecord, 'urls' | 'haproxy' | 'stopped'> & Partial<Pick<AppRecord, 'ct'>>,
   containers: readonly Pick<Container, 'state' | 'exitCode' | 'oneOff' | 'restartable' | 'alwaysRestarted'>[],
 ): boolean {
+  if (record.stopped) return isAppStopped({ stopped: record.stopped, ct: record.ct ?? {} });
   const serviceContainers = containers.filter(({ oneOff }) => !oneOff);
   if (serviceContainers.some(({ state }) => ['running', 'restarting', 'removing'].includes(state)))
     return false;

@@ -8,7 +8,8 @@ import type { CallContext, RpcHandlers, UnaryHandler } from '../../rpc/handler.t
 type PlannableHandlers = Pick<
   RpcHandlers['Cluster'],
   'Deploy' | 'Destroy' | 'Snapshot' | 'Restore' | 'Clone' | 'Migrate' | 'Rollback' | 'Up'
->;
+> &
+  Pick<RpcHandlers['Cluster'], 'Stop' | 'Start' | 'Restart'>;
 
 /**
  * Handles `Plan`. It calls the operation's own handler with `planOnly`, so it rejects the same
@@ -41,7 +42,11 @@ function startDryRun(
   if (migrate) return operations.Migrate({ ...migrate, planOnly }, call);
   if (rollback) return operations.Rollback({ ...rollback, planOnly }, call);
   if (up) return operations.Up({ ...up, planOnly }, call);
+  const { stop, start, restart } = request;
+  if (stop) return operations.Stop({ ...stop, planOnly }, call);
+  if (start) return operations.Start({ ...start, planOnly }, call);
+  if (restart) return operations.Restart({ ...restart, planOnly }, call);
   throw new CoveyError('invalid', 'The request does not specify an operation to plan.', {
-    hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate`, `rollback` or `up`.',
+    hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate`, `rollback`, `up`, `stop`, `start` or `restart`.',
   });
 }

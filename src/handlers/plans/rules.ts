@@ -33,6 +33,8 @@ function planRule(request: PlanRequest): Pick<TenantAccessRule<void, never>, 'ta
   if (rollback) return { targetApps: () => byName(rollback) };
   if (up)
     return { targetApps: () => upRule.targetApps(up), within: (_, caller) => upRule.within(up, caller) };
+  const lifecycle = request.stop ?? request.start ?? request.restart;
+  if (lifecycle) return { targetApps: () => byName(lifecycle) };
   return noApps; // the handler rejects an empty request
 }
 

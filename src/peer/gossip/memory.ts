@@ -1,6 +1,6 @@
 import type { Memory } from '../../cluster/memory.ts';
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
-import { isContainerCompleted } from '../../cluster/services.ts';
+import { withExitReason } from '../../cluster/services.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -76,10 +76,9 @@ export function createClusterMemory(deps: {
       version: facts?.peer?.version ?? '',
       commit: facts?.peer?.commit ?? '',
       ...(facts?.serving && { generation: facts.serving.generation }),
-      containers: (facts?.containers ?? []).map((each) => ({
-        ...each,
-        completed: isContainerCompleted(each),
-      })),
+      containers: (facts?.containers ?? []).map((each) =>
+        withExitReason(each, recordOf(deps.view(), each.app)),
+      ),
       quarantines: facts?.quarantines ?? [],
       volumes: (facts?.volumes ?? []).map((volume) => withLocalTimes(name, volume)),
       lacking: facts?.lacking ?? [],

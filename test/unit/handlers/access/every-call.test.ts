@@ -49,6 +49,7 @@ const tenantGeneralCalls = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificat
 /** The calls that a tenant may make for their own apps. */
 const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
+  ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings'],
   ...['Traffic', 'Steps', 'Outdated'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
