@@ -27,6 +27,8 @@ export interface AnalyzedApp {
   limits?: TenantLimits | undefined;
   /** If absent, open questions are problems, unless `--yes` answers them. */
   prompt?: Prompt | undefined;
+  /** True if the app's volumes are filled from another host. */
+  isImport?: boolean;
 }
 
 export interface DirectoryAnalysis extends CheckedProject {
@@ -95,7 +97,8 @@ export async function analyzeDirectory(
   const addDomains = app.stored ? [] : await chooseSuggestedDomains(first.result.summary, source, app);
   const withDomains = await analyzeWith(first, { addDomains, paths: [] });
   const questions = withDomains.isGuess ? [] : (withDomains.result.summary?.questions ?? []);
-  return app.prompt ? await analyzeWith(withDomains, await askQuestions(questions, app.prompt)) : withDomains;
+  if (app.prompt === undefined) return withDomains;
+  return await analyzeWith(withDomains, await askQuestions(questions, app.prompt, app.isImport));
 }
 
 /** Returns the domains of another proxy's configuration that a new app without a domain gets. */

@@ -130,7 +130,7 @@ async function reviewPlan(
   return isConfirmed;
 }
 
-function printPlanned(
+export function printPlanned(
   session: CliSession,
   { plan, warnings }: PlannedUp,
   { hasSteps, ...context }: ReviewContext & { hasSteps: boolean },
@@ -149,7 +149,7 @@ function printPlanned(
   print(`\n${lines.join('\n')}\n`);
 }
 
-const nodesOfPlan = ({ summary }: Plan): { master: string; slave: string } => ({
+export const nodesOfPlan = ({ summary }: Plan): { master: string; slave: string } => ({
   master: summary?.master ?? '',
   slave: summary?.slave ?? '',
 });

@@ -77,7 +77,7 @@ export async function upFromDirectory(
 }
 
 /** Returns the tenant whose rules apply to the app, if there is one. */
-async function findOwner(
+export async function findOwner(
   { connection, signal }: CliSession,
   { existing }: UpTarget,
 ): Promise<string | undefined> {
@@ -87,7 +87,7 @@ async function findOwner(
 }
 
 /** @throws CoveyError `invalid`, listing all problems */
-function assertDeployable({ result, config, variables, isGuess }: DirectoryAnalysis): void {
+export function assertDeployable({ result, config, variables, isGuess }: DirectoryAnalysis): void {
   const { dir, problems, summary } = result;
   const hasQuestions = !isGuess && (summary?.questions.length ?? 0) > 0;
   // Only the cluster has some of the values, so only its verdict is reliable.
@@ -130,7 +130,7 @@ async function describeDifference(
  * Returns the user's choices, and the directories that the local analysis has found to be data. The
  * node must agree about those, although it sees only the uploaded part of the directory.
  */
-function pathChoicesOf(analysis: DirectoryAnalysis): PathSetting[] {
+export function pathChoicesOf(analysis: DirectoryAnalysis): PathSetting[] {
   const { changes, result, settings, isGuess } = analysis;
   if (isGuess) return changes.paths;
   const found = (result.summary?.resolvedPaths ?? []).filter(

@@ -7,15 +7,19 @@ export type QuestionAnswers = Pick<RouteAndPathChanges, 'addDomains' | 'paths'>;
 type UpstreamQuestion = Extract<SettingsQuestion, { kind: 'upstream' }>;
 type HostPathQuestion = Extract<SettingsQuestion, { kind: 'host-path' }>;
 
-/** Asks each question on the terminal, and returns the answers as changes to the settings. */
+/**
+ * Asks each question on the terminal, and returns the answers as changes to the settings.
+ * @param isImport true if the data of host paths is copied into their volumes
+ */
 export async function askQuestions(
   questions: readonly SettingsQuestion[],
   prompt: Prompt,
+  isImport = false,
 ): Promise<QuestionAnswers> {
   const answers: QuestionAnswers = { addDomains: [], paths: [] };
   for (const question of questions) {
     if (question.kind === 'upstream') answers.addDomains.push(await askForUpstream(question, prompt));
-    else answers.paths.push({ path: question.path, use: await askForPathUse(question, prompt) });
+    else answers.paths.push({ path: question.path, use: await askForPathUse(question, prompt, isImport) });
   }
   return answers;
 }
@@ -33,11 +37,15 @@ async function askForUpstream({ domain, candidates }: UpstreamQuestion, prompt: 
   }
 }
 
-async function askForPathUse({ path, mounts }: HostPathQuestion, prompt: Prompt): Promise<'data' | 'host'> {
+async function askForPathUse(
+  { path, mounts }: HostPathQuestion,
+  prompt: Prompt,
+  isImport: boolean,
+): Promise<'data' | 'host'> {
   const request = 'Type 1 or 2 [1]: ';
   let text = [
     `The host path ${path} is writable at ${mounts.join(', ')}. Where should covey store it?`,
-    '  1  in a replicated volume, which starts empty (--data)',
+    `  1  in a replicated volume, which ${isImport ? 'gets a copy of its data' : 'starts empty'} (--data)`,
     '  2  at that path on the node: not replicated, moved or backed up (--host-path)',
     request,
   ].join('\n');

@@ -1,0 +1,81 @@
+import { projectModelSchema } from '../../../app/settings/model.ts';
+import { appNameFrom } from '../../../app/settings/name.ts';
+import { defaultDriver } from '../../../config/schema.ts';
+import { clusterMethods } from '../../../rpc/proto.ts';
+import { analyzeDirectory, type DirectoryAnalysis } from '../../up/analyze.ts';
+import { assertDeployable, findOwner } from '../../up/from-directory.ts';
+import { terminalPrompt } from '../../up/prompt.ts';
+import { type DirectoryToDeploy, readCoveyExtension } from '../../up/source.ts';
+import type { UpTarget } from '../../up/target.ts';
+import { type ImportContext, importSourceOf } from '../context.ts';
+import { currentContainersOf } from '../discover/project.ts';
+import { additionalDataPaths } from './data-map.ts';
+import { chooseExcludedPaths, downloadSource, pathsInSource } from './download.ts';
+import { assertOnlyChosenHosts, portsClosedInRehearsal, rehearsalNameOf } from './rehearsal.ts';
+import { readRunningSettings } from './running-settings.ts';
+import { findImportTarget } from './target.ts';
+
+export interface AnalyzedImport {
+  source: DirectoryToDeploy;
+  target: UpTarget;
+  analysis: DirectoryAnalysis;
+  /** The paths that were not downloaded, relative to the root. */
+  excluded: string[];
+  /** The names of the variables whose values come from the containers. */
+  recovered: string[];
+}
+
+/** Downloads the source without its data, and analyzes it as `covey up` does. */
+export async function analyzeImport(context: ImportContext, scratch: string): Promise<AnalyzedImport> {
+  const { session, project, flags } = context;
+  const { connection, signal } = session;
+  const guessed = await chooseExcludedPaths(context, []);
+  const root = await downloadSource(context, scratch, guessed);
+  const running = await readRunningSettings(context, { scratch, root });
+  // An empty list declines the domains that the compose file suggests.
+  const domains = flags.rehearse ? { domain: flags.domain ?? [] } : {};
+  const found = { ...flags, ...running.flags, ...domains };
+  const extension = await readCoveyExtension(root, found, signal);
+  const defaultName = () => extension.name ?? appNameFrom(flags.project ?? project.root);
+  const name = flags.name ?? (flags.rehearse ? rehearsalNameOf(defaultName()) : defaultName());
+  const target = await findImportTarget(context, name);
+  const stored = target.existing?.stored;
+  const baseDomain = stored ? '' : (await connection.call(clusterMethods.BaseDomain, {}, { signal })).domain;
+  const owner = await findOwner(session, target);
+  const app = { name, driver: defaultDriver, stored, owner, baseDomain, isImport: true };
+
+  // The first analysis asks nothing. It reveals the settings that only an import needs.
+  const probe = await analyzeDirectory({ root, named: root, extension, flags: found }, app, signal);
+  const released = (probe.result.summary?.paths ?? [])
+    .filter(({ protection }) => protection === 'release')
+    .map(({ path }) => path);
+  const isWrongGuess = pathsInSource(context, released).some((path) => guessed.includes(path));
+  const excluded = isWrongGuess ? await chooseExcludedPaths(context, released) : guessed;
+  if (isWrongGuess) await downloadSource(context, scratch, excluded);
+
+  const source = { root, named: root, extension, flags: { ...found, ...importOnlyFlags(context, probe) } };
+  const prompt = flags.yes ? undefined : terminalPrompt(signal);
+  const analysis = await analyzeDirectory(source, { ...app, prompt }, signal);
+  assertDeployable({ ...analysis, result: { ...analysis.result, dir: importSourceOf(context) } });
+  if (flags.rehearse)
+    assertOnlyChosenHosts(
+      analysis.result.release?.domains ?? [],
+      analysis.settings.domains.map(({ host }) => host),
+    );
+  return { source, target, analysis, excluded, recovered: running.recovered };
+}
+
+function importOnlyFlags(
+  { project, flags }: ImportContext,
+  { result, config }: DirectoryAnalysis,
+): { data: string[]; unpublish: number[] } {
+  const { paths = [], ports = [] } = result.summary ?? {};
+  const accepted = [...(flags.leave ?? []), ...(flags.hostPath ?? []), ...(flags.cache ?? [])];
+  const services = Object.keys(projectModelSchema.parse(config ?? {}).services);
+  const input = { root: project.root, containers: currentContainersOf(project), paths, accepted };
+  const closed = flags.rehearse ? portsClosedInRehearsal(ports, flags.publish ?? []) : [];
+  return {
+    data: [...(flags.data ?? []), ...additionalDataPaths(input, services)],
+    unpublish: [...(flags.unpublish ?? []), ...closed],
+  };
+}

@@ -1,0 +1,133 @@
+import type { Command } from 'commander';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { assertCanConfirm } from '../operate.ts';
+import { withPeer } from '../session.ts';
+import { printNote } from '../up/deploy.ts';
+import { askYesOrNo, terminalPrompt } from '../up/prompt.ts';
+import { type ImportContext, importSourceOf } from './context.ts';
+import { createDataCopier } from './copy/data-copier.ts';
+import { checkCopyTools } from './copy/host-tools.ts';
+import { discoverProject } from './discover/discover.ts';
+import { finishRehearsal, takeOver } from './finish.ts';
+import type { ImportFlags } from './flags.ts';
+import { parseImportLocation } from './location.ts';
+import { type ImportPlan, planImport } from './plan/plan-import.ts';
+import { reviewImport } from './plan/review.ts';
+import { connectRemoteHost } from './remote.ts';
+import { reportImport } from './report.ts';
+import { settleEarlierStop } from './resume.ts';
+import { resumableError } from './transfer/cutover.ts';
+import { openOldApp } from './transfer/old-app.ts';
+import { MAX_PAUSE_SECONDS } from './transfer/pause.ts';
+import type { Reconnect } from './transfer/start-outcome.ts';
+import { copyAfterStop, createDataRounds, createImportedApp } from './transfer/transfer.ts';
+
+/** Runs `covey import`. */
+export async function runImport(command: Command, typed: string, flags: ImportFlags): Promise<void> {
+  const { destination, directory } = parseImportLocation(typed);
+  assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
+  const reconnect: Reconnect = (work, timeoutSignal) => withPeer(command, work, { timeoutSignal });
+  await reconnect(async (session) => {
+    const { signal } = session;
+    const host = await connectRemoteHost(destination, { identity: flags.identity, signal });
+    const open = async (): Promise<ImportContext> => {
+      const project = await discoverProject(host, { directory, name: flags.project }, signal);
+      return { session, host, project, flags };
+    };
+    try {
+      const found = await open();
+      const oldApp = openOldApp(host, found.project);
+      const earlier = await settleEarlierStop(found, oldApp, reconnect);
+      if (earlier.state !== 'finished')
+        return await importProject(earlier.state === 'undone' ? await open() : found, reconnect);
+      const { restartCommand } = oldApp;
+      await reportImport(found, {
+        app: earlier.app,
+        sentBytes: 0,
+        isConsistent: true,
+        killed: [],
+        restartCommand,
+      });
+    } finally {
+      await host.close();
+    }
+  }, surviveClosedTerminal());
+}
+
+/**
+ * Returns a signal that aborts if the terminal or the output pipe closes. The process would otherwise
+ * exit at once, and leave the old app stopped.
+ */
+function surviveClosedTerminal(): AbortSignal {
+  const controller = new AbortController();
+  const abort = () => controller.abort(new CoveyError('cancelled', 'Interrupted: the terminal was closed.'));
+  process.on('SIGHUP', abort);
+  for (const stream of [process.stdout, process.stderr])
+    stream.removeAllListeners('error').on('error', abort);
+  return controller.signal;
+}
+
+async function importProject(context: ImportContext, reconnect: Reconnect): Promise<void> {
+  const { host, project, session, flags } = context;
+  const oldApp = openOldApp(host, project);
+  if (!project.containers.some(({ isRunning }) => isRunning)) {
+    const isStoppedByImport = (await oldApp.findStoppingApp(session.signal)) !== undefined;
+    throw new CoveyError(
+      'refused',
+      `The compose project ${project.name} in ${importSourceOf(context)} is not running.`,
+      {
+        hint: isStoppedByImport
+          ? 'An import has stopped it. Run the command without `--plan` and `--rehearse` to continue that import.'
+          : 'Start it with `docker compose up -d`, so that covey can see its images, variables and mounts.',
+      },
+    );
+  }
+  await checkCopyTools(host, session.signal);
+  printNote(session, `Reading ${importSourceOf(context)}.`);
+  const plan = await planImport(context);
+  await reviewImport(context, plan);
+  const choice = flags.plan ? undefined : await confirmImport(context, plan);
+  if (choice === undefined) return;
+
+  const { app } = plan;
+  const request = await createImportedApp(context, plan);
+  const whileOldAppRuns = <T>(work: Promise<T>) =>
+    work.catch((thrown) => {
+      throw resumableError(asCoveyError(thrown), app, `The old app on ${host.name} is still running.`);
+    });
+  const copier = await whileOldAppRuns(createDataCopier({ host, session, app }));
+  try {
+    const rounds = createDataRounds(context, plan, copier);
+    await whileOldAppRuns(rounds.copyLive());
+    const copyRest = () => copyAfterStop(context, { plan, request, rounds });
+    const outcome = flags.rehearse
+      ? await whileOldAppRuns(finishRehearsal(context, { plan, rounds, pause: choice.pause }))
+      : await takeOver(context, { plan, oldApp, reconnect, copyRest });
+    const { restartCommand } = oldApp;
+    await reportImport(context, { ...outcome, app, sentBytes: rounds.sentBytes(), restartCommand });
+  } finally {
+    await copier.close();
+  }
+}
+
+/** Returns undefined if the user declines. */
+async function confirmImport(
+  { host, session, flags }: ImportContext,
+  { app, isResumed, data }: ImportPlan,
+): Promise<{ pause: boolean } | undefined> {
+  const prompt = flags.yes ? undefined : terminalPrompt(session.signal);
+  const pause = flags.pause ?? false;
+  if (isResumed)
+    printNote(session, `Resuming the import of ${app}. The data that was already copied is kept.`);
+  if (prompt === undefined) return { pause };
+  const question = flags.rehearse
+    ? `Start a copy as ${app}?`
+    : `Import ${app}? After the copy, this stops the app on ${host.name}.`;
+  if (!(await askYesOrNo(prompt, question, false))) {
+    printNote(session, 'Nothing was imported.');
+    return undefined;
+  }
+  if (!flags.rehearse || pause || data.copies.length === 0) return { pause };
+  const offer = `A copy of a running database may be corrupt. Pause the original for the last round (at most ${MAX_PAUSE_SECONDS} s)?`;
+  return { pause: await askYesOrNo(prompt, offer, false) };
+}
