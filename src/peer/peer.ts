@@ -12,6 +12,7 @@ import { failoverFeature } from '../handlers/failover/feature.ts';
 import { filesFeature } from '../handlers/files/feature.ts';
 import { followFeature } from '../handlers/follow/feature.ts';
 import { imagesFeature } from '../handlers/images/feature.ts';
+import { importFeature } from '../handlers/import/feature.ts';
 import { lifecycleFeature } from '../handlers/lifecycle/feature.ts';
 import { maintenanceFeature } from '../handlers/maintenance/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
@@ -83,6 +84,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     filesFeature(core, backups),
     certificates,
     tenants,
+    importFeature(core),
     maintenanceFeature(core),
     cronFeature(core, releases, images),
     routesFeature(core),

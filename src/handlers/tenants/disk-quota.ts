@@ -141,7 +141,7 @@ export function checkDiskQuota(tenant: string, { use, limits }: Measurement): Fi
  * Returns the total disk usage of the directories. `du` exits with 1 if files disappear while it
  * runs.
  */
-async function diskUsageOf(directories: readonly string[], signal: AbortSignal): Promise<number> {
+export async function diskUsageOf(directories: readonly string[], signal: AbortSignal): Promise<number> {
   if (directories.length === 0) return 0;
   const du = ['du', '--summarize', '--total', '--block-size=1', '--', ...directories];
   const { stdout } = await runCommand('nice', ['-n', '19', ...du], {

@@ -115,7 +115,7 @@ async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<De
 /** Returns the running release's images if its commit moves or was requested explicitly. */
 export function runningImages(deploy: PlacedDeploy): PastRelease['images'] | null {
   const { spec, old, live, releases, commit, settings } = deploy;
-  if (!hasSameImageInputs(old?.settings, settings)) return null;
+  if (spec.importedImages || !hasSameImageInputs(old?.settings, settings)) return null;
   if (spec.newest || commit !== old?.commit || (old.master === spec.master && spec.commit === ''))
     return null;
   const images = releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;

@@ -19,6 +19,7 @@ export function imageVolumesAction(deploy: PlacedDeploy) {
     project: fetch.project,
     ...(spec.newest && { newest: true }),
     ...(reuse && { reuse }),
+    ...(spec.importedImages && { imported: spec.importedImages }),
     ...(owner && { owner: owner.name }),
   } as const;
 }

@@ -52,6 +52,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   stopped?: AppRecord['stopped'];
   /** Marks the app as being imported. It must be `stopped` too. If absent, the mark is unchanged. */
   importing?: AppRecord['importing'];
+  /** For an import: service -> the tag of an image on the master that replaces its build or pull. */
+  importedImages?: Readonly<Record<string, string>>;
   /** Open questions about the settings get their default answers. */
   acceptDefaults?: boolean | undefined;
   /** The nodes that have the release's files, if no record names them. */

@@ -159,6 +159,8 @@ function appsToReplicate(node: string, view: ClusterView): AppToReplicate[] {
     const volumes = replicatedSetVolumesOf(record);
     const to = record.slave;
     if (record.master !== node || to === null || to === node || volumes.length === 0) return [];
+    // A failover must not find a replica with only a part of the imported data.
+    if (record.importing) return [];
     const every = Math.min(...volumes.map((volume) => replicationIntervalMs(record, volume)));
     return { app: name, index, volumes, to, every };
   });

@@ -105,6 +105,7 @@ export function snapshotJobs({ node, store, snapshot, sets, logger }: SnapshotJo
 
 export function volumesToSnapshot(node: string, view: ClusterView): VolumeToSnapshot[] {
   return recordedAppsIn(view).flatMap(({ name, index, record }) => {
+    if (record.importing) return [];
     const scheduled = volumesWrittenOn(node, record)
       .map((volume) => ({ app: name, index, volume, every: snapshotIntervalMs(record, volume) }))
       .filter(({ every }) => every > 0);

@@ -52,6 +52,7 @@ const tenantAppCalls = [
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings'],
   ...['Traffic', 'Steps', 'Outdated'],
+  ...['ImportImage', 'ImportData', 'ImportTools'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
 ];
@@ -96,7 +97,7 @@ describe.each(calls)('%s', (call) => {
       return;
     }
     const code = tenantAppCalls.includes(call)
-      ? /Deploy|Plan|Push|^Up$/.test(call)
+      ? /Deploy|Plan|Push|^Up$|^ImportImage$/.test(call)
         ? /conflict/
         : /not-found/
       : /denied/;
