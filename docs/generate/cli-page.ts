@@ -50,6 +50,7 @@ These commands print documents that are not API messages:
 - \`up\`: for a directory, \`{uploaded}\`, which contains \`{app, commit, files, bytes, sentBytes}\`, followed by the output of \`deploy\`
 - \`push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`deploy\`
 - \`version\`: \`{version, commit, nodes}\`, plus \`problem\` if no peer is reachable
+- \`cp\`: any number of \`{progress}\` and \`{warning}\`, \`{snapshot, restore}\` before files are replaced, and \`{result}\`, which contains \`{app, direction, path, files, bytes, replaced, skipped, volume, snapshot}\`
 - \`health\`: \`{peers}\`, a list of \`{peer, status}\`
 - \`ui\`: \`{url}\`, as soon as the web UI is ready
 - \`ca\`: \`{cert, key}\`, the paths of the files; \`ca bundle\`: \`{bundle}\`, the path of the file; \`ca root\` prints a \`RootCertificateReply\`

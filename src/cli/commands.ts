@@ -44,6 +44,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   'Volumes and snapshots:': {
     volumes: async () => (await import('./volumes/volumes.ts')).volumesCommand(),
     files: async () => (await import('./volumes/files.ts')).filesCommand(),
+    cp: async () => (await import('./copy/cp.ts')).cpCommand(),
     snapshot: async () => (await import('./volumes/snapshot.ts')).snapshotCommand(),
     snapshots: async () => (await import('./volumes/snapshots.ts')).snapshotsCommand(),
     restore: async () => (await import('./volumes/restore.ts')).restoreCommand(),

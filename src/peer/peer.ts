@@ -4,6 +4,7 @@ import { appsFeature } from '../handlers/apps/feature.ts';
 import { backupsFeature } from '../handlers/backups/feature.ts';
 import { certificatesFeature } from '../handlers/certificates/feature.ts';
 import { containersFeature } from '../handlers/containers/feature.ts';
+import { copyFeature } from '../handlers/copy/feature.ts';
 import { cronFeature } from '../handlers/cron/feature.ts';
 import { doctorFeature } from '../handlers/doctor/feature.ts';
 import { eventBridgeFeature } from '../handlers/event-bridge/feature.ts';
@@ -82,6 +83,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     plansFeature(apps, up, volumes, backups, lifecycle),
     renameFeature(core, operations, secrets, volumes),
     filesFeature(core, backups),
+    copyFeature(core, operations, releases, tenants),
     certificates,
     tenants,
     importFeature(core),

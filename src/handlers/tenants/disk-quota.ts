@@ -35,6 +35,11 @@ interface Measurement {
 export interface TenantDisks {
   /** Errors: `refused` if the tenant exceeds a quota. */
   assertWithinQuota(tenant: string, signal: AbortSignal): Promise<void>;
+  /**
+   * Measures the free part of a tenant's disk quota. Returns undefined if there is no quota.
+   * @param volumes directories that count even if no container mounts them
+   */
+  freeBytes(tenant: string, volumes: readonly string[], signal: AbortSignal): Promise<number | undefined>;
   /** The checks that report the latest measurements in `covey status`. */
   checks: Check[];
   /** Returns the latest measurements as facts, which the tenants themselves can see. */
@@ -54,11 +59,16 @@ export function createTenantDisks(deps: {
   const { projects, limits, containers, engine, logger } = deps;
   let measurements = new Map<string, Measurement>();
 
-  async function measure(tenant: string, signal: AbortSignal): Promise<Measurement> {
+  async function measure(
+    tenant: string,
+    signal: AbortSignal,
+    volumes: readonly string[] = [],
+  ): Promise<Measurement> {
     const tenantProjects = projects().get(tenant) ?? [];
     const quotas = await limits(tenant, signal);
     const mounts = containers().flatMap((each) => (tenantProjects.includes(each.project) ? each.mounts : []));
     const directories = new Set(mounts.flatMap(({ volume, source }) => (volume ? [source] : [])));
+    for (const directory of volumes) directories.add(directory);
     const sizes = new Map<string, number>();
     for (const project of tenantProjects)
       for (const [id, size] of await engine.imageSizes(retainedImageRepository(project), { signal }))
@@ -87,6 +97,11 @@ export function createTenantDisks(deps: {
       throw new CoveyError('refused', `Cannot deploy an app of a tenant who is over quota: ${found}.`, {
         hint,
       });
+    },
+
+    async freeBytes(tenant, volumes, signal) {
+      const { disk } = await limits(tenant, signal);
+      return disk === undefined ? undefined : disk - (await measure(tenant, signal, volumes)).use.disk;
     },
 
     checks: defineChecks('Run `docker logs covey-peer` to see the cause.', {

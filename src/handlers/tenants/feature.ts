@@ -9,6 +9,7 @@ export interface TenantsFeature extends Feature {
   tenants: NodeTenants;
   /** Returns the last measured disk usage of each tenant on this node. */
   diskUsage: ReturnType<typeof createNodeTenants>['disks']['measured'];
+  freeQuota: ReturnType<typeof createNodeTenants>['disks']['freeBytes'];
 }
 
 /** Isolates the apps of tenants with networks and cgroups, and enforces their quotas. */
@@ -32,6 +33,7 @@ export function tenantsFeature({
   return {
     tenants,
     diskUsage: tenants.disks.measured,
+    freeQuota: tenants.disks.freeBytes,
     handlers: { Peer: { ProjectNames: projectNamesHandler({ store, engine: docker }) } },
     steps: [tenantSteps.bind({ engine: docker, tenants })],
     tasks: {

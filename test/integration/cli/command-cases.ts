@@ -170,6 +170,15 @@ export const commandCases: Record<string, Case> = {
     lastLine: { exitCode: 0 },
   },
   volumes: { args: [], handlers: { Volumes: async () => ({}) }, lastLine: { volumes: [], retention: [] } },
+  cp: {
+    args: [import.meta.filename, 'shop:web:/data'],
+    handlers: {
+      async *CopyIn(inputs) {
+        for await (const { end } of inputs) if (end) yield { result: { path: '/data/cases.ts', files: 1 } };
+      },
+    },
+    lastLine: { result: { app: 'shop', direction: 'upload', path: '/data/cases.ts', files: 1 } },
+  },
   files: {
     args: ['shop', 'data'],
     handlers: {
