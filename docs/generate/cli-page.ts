@@ -42,6 +42,7 @@ Apps and volumes always have their full names. Commands that stream print one do
 These commands print documents that are not API messages:
 
 - \`maintenance\`: \`{app, maintenance}\`
+- \`source\`: without a change, \`{app, kind, repo, branch, path}\`. \`kind\` is \`git\` or \`upload\`.
 - \`drain\`: \`{node, moves, replicas, services, moved, failed}\`, as the plan (omitted with \`--yes\`) and as the result
 - \`drill\`: \`{app, sites, rate, before, phases, all, nodes, failures}\`, as the plan (omitted with \`--yes\`) and as the result.
   Each entry of \`phases\` is \`{phase, master, slave, state, operationMs, sentBytes, requests, failed, retried, p99Ms, longestMs}\`.

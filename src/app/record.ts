@@ -107,6 +107,8 @@ export const recordSchema = z.looseObject({
   former_names: z.array(z.looseObject({ name: text, until: z.number() })).nullish(),
   /** The last repositories and branches that identified the app before `covey source` changed them. */
   former_sources: z.array(z.looseObject({ repo: text, branch: text })).nullish(),
+  /** Set if the app was created from the backup of this other app. A user has then chosen its name. */
+  restored_from: text.nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

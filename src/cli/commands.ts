@@ -27,6 +27,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     deploy: async () => (await import('./apps/deploy.ts')).deployCommand(),
     adopt: async () => (await import('./up/adopt.ts')).adoptCommand(),
     rename: async () => (await import('./apps/rename.ts')).renameCommand(),
+    source: async () => (await import('./apps/source.ts')).sourceCommand(),
     secret: async () => (await import('./secrets/secret.ts')).secretCommand(),
     preview: async () => (await import('./apps/preview.ts')).preview(),
     follow: async () => (await import('./apps/follow.ts')).followCommand(),

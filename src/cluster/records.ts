@@ -1,4 +1,4 @@
-import { type ExistingApp, identify, normaliseRepo } from '../app/identity.ts';
+import { type ExistingApp, findAddressedApp, identify } from '../app/identity.ts';
 import { APP_PREFIX } from '../app/keys.ts';
 import type { NamedRecord } from '../app/record.ts';
 import type { Kv } from '../consul/kv.ts';
@@ -75,13 +75,15 @@ export function appNotFoundError(app: string): CoveyError {
  */
 export function findAppByRepo(records: AppRecords, source: { repo: string; branch: string }): ExistingRecord {
   const identity = identify(source.repo, source.branch);
-  const found = records.readable.find(
-    ({ name, record }) =>
-      name === identity.name ||
-      (normaliseRepo(record.repo_url) === identity.repoUrl && record.branch === identity.branch),
-  );
-  if (found) return found;
+  const found = findAddressedApp(identity, existingAppsOf(records));
+  if (found) return findApp(records, found.name);
   assertRecordReadable(records, identity.name);
+  if (records.readable.some(({ name }) => name === identity.name))
+    throw new CoveyError(
+      'not-found',
+      `${identity.name} is no longer deployed from ${identity.repoUrl} (${identity.branch}).`,
+      { hint: `Run \`covey source ${identity.name}\` to see its current source.` },
+    );
   throw new CoveyError(
     'not-found',
     `There is no app ${identity.name} (${identity.repoUrl}, ${identity.branch}).`,
@@ -97,6 +99,7 @@ export function existingAppsOf(records: AppRecords): ExistingApp[] {
     name,
     repoUrl: record.repo_url,
     branch: record.branch,
+    ...(record.former_sources && { formerSources: record.former_sources }),
   }));
 }
 

@@ -60,6 +60,7 @@ export const WARNING_REASONS = {
     'volume-starts-empty',
     'safety-snapshot',
     'address-not-restored',
+    'node-not-checked',
   ],
   replica: ['slave-down', 'slave-removed', 'replica-outdated', 'no-replica-node'],
   failover: [

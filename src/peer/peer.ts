@@ -27,6 +27,7 @@ import { releasesFeature } from '../handlers/releases/feature.ts';
 import { renameFeature } from '../handlers/rename/feature.ts';
 import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
+import { sourceFeature } from '../handlers/source/feature.ts';
 import { statusFeature } from '../handlers/status/feature.ts';
 import { tenantsFeature } from '../handlers/tenants/feature.ts';
 import { upFeature } from '../handlers/up/feature.ts';
@@ -82,6 +83,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     lifecycle,
     plansFeature(apps, up, volumes, backups, lifecycle),
     renameFeature(core, operations, secrets, volumes),
+    sourceFeature(core, operations, secrets),
     filesFeature(core, backups),
     copyFeature(core, operations, releases, tenants),
     certificates,

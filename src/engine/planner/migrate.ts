@@ -60,7 +60,8 @@ export function planMigrate(input: MigrateInput): Plan {
   if (!input.inMaintenance)
     steps.add(master, 'turn off maintenance mode', { ...maintenance, on: false }, 'end');
   steps.acknowledge();
-  addFinalSnapshots(steps, input);
+  const replaced = common.pairs.map((pair) => pair.target);
+  addFinalSnapshots(steps, input, replaced);
   if (transfer.passing) {
     const drop = { kind: 'drop', snapshots: {}, from: transfer.from } as const;
     steps.add(master, `remove the received snapshots of ${source.name}`, drop);
@@ -147,9 +148,12 @@ function addScripts(steps: PlanBuilder, input: MigrateInput): void {
  * Snapshots and replicates the new data. A failover, a move and a restore start from the newest
  * snapshot, which must not contain the replaced data.
  */
-function addFinalSnapshots(steps: PlanBuilder, { existing, common, live }: MigrateInput): void {
+export function addFinalSnapshots(
+  steps: PlanBuilder,
+  { existing, live }: Pick<MigrateInput, 'existing' | 'live'>,
+  volumes: string[],
+): void {
   const { master, slave } = existing.record;
-  const volumes = common.pairs.map((pair) => pair.target);
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'keep', volumes });
   const replicated = volumes.filter((volume) => replicationIntervalMs(existing.record, volume) > 0);
   if (slave === null || !live.includes(slave) || replicated.length === 0) return;

@@ -26,7 +26,6 @@ export interface RestoreInput extends VolumePlanInput {
 export function planRestore(input: RestoreInput): Plan {
   const { existing, choices, live } = input;
   const { name, record } = existing;
-  const names = choices.map(({ snapshot }) => snapshot.name);
   const steps = createPlanBuilder(input.coordinator);
   const app = restartSteps(steps, input);
   app.stop();
@@ -38,16 +37,22 @@ export function planRestore(input: RestoreInput): Plan {
     app: name,
     operation: 'restore',
     steps: steps.list,
-    warnings: [
-      ...staysStoppedWarnings(existing),
-      ...choices.map((choice) => volumeRestoredWarning(choice, input.now)),
-      safetySnapshotWarning(name, BEFORE_RESTORE_LABEL),
-      ...outdatedReplicaWarnings({ record, choices, live }),
-      ...slowStopWarnings(steps.list, input.survey),
-      ...volumeInUseWarnings(steps.list, input.survey),
-    ],
-    restores: names,
+    warnings: restoreWarnings(input, steps),
+    restores: choices.map(({ snapshot }) => snapshot.name),
   };
+}
+
+/** Returns the warnings of a plan that replaces an app's volumes with snapshots. */
+export function restoreWarnings(input: RestoreInput, steps: PlanBuilder): Problem[] {
+  const { existing, choices, live, survey, now } = input;
+  return [
+    ...staysStoppedWarnings(existing),
+    ...choices.map((choice) => volumeRestoredWarning(choice, now)),
+    safetySnapshotWarning(existing.name, BEFORE_RESTORE_LABEL),
+    ...outdatedReplicaWarnings({ record: existing.record, choices, live }),
+    ...slowStopWarnings(steps.list, survey),
+    ...volumeInUseWarnings(steps.list, survey),
+  ];
 }
 
 /** Plans to restore a snapshot to a volume that belongs to no app. The app keeps running. */
@@ -77,7 +82,8 @@ export function planRestoreToVolume(input: RestoreInput & { choice: SnapshotChoi
   };
 }
 
-function addDataReplacement(
+/** Saves the current data as safety snapshots, and then replaces it with the chosen snapshots. */
+export function addDataReplacement(
   steps: PlanBuilder,
   input: VolumePlanInput,
   project: string,

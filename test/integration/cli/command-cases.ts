@@ -218,6 +218,11 @@ export const commandCases: Record<string, Case> = {
   },
   records: { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
   rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: deployOutcome },
+  source: {
+    args: ['shop', '--branch', 'next', '--yes'],
+    handlers: { ChangeSource: operation },
+    lastLine: deployOutcome,
+  },
   stop: { args: ['shop'], handlers: { Stop: operation }, lastLine: deployOutcome },
   start: { args: ['shop', 'web'], handlers: { Start: operation }, lastLine: deployOutcome },
   restart: { args: ['shop'], handlers: { Restart: operation }, lastLine: deployOutcome },

@@ -62,6 +62,10 @@ async function run(
     Logs: stream,
     ProveBackup: stream,
     Restore: stream,
+    ChangeSource: stream,
+    async *RestoreInto({ app: target, source }) {
+      yield select(source, target);
+    },
     Rollback: stream,
     Snapshot: stream,
     Up: stream,

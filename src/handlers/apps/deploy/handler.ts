@@ -71,6 +71,12 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
       const lost = { isMasterLost: fromReplica, isTakeover: fromReplica };
       const operationRequest = { ...baseRequest, app, kind: 'deploy', alongside, ...lost, isUpdate } as const;
       await runOperation(deps, operationRequest, async (operation) => {
+        // The app's source may have changed while the request waited for the lock.
+        const current = await loadRecords(deps.kv, operation.signal);
+        if (resolveAppIdentity(call.caller.tenant, request, current).name !== app)
+          throw new CoveyError('conflict', `The source or the name of ${app} has just been changed.`, {
+            hint: 'Nothing was deployed. Run `covey apps` to see the current sources.',
+          });
         if (isUpdate && (await finishIfUpToDate(deps, operation))) return;
         await deployRelease(deps, operation, async ({ records: lockedRecords, existing, live: alive }) => ({
           identity,

@@ -52,6 +52,7 @@ const tenantAppCalls = [
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings'],
   ...['Traffic', 'Steps', 'Outdated'],
+  ...['ChangeSource', 'RestoreInto'],
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
