@@ -64,7 +64,7 @@ layers.cli = ['config', 'generated', 'access', 'drill', 'rpc', 'workflows', 'ui'
  * `covey check` and `covey up` validate an app without a peer, so they import the code with which
  * nodes do that. The CLI loads these files on demand.
  */
-const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/)';
+const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/|import/)';
 
 const HANDLERS = join(import.meta.dirname, 'src/handlers');
 

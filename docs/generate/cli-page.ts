@@ -49,6 +49,9 @@ These commands print documents that are not API messages:
   \`before\` and \`all\` have the last five of these fields. \`failures\` lists the first ten failed requests as
   \`{atMs, phase, node, way, problem}\`.
 - \`up\`: for a directory, \`{uploaded}\`, which contains \`{app, commit, files, bytes, sentBytes}\`, followed by the output of \`deploy\`
+- \`import\`: \`{found}\`, \`{plan}\`, the output of \`deploy\`, a \`{round}\` for each copy round, \`{stopping}\`, the output of \`start\`,
+  and \`{imported}\`, which contains \`{app, source, rehearsal, consistent, urls, sentBytes, downtime, killed, restartCommand}\`.
+  \`downtime\` is \`{downtimeMs, stopMs, copyMs, startMs}\`, or null if this command did not stop the app.
 - \`push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`deploy\`
 - \`version\`: \`{version, commit, nodes}\`, plus \`problem\` if no peer is reachable
 - \`cp\`: any number of \`{progress}\` and \`{warning}\`, \`{snapshot, restore}\` before files are replaced, and \`{result}\`, which contains \`{app, direction, path, files, bytes, replaced, skipped, volume, snapshot}\`

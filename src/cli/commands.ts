@@ -25,6 +25,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     check: async () => (await import('./apps/check.ts')).checkCommand(),
     push: async () => (await import('./apps/push.ts')).pushCommand(),
     deploy: async () => (await import('./apps/deploy.ts')).deployCommand(),
+    import: async () => (await import('./import/import.ts')).importCommand(),
     adopt: async () => (await import('./up/adopt.ts')).adoptCommand(),
     rename: async () => (await import('./apps/rename.ts')).renameCommand(),
     source: async () => (await import('./apps/source.ts')).sourceCommand(),

@@ -17,6 +17,7 @@ const page = await cliPage();
 const testedSeparately = [
   'push',
   'up',
+  'import',
   'health',
   'check',
   'ca',
