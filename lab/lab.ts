@@ -301,7 +301,7 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
     const repository = images.machine.replace(/:.*/, '');
     const present = await docker(['images', '--format', '{{.Repository}}:{{.Tag}}', repository]);
     for (const tag of present.split('\n').filter(Boolean)) await docker(['rmi', tag]);
-    for (const tag of [images.git, images.peerDeps]) {
+    for (const tag of [images.plain, images.git, images.peerDeps]) {
       if (await inspect('image', tag, '{{.Id}}')) await docker(['rmi', tag]);
     }
   }

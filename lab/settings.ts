@@ -77,6 +77,7 @@ export const images = {
   peerDeps: 'covey/peer-deps:latest',
   peer: 'covey/peer:latest',
   machine: `covey-lab/machine:${host.debian === 'trixie' ? 'latest' : host.debian}`,
+  plain: `covey-lab/plain:${host.debian === 'trixie' ? 'latest' : host.debian}`,
   git: 'covey-lab/git:latest',
   pebble: 'covey-lab/pebble:latest',
 } as const;
