@@ -61,6 +61,41 @@ export interface ExistingApp {
   name: string;
   repoUrl: string;
   branch: string;
+  /** The repositories and branches that the app had before `covey source` changed them. */
+  formerSources?: readonly { repo: string; branch: string }[] | undefined;
+}
+
+/**
+ * Returns the app that is deployed from a repository and branch, whatever its name is. The `ssh://`
+ * and `https://` URLs of one host and path refer to the same app, unless the app has left that URL.
+ */
+export function findAppOfSource(
+  derived: Identity,
+  existing: readonly ExistingApp[],
+): ExistingApp | undefined {
+  const isRequested = (repo: string, branch: string) =>
+    normaliseRepo(repo) === derived.repoUrl && branch === derived.branch;
+  const isEquivalent = (app: ExistingApp) =>
+    app.branch === derived.branch &&
+    hostOf(app.repoUrl) === hostOf(derived.repoUrl) &&
+    urlPath(normaliseRepo(app.repoUrl).toLowerCase()) === urlPath(derived.repoUrl.toLowerCase()) &&
+    !app.formerSources?.some(({ repo, branch }) => isRequested(repo, branch));
+  return existing.find((app) => isRequested(app.repoUrl, app.branch)) ?? existing.find(isEquivalent);
+}
+
+/**
+ * Returns the app that a request for an existing app refers to. Such a request may also name another
+ * host, but an app whose source has changed no longer responds to the URL that its name came from.
+ */
+export function findAddressedApp(
+  derived: Identity,
+  existing: readonly ExistingApp[],
+): ExistingApp | undefined {
+  const isAddress = nameInAddress(derived.repoUrl) === derived.name;
+  return (
+    findAppOfSource(derived, existing) ??
+    existing.find(({ name, formerSources }) => name === derived.name && (isAddress || !formerSources?.length))
+  );
 }
 
 /**
@@ -74,9 +109,7 @@ export function findIdentity(repo: string, branch: string, existing: readonly Ex
   const derived = identify(repo, branch);
   const isNamed = nameInAddress(derived.repoUrl) !== undefined;
   if (isNamed && derived.branch === NAMED_APP_BRANCH) return findNamedIdentity(derived, existing);
-  const same = existing.find(
-    (app) => normaliseRepo(app.repoUrl) === derived.repoUrl && app.branch === derived.branch,
-  );
+  const same = findAppOfSource(derived, existing);
   if (same) return createIdentity(derived.repoUrl, derived.branch, same.name);
   // Another branch of a named app is a preview of it.
   if (isNamed && !existing.some((app) => app.repoUrl === derived.repoUrl))
@@ -84,16 +117,7 @@ export function findIdentity(repo: string, branch: string, existing: readonly Ex
       hint: 'Run `covey apps` to list the apps, or create one with `covey up`.',
     });
   for (const app of existing) {
-    if (app.name === derived.name) {
-      if (sameApp(app, derived)) continue;
-      throw new CoveyError(
-        'conflict',
-        `${derived.repoUrl} (${derived.branch}) would be named ${derived.name}, but that name already belongs to ${app.repoUrl} (${app.branch}).`,
-        {
-          hint: 'Use a different repository path or branch name. App names do not depend on the host of the repository.',
-        },
-      );
-    }
+    if (app.name === derived.name) throw derivedNameTakenError(derived, app);
     if (projectOf(app.name) === derived.project) {
       throw new CoveyError(
         'conflict',
@@ -103,6 +127,17 @@ export function findIdentity(repo: string, branch: string, existing: readonly Ex
     }
   }
   return derived;
+}
+
+function derivedNameTakenError(derived: Identity, app: ExistingApp): CoveyError {
+  const hint = app.formerSources?.length
+    ? `The source of ${app.name} was changed. Deploy its current source, or change it back with \`covey source ${app.name} URL --branch BRANCH\`.`
+    : `Use a different repository path or branch name. App names do not depend on the host of the repository. If the repository has moved, run \`covey source ${app.name} URL\`.`;
+  return new CoveyError(
+    'conflict',
+    `${derived.repoUrl} (${derived.branch}) would be named ${derived.name}, but that name already belongs to ${app.repoUrl} (${app.branch}).`,
+    { hint },
+  );
 }
 
 function findNamedIdentity(derived: Identity, existing: readonly ExistingApp[]): Identity {
@@ -139,11 +174,6 @@ function createIdentity(repoUrl: string, branch: string, name: string): Identity
       },
     );
   return { repoUrl, branch, name, project };
-}
-
-/** The `ssh://` and `https://` URLs of one host refer to the same app. */
-function sameApp(app: ExistingApp, derived: Identity): boolean {
-  return app.branch === derived.branch && hostOf(app.repoUrl) === hostOf(derived.repoUrl);
 }
 
 const URL_PARTS = /^(?:[a-z][a-z0-9+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)/;

@@ -31,10 +31,13 @@ export function backupsCommand(): Command {
 }
 
 function backupsText({ backups: all, proofs }: BackupsReply): string {
-  const rows = all.map(({ app, at, bytes, node, id }) => [
+  const hasRenamed = all.some(({ formerName }) => formerName);
+  const rows = all.map(({ app, at, bytes, node, id, formerName }) => [
     ...[app, formatUtcTime(at), bytes === 0 ? '-' : formatSize(bytes), node, id.slice(0, 8)],
+    ...(hasRenamed ? [formerName || '-'] : []),
   ]);
-  const backupTable = formatTable(['APP', 'TIME', 'SIZE', 'NODE', 'ID'], rows, 'No backups.');
+  const titles = ['APP', 'TIME', 'SIZE', 'NODE', 'ID', ...(hasRenamed ? ['FORMER NAME'] : [])];
+  const backupTable = formatTable(titles, rows, 'No backups.');
   if (proofs.length === 0) return backupTable;
   return `${backupTable}\n\n${verificationsText(proofs)}`;
 }

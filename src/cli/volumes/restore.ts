@@ -8,10 +8,12 @@ import { appsInBackups, appsInHistory } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import type { CliSession } from '../session.ts';
+import { runRestoreInto } from './restore-into.ts';
 
 interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, ConfirmationOptions {
   all?: boolean;
   consul?: boolean;
+  from?: string;
   overwrite?: boolean;
   at?: string;
   master?: string;
@@ -25,11 +27,18 @@ Stops the app, restores its replicated volumes and starts it again. By default,
 covey uses the newest snapshots on the app's master. It saves the current data
 as snapshots named VOLUME@TIME@+before-restore.
 
+With \`--from\`, the data comes from another app, which may be destroyed. Volumes
+are matched by their key or data path. If the app does not exist yet,
+\`--from-backup\` creates it from the other app's backup.
+
 Examples:
   covey restore shop
   covey restore shop --at 2026-03-01T10:00:00Z
   covey restore shop --volume data --to shop-rescue
   covey restore shop --from-backup --at 2026-03-01
+  covey restore shop --from old-shop
+  covey restore shop --from old-shop --volume db=postgres
+  covey restore shop-copy --from shop --from-backup
   covey restore --all --from-backup
   covey restore --consul --from-backup`;
 
@@ -48,7 +57,7 @@ export function restoreCommand(): Command {
     .option('--overwrite', 'also replace existing entries that differ from the backup (requires `--consul`)')
     .option(
       '--volume <name>',
-      'restore only this volume (short or full name; repeatable)',
+      'restore only this volume (short or full name; repeatable); with `--from`, also NAME=TARGET',
       collectRepeatedOption,
     )
     .option(
@@ -61,6 +70,7 @@ export function restoreCommand(): Command {
       collectRepeatedOption,
     )
     .option('--to <volume>', 'restore into this Docker volume, which no app may use; the app keeps running')
+    .option('--from <app>', 'restore the data of this other app, which may be destroyed')
     .option('--from-backup', 'restore from the backup store; a removed app is also deployed again')
     .option('--master <node>', 'run a removed app on this node (default: the node that uploaded the backup)')
     .option('--wait', WAIT_HELP)
@@ -81,6 +91,12 @@ export function restoreCommand(): Command {
           'error: `--consul` requires `--from-backup` and cannot be used with `--volume`, `--snapshot`, `--to` or `--master`',
         );
       if (overwrite && !consul) command.error('error: `--overwrite` requires `--consul`');
+      const { from } = options;
+      if (from !== undefined) {
+        if (app === undefined || to)
+          return command.error('error: `--from` requires an app and cannot be used with `--to`');
+        return await runRestoreInto(command, { app, from }, options);
+      }
       if (consul) return await runClusterRestore(command, options);
       if (all) return await restoreAllApps(command, options);
       // The name of a removed app must not select a deployed app of the same repository.

@@ -1,22 +1,29 @@
+import { type AppRename, renamesSince } from '../../app/former-names.ts';
 import { parseMoment } from '../../app/moment.ts';
+import { renamedVolume } from '../../app/rename.ts';
+import type { VolumePair } from '../../app/volume-pairs.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { selectExpiredSnapshots } from '../../volumes/retention.ts';
 import { FROM_BACKUP_LABEL, formatSnapshotName } from '../../volumes/snapshot-name.ts';
+import { RENAME_TAG_PREFIX, renamesInTags } from './rename-tags.ts';
 import type { ResticSnapshot } from './restic/restic.ts';
 import { type BackupStoreSettings, clusterTag } from './store/store.ts';
 
 /** A backup of one app, derived from a restic snapshot. */
 export interface AppBackup {
+  /** The app's current name, or its last name if it was destroyed. */
   app: string;
+  /** The app's renames since the backup, oldest first. Absent if there are none. */
+  renames?: AppRename[];
   id: string;
   /** When its data was captured, in unix milliseconds. */
   at: number;
   /** The node that uploaded it. */
   node: string;
   bytes?: number | undefined;
-  /** The full names of the volumes that it contains. */
+  /** The full names that its volumes had at the time of the backup. */
   volumes: string[];
   /** The version of the app's variables that it contains, if any. */
   variables?: string;
@@ -28,24 +35,45 @@ export const IMAGE_TAG_PREFIX = 'image:';
 /** Starts the tag that names the version of the variables in an app's backup. */
 export const VARIABLES_TAG_PREFIX = 'variables:';
 
-/** Selects this cluster's app backups from a list of restic snapshots. */
+/**
+ * Selects this cluster's app backups from a list of restic snapshots. A backup belongs to the app
+ * that had its name at the time, under the name that this app has now.
+ * @param snapshots all snapshots of the cluster, because their tags also record renames
+ * @param recorded the renames that Consul has
+ */
 export function appBackupsOf(
   snapshots: readonly ResticSnapshot[],
   settings: Pick<BackupStoreSettings, 'cluster'>,
+  recorded: readonly AppRename[] = [],
 ): AppBackup[] {
   const ownTag = clusterTag(settings);
+  const renames = [...recorded, ...renamesInTags(snapshots, ownTag)];
   return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
     // Peers of older versions treat the first tag as the app's name, whatever follows it.
-    const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX];
-    const app = tags.find((tag) => tag !== ownTag && !prefixes.some((prefix) => tag.startsWith(prefix)));
-    if (app === undefined || !tags.includes(ownTag)) return [];
+    const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX, RENAME_TAG_PREFIX];
+    const name = tags.find((tag) => tag !== ownTag && !prefixes.some((prefix) => tag.startsWith(prefix)));
+    if (name === undefined || !tags.includes(ownTag)) return [];
+    const later = renamesSince(name, at, renames);
+    const app = later.at(-1)?.to ?? name;
     const volumes = paths.flatMap((path) => /\/volumes\/([^/]+)$/.exec(path)?.[1] ?? []);
     const variables = tags
       .find((tag) => tag.startsWith(VARIABLES_TAG_PREFIX))
       ?.slice(VARIABLES_TAG_PREFIX.length);
-    return [{ app, id, at, node, bytes, volumes, ...(variables && { variables }) }];
+    const optional = { ...(variables && { variables }), ...(later.length > 0 && { renames: later }) };
+    return [{ app, id, at, node, bytes, volumes, ...optional }];
   });
 }
+
+/** Returns the name that the app had at the time of the backup. Its contents use that name. */
+export const savedNameOf = ({ app, renames }: Pick<AppBackup, 'app' | 'renames'>): string =>
+  renames?.[0]?.from ?? app;
+
+/** Returns each volume of a backup with the name that it has in the app `app`. */
+export const backupVolumesIn = (backup: AppBackup, app: string): VolumePair[] =>
+  backup.volumes.map((source) => ({
+    source,
+    target: renamedVolume({ from: savedNameOf(backup), to: app }, source),
+  }));
 
 /**
  * Returns the backups created at or before `at`, which has the format of `--at`. Returns all

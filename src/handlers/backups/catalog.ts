@@ -1,14 +1,17 @@
 import { projectOf } from '../../app/identity.ts';
 import { parseMoment } from '../../app/moment.ts';
+import { renamedVolume } from '../../app/rename.ts';
+import type { Kv } from '../../consul/kv.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { VolumeEntry } from '../../volumes/read-path.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { DeployDeps } from '../apps/deploy/stages.ts';
-import { type AppBackup, appBackupsOf } from './backup.ts';
+import { type AppBackup, savedNameOf } from './backup.ts';
 import type { ClusterBackups } from './contents/cluster-data.ts';
 import type { Restic } from './restic/restic.ts';
-import { type BackupStore, clusterTag } from './store/store.ts';
+import type { BackupStore } from './store/store.ts';
+import { listStoredBackups } from './stored-backups.ts';
 
 /** Access to the backups in the store, from any node. */
 export interface BackupCatalog extends Pick<BackupStore, 'find' | 'set'> {
@@ -26,8 +29,7 @@ export interface BackupDeps extends DeployDeps {
 }
 
 export function createBackupCatalog(
-  backupStore: BackupStore,
-  restic: Restic,
+  { kv, restic, backupStore }: { kv: Pick<Kv, 'list'>; restic: Restic; backupStore: BackupStore },
   own: ClusterBackups,
 ): BackupCatalog {
   return {
@@ -35,10 +37,8 @@ export function createBackupCatalog(
     set: backupStore.set,
     own,
     list: async (app, signal) => {
-      const { settings, repository } = await backupStore.open(signal);
-      const tag = clusterTag(settings);
-      const snapshots = await restic.list(repository, signal, app === '' ? tag : `${app},${tag}`);
-      return appBackupsOf(snapshots, settings);
+      const { backups } = await listStoredBackups({ kv, restic }, await backupStore.open(signal), signal);
+      return backups.filter((backup) => app === '' || backup.app === app);
     },
     async *look(id, path, signal) {
       const { repository } = await backupStore.open(signal);
@@ -72,7 +72,13 @@ export async function* readBackupFiles(
   signal: AbortSignal,
 ): AsyncGenerator<VolumeEntry | Buffer> {
   const backup = await selectAppBackup(deps, { app, at, snapshots: [] }, signal);
-  const fullName = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
+  const savedName = savedNameOf(backup);
+  const candidates = [
+    volume,
+    `${projectOf(savedName)}_${volume}`,
+    renamedVolume({ from: app, to: savedName }, volume),
+  ];
+  const fullName = candidates.find((name) => backup.volumes.includes(name));
   const names = path.split('/').filter((name) => name !== '');
   if (fullName === undefined || names.some((name) => name === '.' || name === '..'))
     throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {

@@ -8,6 +8,7 @@ import {
   BACKUP_STORE_KEY,
   BASE_DOMAIN_KEY,
   FOLLOW_PREFIX,
+  FORMER_NAMES_PREFIX,
   FORMER_OWNER_PREFIX,
   LOGIN_PREFIX,
   MAINTENANCE_PREFIX,
@@ -23,6 +24,7 @@ import { backupsUntil } from './backup.ts';
 import { recordBackupOutcome } from './backup-state.ts';
 import type { BackupDeps } from './catalog.ts';
 import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';
+import { withCurrentAppNames } from './renamed-cluster-data.ts';
 import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from './store/store.ts';
 
 type ClusterDeps = Pick<BackupDeps, 'backups' | 'kv' | 'vault' | 'logger'>;
@@ -68,7 +70,8 @@ interface RestorablePart extends ClusterPart {
 export function restoreClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['RestoreCluster'] {
   return async ({ at, id, overwrite, planOnly }, { signal, caller }) => {
     const backup = await selectClusterBackup(deps, { at, id }, signal);
-    const data = await deps.backups.own.load(backup.id, signal);
+    const saved = await deps.backups.own.load(backup.id, signal);
+    const data = await withCurrentAppNames(deps.kv, { ...saved, at: backup.at }, signal);
     const parts = [
       ...(await keyParts(deps, data, signal)),
       ...(await secretParts(deps, data, caller.name, signal)),
@@ -123,6 +126,7 @@ const RESTORED_KEY_KINDS: readonly (readonly [
   ['follow', FOLLOW_PREFIX],
   ['maintenance', MAINTENANCE_PREFIX],
   ['name', FORMER_OWNER_PREFIX, (_, value) => value || 'the operators'],
+  ['rename', FORMER_NAMES_PREFIX],
   ['swarm', SWARM_PREFIX],
   ['setting', BASE_DOMAIN_KEY, (_, value) => value],
 ];

@@ -22,6 +22,7 @@ import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './node-h
 import { backupProblemSource } from './problems.ts';
 import { createRestic } from './restic/restic.ts';
 import { restoreHandler } from './restore.ts';
+import { restoreIntoHandler } from './restore-into.ts';
 import { BACKUP_ACCESS_RULES } from './rules.ts';
 import { createBackupRetention } from './store/retention.ts';
 import { createBackupStore } from './store/store.ts';
@@ -69,7 +70,7 @@ export function backupsFeature(
     engine: docker,
     registry,
   });
-  const catalog = createBackupCatalog(backupStore, restic, createClusterBackups(repository));
+  const catalog = createBackupCatalog(repository, createClusterBackups(repository));
   const upkeep = createUpkeep({ ...repository, retention: createBackupRetention(repository) });
   const verifier = createBackupVerifier({
     node,
@@ -111,6 +112,7 @@ export function backupsFeature(
         RestoreCluster: restoreClusterHandler(deps),
         ProveBackup: proveBackupHandler(deps),
         Restore: restoreHandler(deps),
+        RestoreInto: restoreIntoHandler(deps),
       },
       Peer: {
         SaveBackup: saveBackupHandler(contents),

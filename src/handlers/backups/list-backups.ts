@@ -20,7 +20,11 @@ export function backupsHandler({
     const newest = [...Map.groupBy(all, (each) => each.app).values()].flatMap((ofApp) => ofApp.slice(-1));
     const shown = app === '' ? newest.toSorted((a, b) => (a.app < b.app ? -1 : 1)) : all;
     return {
-      backups: shown.map((each) => ({ ...each, bytes: each.bytes ?? 0 })),
+      backups: shown.map(({ renames, ...each }) => ({
+        ...each,
+        bytes: each.bytes ?? 0,
+        formerName: renames?.[0]?.from ?? '',
+      })),
       proofs: verificationRows(backupState()).filter((proof) => app === '' || proof.app === app),
     };
   };

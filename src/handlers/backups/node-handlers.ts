@@ -13,8 +13,7 @@ export function saveBackupHandler(contents: BackupContents): RpcHandlers['Peer']
 
 /** Handles the Peer call `LoadBackup`, which downloads a backup to this node. */
 export function loadBackupHandler(contents: BackupContents): RpcHandlers['Peer']['LoadBackup'] {
-  return ({ app, id, volumes, whole, images }, { signal }) =>
-    streamProgress((report) => contents.load({ app, id, volumes, whole, images }, { signal, report }));
+  return (request, { signal }) => streamProgress((report) => contents.load(request, { signal, report }));
 }
 
 /** Handles the Peer call `TryBackup`, which verifies a backup with a test restore on this node. */

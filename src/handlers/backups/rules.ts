@@ -12,19 +12,29 @@ import { cloneRule } from '../volumes/rules.ts';
 /**
  * Tenants may not restore backups, which could contain data of an earlier app with the same name.
  */
+function assertNotFromBackup({ fromBackup }: { fromBackup: boolean }, { tenant }: TenantCaller): void {
+  if (!fromBackup) return;
+  throw new CoveyError('denied', `${tenant.name} may not restore from backups.`, {
+    hint: 'Ask an operator of the cluster to do this.',
+  });
+}
+
 export const restoreRule = {
   targetApps: byName,
   within: (request: { to: string; fromBackup: boolean }, caller: TenantCaller): void => {
-    if (request.fromBackup)
-      throw new CoveyError('denied', `${caller.tenant.name} may not restore from backups.`, {
-        hint: 'Ask an operator of the cluster to do this.',
-      });
+    assertNotFromBackup(request, caller);
     cloneRule.within(request, caller);
   },
 };
 
 export const BACKUP_ACCESS_RULES: AccessRules = {
   Restore: { does: 'restore volumes', staff: WRITERS, tenant: restoreRule },
+  // The source may be destroyed, so the handler checks who owned it.
+  RestoreInto: {
+    does: 'restore volumes',
+    staff: WRITERS,
+    tenant: { targetApps: byName, within: assertNotFromBackup },
+  },
   // Not for tenants: a backup can contain the secrets of an earlier app with the same name.
   Backup: { does: 'create backups', staff: WRITERS },
   BackupCluster: { does: "back up Consul's data", staff: WRITERS },

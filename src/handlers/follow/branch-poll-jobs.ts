@@ -134,7 +134,8 @@ export function branchPollJobs(deps: {
     const follow = await loadFollow(kv, app, signal);
     const record = (await loadRecord(kv, app, signal))?.record;
     if (follow === undefined || record?.master !== node) return 'done';
-    if (!isDeepStrictEqual(record.settings?.source, polled.settings?.source)) return 'soon';
+    const isUpload = record.settings?.source?.kind === 'upload';
+    if (isUpload || !isDeepStrictEqual(gitSourceOf(record), { repo, branch })) return 'soon';
     // Once the newest commit is running, from any deploy, earlier commits are no longer
     // skipped.
     const clearSkipped = (now: Follow) => ({

@@ -103,7 +103,7 @@ function chooseSnapshots(
 }
 
 /** Omits the snapshots after the newest complete set that is not later than `until`. */
-function upToCompleteSet(
+export function upToCompleteSet(
   available: MasterSnapshots,
   volumes: readonly string[],
   until: number | null,

@@ -5,6 +5,7 @@ import { loadRecords, nodeNotFoundError } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
+import type { MasterSnapshots } from '../../engine/planner/snapshot-choice.ts';
 import type { HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -59,20 +60,11 @@ export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['
     const record = readable.find(({ name }) => name === app)?.record;
     const hasRecord = record !== undefined || unreadable.some(({ name }) => name === app);
     const query = { project: projectOf(app), volumes: record ? snapshottedVolumes(record) : [] };
-    const problems: string[] = [];
     const targets = membersToQuery(await deps.members(), node);
-    const rowsByNode = await Promise.all(
-      targets.map(async (member) => {
-        try {
-          return rowsOf(member.name, await querySnapshots(deps, member, query, signal));
-        } catch (thrown) {
-          problems.push(`${member.name}: ${asCoveyError(thrown).message}`);
-          return [];
-        }
-      }),
-    );
-    const rows = rowsByNode
-      .flat()
+    const { replies, failures } = await querySnapshotsOnNodes(deps, targets, query, signal);
+    const problems = failures.map((failure) => `${failure.node}: ${failure.message}`);
+    const rows = replies
+      .flatMap(rowsOf)
       .toSorted((a, b) => bySnapshotDate(a.parsed, b.parsed) || (a.node < b.node ? -1 : 1));
     if (!hasRecord && rows.length === 0 && problems.length === 0) {
       throw new CoveyError('not-found', `There is no app ${app}, and no snapshot of its volumes.`, {
@@ -81,6 +73,28 @@ export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['
     }
     return { snapshots: rows.map(({ parsed: _, ...row }) => row), problems: problems.sort() };
   };
+}
+
+/** Lists the snapshots on each of the members, and the reason for each one that cannot be queried. */
+export async function querySnapshotsOnNodes(
+  deps: Pick<ClusterContext, 'peer' | 'timeouts'>,
+  members: readonly Member[],
+  query: { project: string; volumes: string[] },
+  signal: AbortSignal,
+): Promise<{ replies: MasterSnapshots[]; failures: { node: string; message: string }[] }> {
+  const failures: { node: string; message: string }[] = [];
+  const replies = await Promise.all(
+    members.map(async (member) => {
+      try {
+        const { snapshots = [], unfinished = [] } = await querySnapshots(deps, member, query, signal);
+        return [{ node: member.name, snapshots, unfinished }];
+      } catch (thrown) {
+        failures.push({ node: member.name, message: asCoveyError(thrown).message });
+        return [];
+      }
+    }),
+  );
+  return { replies: replies.flat(), failures };
 }
 
 /**
@@ -95,7 +109,7 @@ function membersToQuery(members: Member[], node: string): Member[] {
 }
 
 async function querySnapshots(
-  { peer, timeouts }: ClusterContext,
+  { peer, timeouts }: Pick<ClusterContext, 'peer' | 'timeouts'>,
   { name, state }: Member,
   query: { project: string; volumes: string[] },
   signal: AbortSignal,
@@ -111,10 +125,11 @@ async function querySnapshots(
 /**
  * Returns the rows for one node's snapshots, and marks the newest plain snapshot of each volume.
  */
-function rowsOf(
-  node: string,
-  { snapshots = [], unfinished = [] }: NodeSnapshotsReply,
-): (HeldSnapshot & { node: string; parsed: SnapshotName })[] {
+function rowsOf({
+  node,
+  snapshots,
+  unfinished,
+}: MasterSnapshots): (HeldSnapshot & { node: string; parsed: SnapshotName })[] {
   const complete = snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
   const byVolume = Map.groupBy(complete, ({ volume }) => volume);
   const newest = new Set([...byVolume.values()].flatMap((names) => newestSnapshotOf(names)?.name ?? []));

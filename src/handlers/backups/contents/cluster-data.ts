@@ -7,6 +7,7 @@ import {
   BACKUP_STORE_KEY,
   BASE_DOMAIN_KEY,
   FOLLOW_PREFIX,
+  FORMER_NAMES_PREFIX,
   FORMER_OWNER_PREFIX,
   LOGIN_PREFIX,
   MAINTENANCE_MARK,
@@ -34,7 +35,7 @@ import { withMemoryDirectory } from './in-memory.ts';
  * The keys and prefixes that exist only in Consul and are backed up verbatim. Secrets are separate.
  */
 const BACKED_UP_PREFIXES = [
-  ...[APP_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX, FOLLOW_PREFIX],
+  ...[APP_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX, FOLLOW_PREFIX, FORMER_NAMES_PREFIX],
   ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, FORMER_OWNER_PREFIX, BACKUP_STORE_KEY, BASE_DOMAIN_KEY],
 ];
 

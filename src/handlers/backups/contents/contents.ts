@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, realpath, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { excludedBackupPaths } from '../../../app/definition/backup.ts';
@@ -23,14 +23,16 @@ import { isVariableVersion, secretNameOfVersion } from '../../secrets/variable-v
 import type { Vault } from '../../secrets/vault/vault.ts';
 import {
   type AppBackup,
-  appBackupsOf,
   type BackupClockCheck,
   backupSnapshotNames,
+  savedNameOf,
   VARIABLES_TAG_PREFIX,
 } from '../backup.ts';
+import { renameTagsOf } from '../rename-tags.ts';
 import type { Repository, Restic, ResticOptions } from '../restic/restic.ts';
 import { createBackupRetention } from '../store/retention.ts';
 import { type BackupStore, type BackupStoreSettings, clusterTag } from '../store/store.ts';
+import { listStoredBackups } from '../stored-backups.ts';
 import { createBackupImages, releaseImagesSchema } from './images.ts';
 import { withMemoryDirectory } from './in-memory.ts';
 
@@ -86,6 +88,19 @@ export const loadedBackupSchema = z.object({
 
 export type LoadedBackup = z.output<typeof loadedBackupSchema>;
 
+interface BackupToLoad {
+  app: string;
+  id: string;
+  /** The names that the volumes have in the backup. */
+  volumes: readonly string[];
+  /** For each volume whose snapshot gets another volume's name, that name. */
+  targets?: Readonly<Record<string, string>>;
+  whole: boolean;
+  images?: boolean;
+  /** The app that gets the release, the secrets and the images. If empty, it is `app`. */
+  into?: string;
+}
+
 /**
  * Uploads and downloads app backups from this node's disk. The restic snapshot has this layout:
  *
@@ -114,15 +129,12 @@ export interface BackupContents {
    * also restores everything else that the app needs and the cluster no longer has. That includes
    * the app's images if `images` is set. Errors: `not-found`.
    */
-  load(
-    input: { app: string; id: string; volumes: readonly string[]; whole: boolean; images?: boolean },
-    options: Required<ResticOptions>,
-  ): Promise<LoadedBackup>;
+  load(input: BackupToLoad, options: Required<ResticOptions>): Promise<LoadedBackup>;
 }
 
 export function createBackupContents(deps: {
   node: string;
-  kv: Pick<Kv, 'get'>;
+  kv: Pick<Kv, 'get' | 'list'>;
   vault: Pick<Vault, 'list' | 'find' | 'open' | 'set'>;
   store: Pick<VolumeStore, 'root' | 'snapshotPath' | 'snapshots'>;
   /** The directory that contains all release directories. */
@@ -212,15 +224,6 @@ export function createBackupContents(deps: {
     ];
   }
 
-  async function ownBackups(
-    repository: Repository,
-    settings: BackupStoreSettings,
-    app: string,
-    signal: AbortSignal,
-  ) {
-    return appBackupsOf(await restic.list(repository, signal, `${app},${clusterTag(settings)}`), settings);
-  }
-
   const save: BackupContents['save'] = async ({ app, snapshots, at, pulled = {} }, { signal, report }) => {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined)
@@ -264,11 +267,12 @@ export function createBackupContents(deps: {
             ...names.map((volume) => join('volumes', volume)),
             ...(hasRelease ? [join('release', basename(release))] : []),
           ];
-          const previous = await ownBackups(repository, settings, app, signal);
-          const parent = previous.findLast((backup) => backup.node === node)?.id;
+          const { backups, renames } = await listStoredBackups(deps, { settings, repository }, signal);
+          const parent = backups.findLast((backup) => backup.app === app && backup.node === node)?.id;
           const version = record.settings?.variables?.version;
           const variableTags = version === undefined ? [] : [`${VARIABLES_TAG_PREFIX}${version}`];
-          const tags = [app, clusterTag(settings), ...savedImages.tags, ...variableTags];
+          const renameTags = renameTagsOf(app, renames);
+          const tags = [app, clusterTag(settings), ...savedImages.tags, ...variableTags, ...renameTags];
           const root = join(await realpath(directory), 'volumes');
           const exclude = excludedBackupPaths(record).map((path) => join(root, path));
           const { limit } = settings;
@@ -298,13 +302,16 @@ export function createBackupContents(deps: {
    */
   async function loadVolumes(
     repository: Repository,
-    backup: AppBackup,
+    backup: AppBackup & Pick<BackupToLoad, 'targets'>,
     options: Required<ResticOptions>,
   ): Promise<void> {
     const { signal, report } = options;
-    const names = backupSnapshotNames(backup);
+    const { volumes, at, targets } = backup;
+    const names = backupSnapshotNames({ volumes: volumes.map((volume) => targets?.[volume] ?? volume), at });
     const existing = new Set((await store.snapshots()).map(({ name }) => name));
-    const missing = names.filter((name) => !existing.has(name)).map((name) => assertSnapshotName(name));
+    const missing = volumes
+      .map((volume, index) => ({ volume, name: assertSnapshotName(names[index] ?? '').name }))
+      .filter(({ name }) => !existing.has(name));
     if (missing.length === 0) return;
     // Restic recreates the directories above the volumes.
     await onDisk(DOWNLOAD_DIR, async (directory) => {
@@ -321,14 +328,15 @@ export function createBackupContents(deps: {
   }
 
   /**
-   * Restores everything that the app needs other than its data. Existing items are not overwritten.
+   * Restores everything that `app` needs other than its data. Existing items are not overwritten.
    */
   async function loadRest(
     { repository, settings }: { repository: Repository; settings: BackupStoreSettings },
-    { app, id, withImages }: AppBackup & { withImages: boolean },
+    { backup, app, withImages }: { backup: AppBackup; app: string; withImages: boolean },
     options: Required<ResticOptions>,
   ): Promise<LoadedBackup> {
     const { signal } = options;
+    const { id } = backup;
     return withMemoryDirectory({ node, memory, name: app }, async (directory) => {
       const include = ['/app.json', '/certificates.json', '/secrets'];
       await restic.load(repository, { id, include, into: directory }, options);
@@ -344,11 +352,9 @@ export function createBackupContents(deps: {
       const certificatesJson = await readFile(join(directory, 'certificates.json'), 'utf8');
       for (const each of z.array(certificateSchema).parse(JSON.parse(certificatesJson)))
         await certificates.store(each);
-      await loadRelease(
-        repository,
-        { id, release: basename(deployDirectory(deployRoot, app, record)) },
-        options,
-      );
+      const releaseOf = (name: string) => basename(deployDirectory(deployRoot, name, record));
+      const names = { saved: releaseOf(savedNameOf(backup)), release: releaseOf(app) };
+      await loadRelease(repository, { id, ...names }, options);
       const imageFields = appFile.images && { images: appFile.images };
       if (!withImages || appFile.images === undefined) return { record, secrets, ...imageFields };
       const imagesRequest = { app, owner: record.owner || undefined, images: appFile.images };
@@ -357,18 +363,22 @@ export function createBackupContents(deps: {
     });
   }
 
-  /** Stores the commit with the archived commits of earlier releases, where a fetch finds it. */
+  /**
+   * Stores the commit of the backup's directory `saved` as the archived commit of `release`, where a
+   * fetch finds it.
+   */
   async function loadRelease(
     repository: Repository,
-    { id, release }: { id: string; release: string },
+    { id, saved, release }: { id: string; saved: string; release: string },
     options: Required<ResticOptions>,
   ): Promise<void> {
     // A peer deletes leftover directories with such a name when it starts.
     const into = join(deployRoot, `.${release}.cloning-00000000`);
     try {
-      await restic.load(repository, { id, include: [`/release/${release}/.git`], into }, options);
-      const git = join(into, 'release', release, '.git');
-      if (await pathExists(git)) await archiveGitDir(deployRoot, git);
+      await restic.load(repository, { id, include: [`/release/${saved}/.git`], into }, options);
+      if (!(await pathExists(join(into, 'release', saved, '.git')))) return;
+      await rename(join(into, 'release', saved), join(into, release));
+      await archiveGitDir(deployRoot, join(into, release, '.git'));
     } finally {
       await rm(into, { recursive: true, force: true });
     }
@@ -378,19 +388,21 @@ export function createBackupContents(deps: {
     save: (input, options) => locked(`app ${input.app}`, () => save(input, options), options.signal),
 
     // Downloads and uploads use separate locks, so that a restore does not wait for a backup.
-    load: ({ app, id, volumes, whole: includesApp, images: withImages = false }, options) => {
+    load: (input, options) => {
+      const { app, id, volumes, targets = {}, into, whole: includesApp, images: withImages = false } = input;
       const work = async () => {
         const { signal } = options;
         const { settings, repository } = await backupStore.open(signal);
-        const backup = (await ownBackups(repository, settings, app, signal)).find((each) => each.id === id);
+        const { backups } = await listStoredBackups(deps, { settings, repository }, signal);
+        const backup = backups.find((each) => each.app === app && each.id === id);
         if (backup === undefined)
           throw new CoveyError('not-found', `The backup ${id} of ${app} no longer exists.`, {
             hint: `Run \`covey backups ${app}\` to list its backups.`,
           });
         const requested = { ...backup, volumes: backup.volumes.filter((volume) => volumes.includes(volume)) };
-        await loadVolumes(repository, requested, options);
+        await loadVolumes(repository, { ...requested, targets }, options);
         if (!includesApp) return { secrets: [] };
-        return loadRest({ repository, settings }, { ...backup, withImages }, options);
+        return loadRest({ repository, settings }, { backup, app: into || app, withImages }, options);
       };
       return locked('load', work, options.signal);
     },

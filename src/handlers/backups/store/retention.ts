@@ -1,3 +1,4 @@
+import type { AppRename } from '../../../app/former-names.ts';
 import { APP_PREFIX } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
 import type { Kv } from '../../../consul/kv.ts';
@@ -10,6 +11,7 @@ import { appBackupsOf, type BackupClockCheck, expiredBackupIds } from '../backup
 import { unusedImageBackups } from '../contents/images.ts';
 import type { Restic, ResticOptions, ResticSnapshot } from '../restic/restic.ts';
 import { isBackupStoreFull } from '../restic/restic-errors.ts';
+import { loadRenames } from '../stored-backups.ts';
 import { readVerifiedBackupTime } from '../verification/verification-state.ts';
 import { type BackupStore, type BackupStoreSettings, CLUSTER_APP_NAME, consulDataTag } from './store.ts';
 
@@ -36,6 +38,12 @@ const LOCK_WAIT_MS = 2 * 60_000;
 /** An app that can never fit must not upload and prune the same data on every retry. */
 const FRUITLESS_PRUNE_INTERVAL_MS = 24 * 3_600_000;
 
+interface StoreContents {
+  snapshots: readonly ResticSnapshot[];
+  settings: BackupStoreSettings;
+  renames: readonly AppRename[];
+}
+
 interface Expired {
   ids: string[];
   /** False if retention is off. */
@@ -43,7 +51,7 @@ interface Expired {
 }
 
 export function createBackupRetention(deps: {
-  kv: Pick<Kv, 'get'>;
+  kv: Pick<Kv, 'get' | 'list'>;
   restic: Pick<Restic, 'list' | 'forget' | 'prune'>;
   backupStore: Pick<BackupStore, 'open'>;
   checkClock: BackupClockCheck;
@@ -54,7 +62,7 @@ export function createBackupRetention(deps: {
 
   async function expiredOf(
     app: string,
-    { snapshots, settings }: { snapshots: readonly ResticSnapshot[]; settings: BackupStoreSettings },
+    { snapshots, settings, renames }: StoreContents,
     signal: AbortSignal,
   ): Promise<Expired> {
     const toExpired = (keep: string, ids: string[]) => ({ ids, hasPattern: parseRetention(keep).length > 0 });
@@ -68,7 +76,7 @@ export function createBackupRetention(deps: {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined) return { ids: [], hasPattern: false };
     const keep = parseRecord(app, entry.value).backup?.keep ?? settings.keep;
-    const backups = appBackupsOf(snapshots, settings).filter((backup) => backup.app === app);
+    const backups = appBackupsOf(snapshots, settings, renames).filter((backup) => backup.app === app);
     const verifiedAt = await readVerifiedBackupTime(kv, app, signal);
     return toExpired(
       keep,
@@ -84,13 +92,14 @@ export function createBackupRetention(deps: {
   async function forget(apps: readonly string[] | 'all', lockWaitMs: number, signal: AbortSignal) {
     const { settings, repository } = await backupStore.open(signal);
     const snapshots = await restic.list(repository, signal);
-    const names =
-      apps === 'all' ? [CLUSTER_APP_NAME, ...appBackupsOf(snapshots, settings).map(({ app }) => app)] : apps;
+    const renames = await loadRenames(kv, signal);
+    const backedUp = appBackupsOf(snapshots, settings, renames).map(({ app }) => app);
+    const names = apps === 'all' ? [CLUSTER_APP_NAME, ...backedUp] : apps;
     const expired: Expired[] = [];
     const skipped: unknown[] = [];
     for (const app of new Set(names)) {
       try {
-        expired.push(await expiredOf(app, { snapshots, settings }, signal));
+        expired.push(await expiredOf(app, { snapshots, settings, renames }, signal));
       } catch (thrown) {
         signal.throwIfAborted();
         skipped.push(thrown);

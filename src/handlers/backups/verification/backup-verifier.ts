@@ -12,7 +12,11 @@ import { COPY_PROJECT, createIsolatedCopy } from '../../../docker/compose/isolat
 import { readPinnedModel, writePinnedModel } from '../../../docker/compose/release-files.ts';
 import { exclusiveAnonymousVolumes } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
-import { retainedImageRepository } from '../../../docker/images/image-name.ts';
+import {
+  retainedImageId,
+  retainedImageName,
+  retainedImageRepository,
+} from '../../../docker/images/image-name.ts';
 import { selectDrillSites } from '../../../drill/sites.ts';
 import { type RegainImage, startRelease } from '../../../engine/actions/containers.ts';
 import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts';
@@ -57,7 +61,7 @@ const MIN_HEALTH_TIMEOUT_MS = 10 * 60_000;
 const CLEANUP_TIMEOUT_MS = 10 * 60_000;
 
 /** The file `app.json` of a backup. */
-const appFileSchema = z.looseObject({ record: recordSchema });
+const appFileSchema = z.looseObject({ app: z.string(), record: recordSchema });
 
 export function createBackupVerifier(deps: {
   compose: Compose;
@@ -112,11 +116,14 @@ export function createBackupVerifier(deps: {
     app: string,
     {
       record,
+      savedName,
       volumes,
       backupDir,
       put,
     }: {
       record: AppRecord;
+      /** The name that the app had at the time of the backup. */
+      savedName: string;
       /** The restored volumes. */
       volumes: readonly string[];
       backupDir: string;
@@ -124,7 +131,7 @@ export function createBackupVerifier(deps: {
     },
     signal: AbortSignal,
   ): Promise<{ folder: string; warnings: Problem[] }> {
-    const originalDir = deployDirectory(deployRoot, app, record);
+    const originalDir = deployDirectory(deployRoot, savedName, record);
     const releaseDir = join(workDir, 'release', basename(originalDir));
     const pinned = await readPinnedModel(releaseDir);
     if (pinned === undefined)
@@ -140,7 +147,7 @@ export function createBackupVerifier(deps: {
     );
     const locations = {
       leaving: await findEscapingPaths(releaseDir, paths),
-      project: projectOf(app),
+      project: projectOf(savedName),
       secrets: secrets.folder,
       emptyFile,
       release: { original: originalDir, copy: releaseDir },
@@ -148,9 +155,11 @@ export function createBackupVerifier(deps: {
     };
     const copy = createIsolatedCopy(model, locations, (await engine.version({ signal })).version);
     // A missing image is fetched from another node when the copy starts.
-    for (const [name, originalName] of copy.images)
-      if (await engine.imageId(originalName, { signal }))
-        await engine.tagImage(originalName, name, { signal });
+    for (const [name, savedImage] of copy.images) {
+      const currentImage = retainedImageName(projectOf(app), retainedImageId(savedImage) ?? '');
+      for (const image of new Set([savedImage, currentImage]))
+        if (await engine.imageId(image, { signal })) await engine.tagImage(image, name, { signal });
+    }
     for (const file of copy.secrets) {
       const value = await ifExists(readFile(join(backupDir, 'secrets', file.name)));
       if (value !== undefined) await put(file, value);
@@ -234,7 +243,8 @@ export function createBackupVerifier(deps: {
     await createSubvolume(workDir, { signal });
     const backupDir = join(secretsDir, 'backup');
     await restic.load(repository, { id, include: ['/app.json', '/secrets'], into: backupDir }, { signal });
-    const { record } = appFileSchema.parse(JSON.parse(await readFile(join(backupDir, 'app.json'), 'utf8')));
+    const appFile = JSON.parse(await readFile(join(backupDir, 'app.json'), 'utf8'));
+    const { app: savedName, record } = appFileSchema.parse(appFile);
     await restic.load(repository, { id, include: ['/volumes', '/release'], into: workDir }, { signal });
     const volumes = (await ifExists(readdir(join(workDir, 'volumes')))) ?? [];
     const data = await describeRestoredData(volumes, signal);
@@ -242,7 +252,7 @@ export function createBackupVerifier(deps: {
     report('start', '');
     const { folder: releaseDir, warnings } = await prepareCopy(
       app,
-      { record, volumes, backupDir, put },
+      { record, savedName, volumes, backupDir, put },
       signal,
     );
     const onLine = (line: string) => report('start', line);

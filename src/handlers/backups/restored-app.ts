@@ -1,0 +1,140 @@
+import {
+  findAppOfSource,
+  type Identity,
+  identify,
+  namedAppSource,
+  nameInAddress,
+  projectOf,
+} from '../../app/identity.ts';
+import { isPushedRepo } from '../../app/pushed.ts';
+import type { AppRecord } from '../../app/record.ts';
+import { withDefaultDomain } from '../../app/settings/change.ts';
+import { domainAddress } from '../../app/settings/domain.ts';
+import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
+import type { AppSettings } from '../../app/settings/settings.ts';
+import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
+import { redactUrl } from '../../git/names.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import { type AppBackup, savedNameOf } from './backup.ts';
+
+interface RestoredAppInput {
+  /** The app to create. It is a copy if the backup belongs to another app. */
+  app: string;
+  backup: Pick<AppBackup, 'app' | 'renames'>;
+  /** The record in the backup. */
+  record: AppRecord;
+  records: AppRecords;
+  /** The app's host under the base domain, if there is one. */
+  defaultHost: string | undefined;
+}
+
+interface RestoredApp {
+  identity: Identity;
+  settings: AppSettings | null;
+  warnings: Problem[];
+}
+
+/**
+ * Returns the identity and the settings of an app that is created from a backup.
+ * @throws CoveyError `refused` for a tenant's app, which only that tenant may deploy; `conflict` if
+ * another app has the repository and the branch that would identify it
+ */
+export function describeRestoredApp(input: RestoredAppInput): RestoredApp {
+  const { app, backup, record } = input;
+  if (record.owner)
+    throw new CoveyError(
+      'refused',
+      `${backup.app} belonged to the tenant ${record.owner}, and only that tenant may deploy it.`,
+      { hint: 'Ask the tenant to deploy the app, then run this command again to restore its data.' },
+    );
+  if (record.importing)
+    throw new CoveyError(
+      'refused',
+      `The backup of ${backup.app} is incomplete: its import had not finished.`,
+      {
+        hint: `Run \`covey backups ${backup.app}\` to list its backups, and choose a later one with \`--at\`.`,
+      },
+    );
+  const { repo: repoUrl, branch, settings } = identifyingSource(input);
+  const identity = { name: app, project: projectOf(app), repoUrl, branch };
+  const isUnchanged = backup.app === app && savedNameOf(backup) === app;
+  if (isUnchanged || !settings || settings.data_only) return { identity, settings, warnings: [] };
+  return { identity, ...withoutTakenAddresses(input, settings) };
+}
+
+/** Returns the fields of the new record that describe the app's past, and which no release sets. */
+export function originFieldsOf(
+  app: string,
+  backup: RestoredAppInput['backup'],
+  { former_names: earlier, former_sources: sources, restored_from: original }: AppRecord,
+): Partial<AppRecord> {
+  if (backup.app !== app) return { restored_from: backup.app };
+  const later = (backup.renames ?? []).map(({ from, at }) => ({ name: from, until: at }));
+  const names = [...(earlier ?? []), ...later];
+  return {
+    ...(names.length > 0 && { former_names: names }),
+    ...(sources && { former_sources: sources }),
+    ...(original && { restored_from: original }),
+  };
+}
+
+function identifyingSource({ app, backup, record, records }: RestoredAppInput) {
+  const { repo_url: repo, branch } = record;
+  const settings = record.settings ?? null;
+  if (nameInAddress(repo) !== undefined)
+    return { ...(savedNameOf(backup) === app ? { repo, branch } : namedAppSource(app)), settings };
+  // The copy of an adopted app is like an app from `covey up`, so both can have the same source.
+  if (backup.app !== app && settings && !settings.data_only && (settings.source || !isPushedRepo(repo))) {
+    const source = settings.source ?? { kind: 'git' as const, repo, branch };
+    return { ...namedAppSource(app), settings: { ...settings, source } };
+  }
+  const other = findAppOfSource(identify(repo, branch), existingAppsOf(records));
+  if (other === undefined) return { repo, branch, settings };
+  throw new CoveyError(
+    'conflict',
+    `Cannot create ${app} from the backup: ${other.name} is deployed from ${redactUrl(repo)} (${branch}), and only one app can be.`,
+    {
+      hint: `Deploy another branch, or run \`covey preview ${other.name} BRANCH\`. Then restore the data into that app with \`covey restore APP --from ${backup.app} --from-backup\`.`,
+    },
+  );
+}
+
+/** Under another name than in the backup, an app gets no domain and no port of an existing app. */
+function withoutTakenAddresses(
+  { app, backup, record, records, defaultHost }: RestoredAppInput,
+  settings: AppSettings,
+): Omit<RestoredApp, 'identity'> {
+  const originalExists = records.readable.some(({ name }) => name === backup.app);
+  const others = records.readable.map((each) => each.record);
+  const usedAddresses = others.flatMap((other) => other.settings?.domains.map(domainAddress) ?? []);
+  const usedPorts = others.flatMap((other) => proxiedPortsIn(Object.keys(other.haproxy)));
+  // The domain under the base domain contains the original's name, so a copy gets its own.
+  const chosen = settings.domains.filter(({ optional }) => !optional || backup.app === app);
+  const taken = chosen.filter((domain) => originalExists || usedAddresses.includes(domainAddress(domain)));
+  const ports = proxiedPortsIn(Object.keys(record.haproxy)).filter((port) => usedPorts.includes(port));
+  const remaining = {
+    ...settings,
+    domains: chosen.filter((domain) => !taken.includes(domain)),
+    unpublished: [...new Set([...settings.unpublished, ...ports])],
+  };
+  return {
+    settings: defaultHost === undefined ? remaining : withDefaultDomain(remaining, defaultHost),
+    warnings: [
+      ...taken.map(domainAddress).map((address) =>
+        createWarning('address-not-restored', {
+          subject: address,
+          message: `${app} does not get the domain ${address}, because ${originalExists ? `${backup.app} still exists` : 'another app has it'}.`,
+          fix: `Add a domain with \`covey domain add ${app} HOST\`.`,
+        }),
+      ),
+      ...ports.map((port) =>
+        createWarning('address-not-restored', {
+          subject: `${port}`,
+          message: `Port ${port} of ${app} stays closed, because another app uses it.`,
+        }),
+      ),
+    ],
+  };
+}

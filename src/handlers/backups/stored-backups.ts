@@ -1,0 +1,53 @@
+import { z } from 'zod';
+import { type AppRename, appRenameSchema, renamesOf } from '../../app/former-names.ts';
+import { APP_PREFIX, FORMER_NAMES_PREFIX, parseKeyValue } from '../../app/keys.ts';
+import { recordSchema } from '../../app/record.ts';
+import type { Kv } from '../../consul/kv.ts';
+import { type AppBackup, appBackupsOf } from './backup.ts';
+import { renamesInTags } from './rename-tags.ts';
+import type { Repository, Restic } from './restic/restic.ts';
+import { type BackupStoreSettings, clusterTag } from './store/store.ts';
+
+/** Returns the backups of all apps, oldest first, and the renames by which they were assigned. */
+export async function listStoredBackups(
+  { kv, restic }: { kv: Pick<Kv, 'list'>; restic: Pick<Restic, 'list'> },
+  { settings, repository }: { settings: BackupStoreSettings; repository: Repository },
+  signal: AbortSignal,
+): Promise<{ backups: AppBackup[]; renames: AppRename[] }> {
+  const tag = clusterTag(settings);
+  const snapshots = await restic.list(repository, signal, tag);
+  const recorded = await loadRenames(kv, signal);
+  return {
+    backups: appBackupsOf(snapshots, settings, recorded),
+    renames: [...recorded, ...renamesInTags(snapshots, tag)],
+  };
+}
+
+/**
+ * Returns the renames of existing and destroyed apps.
+ * @throws CoveyError `invalid` if one is unreadable, because its backups could otherwise be restored
+ * or expired for the app that has reused the name
+ */
+export async function loadRenames(kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<AppRename[]> {
+  const options = { signal, consistent: true };
+  // The records are read first, because a destroy moves the renames from there to the other keys.
+  const records = await kv.list(APP_PREFIX, options);
+  const retained = await kv.list(FORMER_NAMES_PREFIX, options);
+  return [
+    ...records.flatMap((entry) => renamesOf(entry.key.slice(APP_PREFIX.length), formerNamesIn(entry))),
+    ...retained.flatMap(({ key, value }) =>
+      parseKeyValue(key, value, z.array(appRenameSchema), hintFor(key)),
+    ),
+  ];
+}
+
+const formerNamesSchema = recordSchema.pick({ former_names: true });
+
+/** Reads only the former names of a record, so that a fault in another field has no effect. */
+export function formerNamesIn({ key, value }: { key: string; value: string }) {
+  if (!value.includes('"former_names"')) return undefined;
+  return parseKeyValue(key, value, formerNamesSchema, hintFor(key)).former_names;
+}
+
+const hintFor = (key: string): string =>
+  `Correct the key ${key} in Consul. covey needs its former names to assign backups to apps.`;

@@ -1,0 +1,189 @@
+import type { Tenant } from '../../access/people.ts';
+import { referencedVolumes } from '../../app/claims.ts';
+import { projectOf } from '../../app/identity.ts';
+import { FORMER_OWNER_PREFIX } from '../../app/keys.ts';
+import { parseMoment } from '../../app/moment.ts';
+import { assertNotImporting } from '../../app/stopped.ts';
+import { pairVolumes, type VolumePair } from '../../app/volume-pairs.ts';
+import {
+  type AppRecords,
+  assertRecordReadable,
+  type ExistingRecord,
+  loadRecords,
+} from '../../cluster/records.ts';
+import type { EngineContext } from '../../engine/context.ts';
+import type { Plan } from '../../engine/plan.ts';
+import { planRestoreInto } from '../../engine/planner/restore-into.ts';
+import type { MasterSnapshots } from '../../engine/planner/snapshot-choice.ts';
+import type { Progress } from '../../generated/covey/v1/Progress.ts';
+import type { RestoreIntoRequest__Output as RestoreIntoRequest } from '../../generated/covey/v1/RestoreIntoRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import type { CallContext } from '../../rpc/handler.ts';
+import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
+import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
+import { assertVolumesNotShared, fullSnapshotName } from './app-volumes.ts';
+import { periodicSetVolumesOf } from './sets/members.ts';
+import { querySnapshotsOnNodes } from './snapshots.ts';
+import { chooseSourceSnapshots } from './source-snapshots.ts';
+
+/** Restores the snapshots of one app, which may be destroyed, into the volumes of another. */
+export async function* restoreSnapshotsInto(
+  deps: EngineContext,
+  request: RestoreIntoRequest,
+  call: CallContext,
+): AsyncGenerator<Progress> {
+  const { app, source, wait, planOnly } = request;
+  const records = await loadRecords(deps.kv, call.signal);
+  assertRecordReadable(records, app);
+  if (!records.readable.some(({ name }) => name === app))
+    throw new CoveyError('not-found', `There is no app ${app}, and snapshots contain only data.`, {
+      hint: `Deploy ${app} first, or add \`--from-backup\` to create it from a backup of ${source}.`,
+    });
+  yield* operateOnMaster(deps, { app, kind: 'restore', wait, planOnly }, call, async (found) => {
+    const { tenant } = call.caller;
+    if (tenant) await assertTenantOwnedSource(deps, { source, tenant }, found);
+    return planFromSource(deps, request, found);
+  });
+}
+
+async function planFromSource(
+  deps: EngineContext,
+  request: RestoreIntoRequest,
+  found: MasterPlanInput,
+): Promise<Plan> {
+  const { source } = request;
+  const { existing, records, signal } = found;
+  const { master } = existing.record;
+  const now = Date.now();
+  const until = request.at === '' ? null : parseMoment(request.at, now);
+  assertRecordReadable(records, source);
+  const sourceRecord = records.readable.find(({ name }) => name === source)?.record;
+  assertNotImporting(existing, 'replace the data of');
+  if (sourceRecord) assertNotImporting({ name: source, record: sourceRecord }, 'copy the data of');
+  const query = { project: projectOf(source), volumes: sourceRecord?.volumes ?? [] };
+  const members = (await deps.members()).filter(({ state }) => state !== 'left');
+  const { replies, failures } = await querySnapshotsOnNodes(deps, members, query, signal);
+  const masterFailure = failures.find(({ node }) => node === master);
+  // The undo would otherwise remove snapshots that the master had before.
+  if (masterFailure)
+    throw new CoveyError('unavailable', `Cannot list the snapshots on ${master}: ${masterFailure.message}`, {
+      hint: 'Nothing was changed. Run the command again.',
+    });
+  // Of several nodes with the same data, the master is chosen, because it needs no transfer.
+  const nodes = replies.toSorted((a, b) => Number(b.node === master) - Number(a.node === master));
+  const volumes = sourceRecord?.volumes ?? volumesOfDestroyedApp(nodes, records);
+  if (volumes.length === 0) throw noSnapshotsError(source, failures);
+
+  const names = request.snapshots.map((name) => fullSnapshotName(source, volumes, name));
+  const pairs = pairSelectedVolumes({ app: source, volumes }, existing, { ...request, snapshots: names });
+  const targets = pairs.map(({ target }) => target);
+  assertVolumesNotShared(existing, targets, records);
+  const { node, choices } = chooseSourceSnapshots(nodes, {
+    volumes: pairs.map((pair) => pair.source),
+    names,
+    until,
+    setVolumes: sourceRecord && periodicSetVolumesOf(sourceRecord),
+  });
+  const plan = planRestoreInto({
+    ...found,
+    now,
+    holder: node,
+    onMaster: nodes.find((each) => each.node === master)?.snapshots ?? [],
+    choices: pairs.flatMap(({ source: volume, target }) =>
+      choices
+        .filter((choice) => choice.volume === volume)
+        .map(({ snapshot }) => ({ volume: target, snapshot })),
+    ),
+  });
+  const variables = sourceRecord?.settings?.variables?.version;
+  const warnings = [
+    ...volumePairWarnings(existing, pairs, { app: source, variables }),
+    ...failures.map(({ node: silent, message }) =>
+      createWarning('node-not-checked', {
+        node: silent,
+        message: joinSentences([
+          `${silent} may have newer snapshots of ${source}, but cannot be queried: ${message}`,
+        ]),
+      }),
+    ),
+  ];
+  return { ...plan, warnings: [...plan.warnings, ...warnings] };
+}
+
+/** Another app may have a volume whose custom name starts with the destroyed app's project. */
+function volumesOfDestroyedApp(nodes: readonly MasterSnapshots[], { readable }: AppRecords): string[] {
+  const inUse = readable.flatMap(({ record }) => referencedVolumes(record));
+  const volumes = nodes.flatMap(({ snapshots }) =>
+    snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []),
+  );
+  return [...new Set(volumes)].filter((volume) => !inUse.includes(volume)).sort();
+}
+
+/** Without `volumes`, the named snapshots select the volumes. Otherwise each volume needs one. */
+function pairSelectedVolumes(
+  source: { app: string; volumes: readonly string[] },
+  { name, record }: ExistingRecord,
+  { volumes, snapshots }: Pick<RestoreIntoRequest, 'volumes' | 'snapshots'>,
+): VolumePair[] {
+  const named = snapshots.map((each) => assertSnapshotName(each).volume);
+  const pairs = pairVolumes(
+    source,
+    { app: name, volumes: record.volumes },
+    volumes.length > 0 ? volumes : named,
+  );
+  const without = named.length === 0 ? undefined : pairs.find((pair) => !named.includes(pair.source));
+  if (without === undefined) return pairs;
+  throw new CoveyError('invalid', `No snapshot of volume ${without.source} was specified.`, {
+    hint: 'Specify one `--snapshot` for each `--volume`, or none at all.',
+  });
+}
+
+/** Warns of the target's volumes that keep their data, and of passwords that may not match. */
+export function volumePairWarnings(
+  { name, record }: ExistingRecord,
+  pairs: readonly VolumePair[],
+  source: { app: string; variables: string | undefined },
+): Problem[] {
+  const skipped = record.volumes
+    .filter((volume) => !pairs.some(({ target }) => target === volume))
+    .map((volume) =>
+      createWarning('volume-skipped', {
+        volume,
+        message: `Volume ${volume} keeps its data: no volume of ${source.app} is restored into it.`,
+      }),
+    );
+  if (source.variables === record.settings?.variables?.version) return skipped;
+  return [
+    ...skipped,
+    createWarning('variables-differ', {
+      message: `${name} keeps its own variables. The data may need the passwords of ${source.app}.`,
+      fix: `Set them with \`covey env set ${name}\` before the restore.`,
+    }),
+  ];
+}
+
+/** A source of another owner gives the same error as one that has never existed. */
+async function assertTenantOwnedSource(
+  { kv }: EngineContext,
+  { source, tenant }: { source: string; tenant: Tenant },
+  { records, signal }: MasterPlanInput,
+): Promise<void> {
+  // Snapshots are found by compose project, which several spellings of a name share.
+  const project = projectOf(source);
+  const hasProject = ({ name }: { name: string }) => projectOf(name) === project;
+  const current = records.readable.find(hasProject);
+  const owner = current
+    ? current.record.owner
+    : (await kv.get(`${FORMER_OWNER_PREFIX}${project}`, { signal, consistent: true }))?.value;
+  if (owner !== tenant.name || records.unreadable.some(hasProject)) throw noSnapshotsError(source, []);
+}
+
+function noSnapshotsError(source: string, failures: readonly { node: string }[]): CoveyError {
+  const silent = failures.map(({ node }) => node).join(', ');
+  return new CoveyError('not-found', `There is no snapshot of a replicated volume of ${source}.`, {
+    hint: `For a destroyed app, use the full name that it had.${silent && ` These nodes could not be queried: ${silent}.`}`,
+  });
+}
