@@ -82,10 +82,32 @@ export function authenticateCaller(
   return { name, role: 'admin', user: name };
 }
 
-function authenticateToken({ users, tokens }: AccessData, text: string, now: number): AuthenticatedCaller {
+/**
+ * Identifies the holder of a token whose secret was verified earlier, as for the session at a
+ * protected site. Throws like `authenticateCaller`.
+ */
+export function authenticateTokenId(
+  people: AccessData | undefined,
+  id: string,
+  now: number,
+): AuthenticatedCaller {
+  if (people === undefined) throw usersNotLoadedError();
+  return holderOfToken(people, id, () => true, now);
+}
+
+function authenticateToken(people: AccessData, text: string, now: number): AuthenticatedCaller {
   const { id, secret } = readToken(text);
+  return holderOfToken(people, id, (hash) => matchesTokenHash(secret, hash), now);
+}
+
+function holderOfToken(
+  { users, tokens }: AccessData,
+  id: string,
+  matchesHash: (hash: string) => boolean,
+  now: number,
+): AuthenticatedCaller {
   const token = tokens.get(id);
-  if (token === undefined || 'error' in token || !matchesTokenHash(secret, token.hash)) {
+  if (token === undefined || 'error' in token || !matchesHash(token.hash)) {
     throw new CoveyError(
       'denied',
       `The token ${id} is not valid: it was revoked or belongs to another cluster.`,

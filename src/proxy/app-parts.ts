@@ -1,5 +1,6 @@
 import { hasOwnPorts } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
+import { isAppStopped, isBalancingSuspended, stoppedSiteIndexes } from '../app/stopped.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
@@ -10,6 +11,7 @@ import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from 
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
 import { memo } from './memo.ts';
+import { withProtectedSites } from './protection.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
 import { addSharedHosts } from './shared-hosts.ts';
@@ -139,7 +141,7 @@ function buildParts<T>(view: ClusterView, node: string, build: BuildPart<T>): Ma
     try {
       const { name, record } = app;
       const replicas = record.master === node ? view.replicas?.get(name) : undefined;
-      const maintenance = view.maintenance.has(name);
+      const maintenance = view.maintenance.has(name) || isAppStopped(record);
       const spread = spreadPorts(record, view.members);
       const context = { maintenance, place: cutoverStateOf(view, app, node), replicas, spread };
       parts.set(name, { value: build(name, record, context) });
@@ -163,20 +165,23 @@ export function buildCaddyApp(
   const { master, caddyfile, ct } = record;
   const { hasSite = false, isAside = false } = cutover?.standing ?? {};
   const containers = Object.values(ct);
-  const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance };
+  const stopped = record.stopped && { stoppedSites: stoppedSiteIndexes(record) };
+  const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance, ...stopped };
   const app = isAside ? { ...own, isAside } : own;
-  return withCaddyBalance(app, record, node);
+  return withCaddyBalance(withProtectedSites(app, record), record, node);
 }
 
 /**
  * Returns the HAProxy fields for a cutover. In maintenance, clients get the maintenance page and
  * are not held.
  */
-function cutoverFields(app: HaproxyApp, { standing, address, longer }: CutoverState): Partial<HaproxyApp> {
+function cutoverFields(app: HaproxyApp, cutover: CutoverState): Partial<HaproxyApp> {
+  const { standing, address, longer, exitKeys } = cutover;
   const { leadsTo, waits, ports, isAside, passesTo } = standing;
   return {
     leadsTo,
     ...(longer && { longer }),
+    ...(exitKeys && { exitKeys }),
     ...(waits && { waits }),
     ...(address !== undefined && { passesTo: address }),
     ...(isAside && !app.maintenance && { isAside, ...(passesTo && { sendsTo: passesTo }) }),
@@ -188,6 +193,6 @@ export function buildHaproxyApp(name: string, record: AppRecord, maintenance: bo
   const { master, ip, domains, haproxy } = record;
   const app = { name, master, ip, domains, maintenance, haproxy: readHaproxy(haproxy) };
   // In maintenance, only the master responds.
-  const balance = maintenance ? undefined : haproxyBalance(record);
+  const balance = maintenance || isBalancingSuspended(record) ? undefined : haproxyBalance(record);
   return balance === undefined ? app : { ...app, balance };
 }

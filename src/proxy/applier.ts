@@ -29,6 +29,7 @@ import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { memo } from './memo.ts';
+import { withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import { nextHostOwners } from './shared-hosts.ts';
 import {
@@ -207,7 +208,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       const parts = partsOf(view, last);
       const swarm = resolveSwarmKeys(view, withoutRejectedParts(parts.haproxy, rejectedRoutes), last.haproxy);
       const desired = {
-        caddy: partsOrLastGood(parts.caddy, last.caddy),
+        caddy: partsOrLastGood(parts.caddy, withCurrentProtection(last.caddy, view)),
         haproxy: partsOrLastGood(
           new Map<string, PartOrError<HaproxyConfigPart>>([...parts.haproxy, ...swarm.parts]),
           swarm.good,
@@ -275,7 +276,8 @@ export function createApplier(deps: ApplierDeps): Applier {
         parts.caddy.set(app, { error });
         parts.heldBack.add(`${app} caddy`);
       }
-      const caddyResult = await applyWithQuarantine(parts.caddy, sites, isDeepStrictEqual, forCaddy).catch(
+      const fallback = withCurrentProtection(sites, view);
+      const caddyResult = await applyWithQuarantine(parts.caddy, fallback, isDeepStrictEqual, forCaddy).catch(
         deferCaddyError,
       );
       if ('live' in caddyResult) good = { ...good, caddy: caddyResult.live };

@@ -57,6 +57,8 @@ const storedSchema = z.object({
       sharedHosts: hosts.optional(),
       checkedHosts: hosts.optional(),
       exactHosts: hosts.optional(),
+      stoppedSites: z.array(z.int()).optional(),
+      protectedSites: z.array(z.string()).optional(),
     }),
   ),
   haproxy: z.array(

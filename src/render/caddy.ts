@@ -26,6 +26,7 @@ import { markStreams } from './caddyfile/streams.ts';
 import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
 import { relayHost, sharedHostName } from './haproxy/shared-hosts.ts';
+import { PROTECTED_SITES_VARIABLE } from './protection.ts';
 import { isWildcardHost } from './wildcards.ts';
 
 /** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
@@ -42,6 +43,8 @@ export interface CaddyApp {
   readonly containers?: readonly string[];
   /** Whether the app's addresses respond with the maintenance page. */
   readonly maintenance: boolean;
+  /** The positions of the sites that respond with that page because their service is stopped. */
+  readonly stoppedSites?: readonly number[] | undefined;
   /** Set if the app runs on several nodes, including the node being rendered. */
   readonly balance?: CaddyBalance | undefined;
   /** Whether the app's requests are diverted (held or forwarded) on the node being rendered. */
@@ -54,6 +57,8 @@ export interface CaddyApp {
   readonly checkedHosts?: readonly string[] | undefined;
   /** The hosts under this app's wildcards that belong to other apps. */
   readonly exactHosts?: readonly string[] | undefined;
+  /** The sites that require a password or covey's sign-in, each as `HOST[/PATH]` or `EVERY_SITE`. */
+  readonly protectedSites?: readonly string[] | undefined;
 }
 
 /** An address of an app on another node. */
@@ -181,7 +186,7 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
                 addresses: addresses[index] ?? [],
                 closing: connectionCloseDirectives(site, app.balance),
               },
-              app,
+              app.stoppedSites?.includes(index) ? { ...app, maintenance: true } : app,
               settings,
               paths,
             ),
@@ -270,13 +275,21 @@ function renderSite(
     const served = isWildcard && scheme === 'https' ? withOnDemandTls(own, settings.internalCa) : own;
     const directives = [
       bind(paths[scheme], challengeHost(served)),
-      ...(isDown ? [] : [directive(['vars', HOLD_MARKER_VARIABLE, holdId(app.name)])]),
+      ...(isDown ? [] : appMarkers(app)),
       ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
       ...site.closing,
       ...withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca),
     ];
     return [{ addresses: addresses.map(addressWord), directives }];
   });
+}
+
+/** Returns the variables at which the routes for request holding and protection are inserted. */
+function appMarkers({ name, protectedSites }: CaddyApp): Directive[] {
+  return [
+    directive(['vars', HOLD_MARKER_VARIABLE, holdId(name)]),
+    ...(protectedSites ? [directive(['vars', PROTECTED_SITES_VARIABLE, protectedSites.join(' ')])] : []),
+  ];
 }
 
 function addressWord(address: SiteAddress) {

@@ -75,11 +75,14 @@ type Methods = Record<string, RpcMethod<object, object> & { responseStream: bool
 const methods = clusterMethods as unknown as Methods;
 
 /** The web UI may use only these operations and calls, regardless of the user's role. */
-const OPERATIONS = ['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Rollback', 'Migrate', 'Backup'];
+const OPERATIONS = [
+  ...['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Rollback', 'Migrate', 'Backup'],
+  ...['Stop', 'Start'],
+];
 const CALLS = [
   ...['WhoAmI', 'Apps', 'Nodes', 'Loads', 'Traffic', 'Status', 'Watch', 'History'],
   ...['App', 'Snapshots', 'Releases', 'Backups', 'Files', 'Steps', 'Logs', 'Plan', 'Maintenance', 'Follow'],
-  ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken'],
+  ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
 ];
 
 /**

@@ -11,6 +11,7 @@ import { removeUserHandler, setUserHandler, usersHandler, whoAmIHandler } from '
 export interface AccessFeature extends Feature {
   /** Authenticates the callers of the gRPC server and the web UI. */
   admission: Pick<NodeAccess, 'recognise' | 'takesTokens' | 'onRightsChanged'>;
+  authenticateTokenId: NodeAccess['authenticateTokenId'];
   /** The web UI's endpoints for single sign-on. */
   signIn: PublicUiHandlers;
   signOut: LoginSessions['end'];
@@ -35,6 +36,7 @@ export async function accessFeature({
       takesTokens: () => config.login.issuer !== undefined || access.takesTokens(),
       onRightsChanged: access.onRightsChanged,
     },
+    authenticateTokenId: access.authenticateTokenId,
     signIn: createSignInEndpoints({ settings: config.login, access, sessions, logger }),
     signOut: sessions.end,
     rules: USER_ACCESS_RULES,

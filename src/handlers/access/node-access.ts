@@ -4,6 +4,7 @@ import {
   type AuthenticatedCaller,
   authenticateCaller,
   authenticateSignedIn,
+  authenticateTokenId,
   type CallerCredentials,
   nextTokenExpiry,
   parseAccessData,
@@ -23,6 +24,8 @@ export interface NodeAccess {
    * @throws CoveyError the errors of `authenticateSignedIn`
    */
   authenticateSignedIn(user: Parameters<typeof authenticateSignedIn>[1]): AuthenticatedCaller;
+  /** Identifies the holder of a token that was verified earlier. Throws like `recognise`. */
+  authenticateTokenId(id: string): AuthenticatedCaller;
   /** Returns whether any token exists. */
   takesTokens(): boolean;
   /** Calls `listener` after each change to the users or tokens, and when a token expires. */
@@ -127,6 +130,7 @@ export async function startAccess(deps: {
   return {
     recognise: (credentials) => authenticateCaller(accessDataIfLoaded(), credentials, Date.now()),
     authenticateSignedIn: (user) => authenticateSignedIn(accessDataIfLoaded(), user),
+    authenticateTokenId: (id) => authenticateTokenId(accessDataIfLoaded(), id, Date.now()),
     takesTokens: () => accessData.tokens.size > 0,
     onRightsChanged: (listener) => listeners.push(listener),
     done,

@@ -11,6 +11,7 @@ import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute } from './hold-ro
 import { withoutRepeatedLoggers } from './loggers.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
+import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
 
@@ -174,6 +175,7 @@ const traitsOf = memo((route: object) => {
     compresses: text.includes('"handler":"encode"'),
     namesSocket: text.includes('.sock"'),
     relays: text.includes(RELAY_VARIABLE),
+    isProtected: hasProtectionMarker(text),
   };
 });
 
@@ -243,9 +245,11 @@ export function prepareCaddyConfig(
   const servers = Object.entries(http.servers).map(([name, server]) => {
     const scheme = isTlsServer(server) ? 'https' : 'http';
     const routes = withExactHostsFirst(withSelfDialsInSlot(server.routes, own, slot), scheme);
+    const hasProtectedSites = server.routes.some((each) => traitsOf(each).isProtected);
+    const errors = hasProtectedSites && { errors: withUncheckedRequestErrors(server.errors) };
     const named_routes = {
       ...server.named_routes,
-      ...namedHoldRoutes(scheme, holdPaths),
+      ...namedHoldRoutes(scheme, holdPaths, hasProtectedSites),
       ...(server.routes.some((each) => traitsOf(each).relays) && namedRelayRoute(scheme, holdPaths)),
     };
     const routing = scheme === 'https' ? withMisdirectedRoutes({ ...server, routes }) : { routes };
@@ -261,7 +265,17 @@ export function prepareCaddyConfig(
     const logs = withoutRepeatedLoggers(server.logs);
     return [
       name,
-      { ...server, ...logs, ...limits, ...trust.server, ...routing, listen, routes: all, named_routes },
+      {
+        ...server,
+        ...logs,
+        ...limits,
+        ...trust.server,
+        ...routing,
+        ...errors,
+        listen,
+        routes: all,
+        named_routes,
+      },
     ];
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };

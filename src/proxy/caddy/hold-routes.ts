@@ -3,6 +3,12 @@ import { HOLD_MARKER_VARIABLE, RELAY_VARIABLE } from '../../render/caddy.ts';
 import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
+import {
+  accessCheckRoute,
+  isProtectedSitesHandler,
+  protectionMarkerRoutes,
+  stripCredentialsRoutes,
+} from './protection.ts';
 
 /** The directories that the routes for request holding use. */
 export interface HoldRoutePaths {
@@ -61,12 +67,16 @@ export function withDiversion(route: object): object {
   return { ...route, handle: listOf(route.handle).map(withDiversionFirst) };
 }
 
-/** Returns the named routes that a server needs to divert, hold and forward requests. */
+/**
+ * Returns the named routes that a server needs to divert, hold and forward requests.
+ * @param hasProtectedSites whether the server needs the access check
+ */
 export const namedHoldRoutes = (
   scheme: 'http' | 'https',
   paths: HoldRoutePaths,
+  hasProtectedSites = false,
 ): Readonly<Record<string, unknown>> => ({
-  [DIVERT.name]: divertRoute(paths),
+  [DIVERT.name]: divertRoute(paths, hasProtectedSites),
   [WAIT.name]: {
     handle: [
       { handler: 'vars', [ATTEMPTS_VARIABLE]: `{http.vars.${ATTEMPTS_VARIABLE}}1` },
@@ -96,7 +106,7 @@ export function namedRelayRoute(
 
 /**
  * Moves the app's marker handler, which can be anywhere in the site, to the front, followed by the
- * diversion.
+ * diversion. Only the marker of protected requests precedes it.
  */
 function withDiversionFirst(site: JsonObject): JsonObject {
   const inner = listOf(site.routes);
@@ -109,10 +119,13 @@ function withDiversionFirst(site: JsonObject): JsonObject {
   }
   const others = inner.map((route) => ({
     ...route,
-    handle: listOf(route.handle).filter((one) => one !== mark),
+    handle: listOf(route.handle).filter((one) => one !== mark && !isProtectedSitesHandler(one)),
   }));
   const first = { handle: [mark, DIVERT] };
-  return { ...site, routes: [first, ...others.filter(({ handle }) => handle.length > 0)] };
+  return {
+    ...site,
+    routes: [...protectionMarkerRoutes(handlers), first, ...others.filter(({ handle }) => handle.length > 0)],
+  };
 }
 
 /** Whether the handler sets the variable that identifies a site's app. */
@@ -125,13 +138,16 @@ export const isDivertHandler = ({ handler, name }: JsonObject): boolean =>
 
 /**
  * Returns the route that runs before every site. It restores the headers of a forwarded request,
- * and holds the request if the marker file exists.
+ * and holds the request if the marker file exists. Access is checked afterwards, so that a request
+ * keeps its credentials until it reaches the node that serves it.
  */
-function divertRoute({ run }: HoldRoutePaths): JsonObject {
+function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonObject {
   const routes = [
     restoreForwardedHeaders,
     { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
     { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
+    ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
+    ...stripCredentialsRoutes,
   ];
   return { handle: [{ handler: 'subroute', routes }] };
 }

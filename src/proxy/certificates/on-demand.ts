@@ -1,14 +1,14 @@
-import { chmod, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { DAY_MS } from '../../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { writeIfChanged } from '../../lib/files.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
 import { PROBE_LABEL, wildcardFor } from '../../render/wildcards.ts';
+import { listenForCaddy } from '../caddy/socket-server.ts';
 
 /**
  * The number of new hosts under wildcards that may get a certificate, per registered domain. Let's
@@ -89,23 +89,5 @@ export async function serveCertificatePermission(
       (thrown) => response.writeHead(500).end(asCoveyError(thrown).message),
     );
   });
-  try {
-    await rm(socket, { force: true });
-    await new Promise<void>((resolve, reject) => server.once('error', reject).listen(socket, resolve));
-    await chmod(socket, 0o600);
-  } catch (cause) {
-    server.close();
-    throw new CoveyError('unavailable', `Cannot listen on ${socket}, which Caddy needs for wildcard hosts.`, {
-      cause,
-      hint: 'Make sure that the peer can write to that directory.',
-    });
-  }
-  return {
-    close: () => {
-      const closed = Promise.withResolvers<void>();
-      server.close(() => closed.resolve());
-      server.closeAllConnections();
-      return closed.promise;
-    },
-  };
+  return await listenForCaddy(server, socket, 'wildcard hosts');
 }

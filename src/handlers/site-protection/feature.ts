@@ -1,0 +1,41 @@
+import { once } from 'node:events';
+import { siteAccessSocket } from '../../proxy/caddy/protection.ts';
+import type { AccessFeature } from '../access/feature.ts';
+import type { Core, Feature } from '../feature.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
+import { createSiteAccessCheck } from './access-check.ts';
+import { serveSiteAccess } from './access-server.ts';
+import { protectHandler } from './protect.ts';
+import { SITE_PROTECTION_ACCESS_RULES } from './rules.ts';
+import { createSiteSignerLoader } from './signing.ts';
+import { openSiteHandler } from './single-sign-on.ts';
+
+/** `covey domain protect`, and the check of each request for a protected site or a private preview. */
+export function siteProtectionFeature(
+  { config, watched, cluster, engine }: Core,
+  { admission, authenticateTokenId }: AccessFeature,
+  { vault }: SecretsFeature,
+): Feature {
+  const { logger } = cluster;
+  const loadSigner = createSiteSignerLoader(vault, logger);
+  const check = createSiteAccessCheck({
+    view: watched.view.get,
+    loadSigner,
+    authenticateToken: (token) => admission.recognise({ token }),
+    authenticateTokenId,
+    webUi: config.login.issuer === undefined ? undefined : config.login.sites[0],
+  });
+  return {
+    rules: SITE_PROTECTION_ACCESS_RULES,
+    handlers: {
+      Cluster: { Protect: protectHandler(engine), OpenSite: openSiteHandler(cluster, loadSigner) },
+    },
+    tasks: {
+      'protected sites': async (signal) => {
+        const server = await serveSiteAccess(check, siteAccessSocket(config.run), logger);
+        if (!signal.aborted) await once(signal, 'abort');
+        await server.close();
+      },
+    },
+  };
+}

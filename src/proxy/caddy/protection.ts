@@ -1,0 +1,193 @@
+import { isJsonObject, type JsonObject } from '../../lib/json.ts';
+import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
+import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
+import { EVERY_SITE, PROTECTED_SITES_VARIABLE, splitProtectedSite } from '../../render/protection.ts';
+
+/** Returns the socket on which the peer decides whether a request may reach a protected site. */
+export const siteAccessSocket = (run: string): string => `${run}/site-access.sock`;
+
+/** The headers in which Caddy describes the original request to the peer. */
+export const ACCESS_REQUEST_HEADERS = {
+  /** The `holdId` of the site's app. */
+  app: 'covey-app',
+  host: 'covey-host',
+  method: 'covey-method',
+  uri: 'covey-uri',
+  client: 'covey-client',
+} as const;
+
+/** The peer's responses that let a request continue. Caddy sends any other one to the client. */
+export const ACCESS_STATUS = {
+  admit: 204,
+  /** The Authorization header has a covey credential, so the app must not receive it. */
+  admitWithoutAuthorization: 205,
+  /** The app receives the request, and the client only the status of the response. */
+  healthCheck: 202,
+} as const;
+
+/** The names of covey's cookies at a site contain this text. */
+export const ACCESS_COOKIE_PREFIX = 'covey-access-';
+
+/** The Caddy variable that is `pending` from the start of a protected site until admission. */
+const ACCESS_VARIABLE = 'covey_access';
+const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
+
+/** Returns the route that marks the protected requests of a site, or no route for a public app. */
+export function protectionMarkerRoutes(siteHandlers: readonly JsonObject[]): JsonObject[] {
+  const listed = siteHandlers.find(isProtectedSitesHandler)?.[PROTECTED_SITES_VARIABLE];
+  if (listed === undefined) return [];
+  const sites = String(listed).split(' ');
+  const handle = [{ handler: 'vars', [ACCESS_VARIABLE]: 'pending' }];
+  return [sites.includes(EVERY_SITE) ? { handle } : { match: sites.map(matchSite), handle }];
+}
+
+/** Whether the handler sets the variable that lists an app's protected sites. */
+export const isProtectedSitesHandler = (handler: JsonObject): boolean =>
+  handler.handler === 'vars' && PROTECTED_SITES_VARIABLE in handler;
+
+/** Whether the JSON text of a route contains one of `protectionMarkerRoutes`. */
+export const hasProtectionMarker = (routeText: string): boolean => routeText.includes(`"${ACCESS_VARIABLE}"`);
+
+/**
+ * Matches every request that an app could read as one for the site: its decoded path contains the
+ * first segment of the site's path, or is encoded twice. The peer then decides exactly.
+ */
+function matchSite(site: string): JsonObject {
+  const { host, path } = splitProtectedSite(site);
+  if (path === '') return { host: [host] };
+  const segment = (path.split('/')[1] ?? '').replace(/\W/g, '\\$&');
+  return { host: [host], vars_regexp: { '{http.request.uri.path}': { pattern: `(?i)${segment}|%` } } };
+}
+
+const NO_STORE = { 'Cache-Control': ['no-store'] };
+
+/** Returns the route that asks the peer about a protected request, as `forward_auth` does. */
+export function accessCheckRoute(run: string): JsonObject {
+  const { app, host, method, uri, client } = ACCESS_REQUEST_HEADERS;
+  const sessionCookie = '{http.reverse_proxy.header.Set-Cookie}';
+  const admit = [
+    { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }] },
+    {
+      match: [{ not: [{ vars: { [sessionCookie]: [''] } }] }],
+      handle: [{ handler: 'headers', response: { deferred: true, add: { 'Set-Cookie': [sessionCookie] } } }],
+    },
+  ];
+  const check = {
+    handler: 'reverse_proxy',
+    upstreams: [{ dial: `unix/${siteAccessSocket(run)}` }],
+    // Requests wait for a peer that is restarting.
+    load_balancing: { try_duration: '3s', try_interval: '100ms' },
+    rewrite: { method: 'GET', uri: '/?' },
+    headers: {
+      request: {
+        delete: ['Connection', 'Upgrade', 'Expect', 'Te', 'Trailer'],
+        set: {
+          [app]: [`{http.vars.${HOLD_MARKER_VARIABLE}}`],
+          [host]: ['{http.request.host}'],
+          [method]: ['{http.request.method}'],
+          [uri]: ['{http.request.uri}'],
+          [client]: ['{http.vars.client_ip}'],
+        },
+      },
+    },
+    transport: { protocol: 'http', versions: ['1.1'], compression: false, response_header_timeout: '30s' },
+    handle_response: [
+      { match: { status_code: [ACCESS_STATUS.admit] }, routes: admit },
+      {
+        match: { status_code: [ACCESS_STATUS.admitWithoutAuthorization] },
+        routes: [...admit, deleteAuthorization],
+      },
+      { match: { status_code: [ACCESS_STATUS.healthCheck] }, routes: [statusOnly] },
+    ],
+  };
+  return { match: [isPending], handle: [check] };
+}
+
+const deleteAuthorization = { handle: [{ handler: 'headers', request: { delete: ['Authorization'] } }] };
+
+/** Replaces the app's response with an empty one. Consul would follow a redirect to a private page. */
+const emptyResponse = (status: number | string) => [
+  {
+    handle: [
+      { handler: 'headers', response: { delete: ['*'] } },
+      { handler: 'static_response', status_code: status, headers: NO_STORE },
+    ],
+  },
+];
+
+/** Passes a request on without the client's headers, and returns only whether it succeeded. */
+const statusOnly = {
+  handle: [
+    { handler: 'headers', request: { delete: ['*'] } },
+    {
+      handler: 'intercept',
+      handle_response: [
+        { match: { status_code: [4, 5] }, routes: emptyResponse('{http.intercept.status_code}') },
+        { routes: emptyResponse(204) },
+      ],
+    },
+  ],
+};
+
+/**
+ * The first error route of a server with protected sites. If the check fails, a site's own
+ * `handle_errors` would otherwise serve a client who was not admitted, and see their credentials.
+ */
+const uncheckedRequestErrorRoute: JsonObject = {
+  match: [isPending],
+  handle: [
+    {
+      handler: 'static_response',
+      status_code: 503,
+      headers: { ...NO_STORE, 'Retry-After': ['10'] },
+      body: 'This site is private and cannot be reached at the moment.',
+    },
+  ],
+  terminal: true,
+};
+
+/** Returns a server's `errors` with `uncheckedRequestErrorRoute` in front. */
+export function withUncheckedRequestErrors(errors: unknown): JsonObject {
+  const own = isJsonObject(errors) ? errors : {};
+  return { ...own, routes: [uncheckedRequestErrorRoute, ...(Array.isArray(own.routes) ? own.routes : [])] };
+}
+
+/**
+ * Remove covey's credentials from a request. They run for public sites too: a browser also sends
+ * the credentials to other apps on the same host, and after a site has become public.
+ */
+export const stripCredentialsRoutes: readonly JsonObject[] = [
+  {
+    match: [{ header_regexp: { Authorization: { pattern: `^(?i:basic) +${btoa(`${SITE_LOGIN_NAME}:`)}` } } }],
+    ...deleteAuthorization,
+  },
+  {
+    match: [{ header: { Cookie: [`*${ACCESS_COOKIE_PREFIX}*`] } }],
+    handle: [
+      {
+        handler: 'subroute',
+        routes: [
+          {
+            handle: [
+              {
+                handler: 'headers',
+                request: {
+                  replace: {
+                    Cookie: [
+                      { search_regexp: `(^|;) *(__Host-)?${ACCESS_COOKIE_PREFIX}[^;]*`, replace: '' },
+                      { search_regexp: '^; *', replace: '' },
+                    ],
+                  },
+                },
+              },
+            ],
+          },
+          {
+            match: [{ vars: { '{http.request.header.Cookie}': [''] } }],
+            handle: [{ handler: 'headers', request: { delete: ['Cookie'] } }],
+          },
+        ],
+      },
+    ],
+  },
+];

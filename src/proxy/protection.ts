@@ -1,0 +1,26 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { AppRecord } from '../app/record.ts';
+import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
+import type { CaddyApp } from '../render/caddy.ts';
+
+/** Returns the app for Caddy with the protected sites of its record. */
+export function withProtectedSites(app: CaddyApp, { protection }: AppRecord): CaddyApp {
+  const protectedSites = protection?.length ? protection.map(({ site }) => site) : undefined;
+  return isDeepStrictEqual(app.protectedSites, protectedSites) ? app : { ...app, protectedSites };
+}
+
+/**
+ * Returns the last good parts with the protection of the current records, so that an app in
+ * quarantine does not stay public. The part of an unreadable record retains its protection.
+ */
+export function withCurrentProtection(
+  parts: ReadonlyMap<string, CaddyApp>,
+  view: ClusterView,
+): Map<string, CaddyApp> {
+  const current = new Map(parts);
+  for (const { name, record } of recordedAppsIn(view)) {
+    const part = parts.get(name);
+    if (part !== undefined) current.set(name, withProtectedSites(part, record));
+  }
+  return current;
+}
