@@ -26,6 +26,7 @@ interface RecordFields {
   balanced?: { quorum?: readonly string[] | undefined } | null | undefined;
   trial?: PreviewSettings | null | undefined;
   settings?: AppSettings | null | undefined;
+  importing?: object | null | undefined;
 }
 
 /** A valid host prefix: letters, digits and hyphens. */
@@ -50,6 +51,12 @@ export function describePreview(
     throw fail(
       `${source.name} is itself a preview.`,
       `Create the preview from the original app, ${trial.of}.`,
+    );
+  if (source.record.importing)
+    throw new CoveyError(
+      'refused',
+      `Cannot create a preview of ${source.name}: its import has not finished, so its data is incomplete.`,
+      { hint: 'Run the `covey import` command again to finish the import.' },
     );
   if (source.record.settings?.source?.kind === 'upload')
     throw new CoveyError(

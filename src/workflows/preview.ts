@@ -29,6 +29,8 @@ export interface PreviewSpec {
   /** If false, a new preview starts with empty volumes. */
   data: boolean;
   wait: boolean;
+  /** Who may open the preview, as in `Trial`. If absent, the peer applies the default. */
+  protection?: { access: string; password: string };
 }
 
 /**
@@ -37,14 +39,14 @@ export interface PreviewSpec {
  * the data later.
  */
 export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Promise<string> {
-  const { source, branch, label, until, isNew, data, wait } = spec;
+  const { source, branch, label, until, isNew, data, wait, protection } = spec;
   const master = spec.master ?? (isNew ? source.slave || source.master : '');
   const name = await calls.deploy({
     repo: source.repo,
     branch,
     master,
     slave: '',
-    trial: { of: source.name, label, until },
+    trial: { of: source.name, label, until, access: '', password: '', ...protection },
     update: false,
     sameCommit: false,
     newestImages: false,

@@ -1,6 +1,7 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { deployPreview, type PreviewSpec } from '../../workflows/preview.ts';
 import { findDeployedApp, listApps } from '../names/resolve.ts';
@@ -8,20 +9,32 @@ import { runOperationOnPeer } from '../operate.ts';
 import { APP_HELP } from '../options.ts';
 import { formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
+import {
+  addSiteAccessFlags,
+  printSiteLogin,
+  type RequestedSiteAccess,
+  readSiteAccess,
+  type SiteAccessFlags,
+} from '../up/site-access.ts';
 
 const help = `
 A preview runs the branch on a copy of the app's replicated volumes, under its
 own host names. For the branch "cart", shop.example.com becomes
 cart.shop.example.com. New commits on the branch are deployed automatically.
 
+A preview requires covey's sign-in if \`covey up\` created the app, or if the app
+has a protected site. Other previews are public, unless you protect them.
+
 covey removes the preview and its data when it expires or its branch is deleted.
 To change its lifetime, run the command again for the same branch.
 
 Examples:
   covey preview shop cart
-  covey preview shop feature/new-cart --name cart --for 2d`;
+  covey preview shop feature/new-cart --name cart --for 2d
+  covey preview shop cart --password`;
 
-interface Options {
+interface Options extends SiteAccessFlags {
+  public?: boolean;
   name?: string;
   for: string;
   master?: string;
@@ -32,10 +45,13 @@ interface Options {
 
 /** `covey preview`: deploys the branch, follows it, and copies the app's data. */
 export function preview(): Command {
-  return new Command('preview')
+  return addSiteAccessFlags(new Command('preview'))
     .description('deploy a branch as a temporary copy of an app')
     .argument('<app>', APP_HELP)
     .argument('<branch>', "another branch of the app's repository")
+    .addOption(
+      new Option('--public', 'let anyone open the preview').conflicts(['signIn', 'password', 'askPassword']),
+    )
     .option('--name <name>', 'set the host name prefix (default: derived from the branch name)')
     .option(
       '--for <time>',
@@ -58,6 +74,7 @@ export function preview(): Command {
         );
         if ((options.master ?? existing?.master ?? (app.slave || app.master)) === app.master)
           await warnAboutSharedNode(app, session);
+        const protection = await requestedAccess(options, session.signal);
         const spec: PreviewSpec = {
           source: app,
           branch,
@@ -67,12 +84,18 @@ export function preview(): Command {
           isNew: !existing,
           data: options.data,
           wait: options.wait ?? false,
+          protection,
         };
         const { connection, signal } = session;
         const previewName = await deployPreview(
           {
-            deploy: async (request) =>
-              (await runOperationOnPeer(session, clusterMethods.Deploy, request)).outcome?.app ?? '',
+            deploy: async (request) => {
+              const deployed =
+                (await runOperationOnPeer(session, clusterMethods.Deploy, request)).outcome?.app ?? '';
+              // The password is printed now, because it would be lost if a later call failed.
+              await confirmProtection(deployed, protection, options, session);
+              return deployed;
+            },
             follow: (name) => connection.call(clusterMethods.Follow, { app: name }, { signal }),
             migrate: (request) => runOperationOnPeer(session, clusterMethods.Migrate, request),
           },
@@ -80,6 +103,32 @@ export function preview(): Command {
         );
         await printPreview(previewName, session);
       });
+    });
+}
+
+/** Returns the access that the flags request. It is empty if the peer chooses the default. */
+async function requestedAccess(options: Options, signal: AbortSignal): Promise<RequestedSiteAccess> {
+  if (options.signIn || options.password || options.askPassword) return await readSiteAccess(options, signal);
+  return { access: options.public ? 'public' : '', password: '' };
+}
+
+/**
+ * Prints how to sign in to a private preview.
+ * @throws CoveyError `refused` if an older peer has ignored the requested protection
+ */
+async function confirmProtection(
+  name: string,
+  { access, password }: RequestedSiteAccess,
+  options: Options,
+  session: CliSession,
+): Promise<void> {
+  const [protection] = (await listApps(session)).find((each) => each.name === name)?.protections ?? [];
+  if (protection) {
+    if (!session.json) print('The preview is private.');
+    printSiteLogin({ access: protection.method, password }, options, session);
+  } else if (access !== '' && access !== 'public')
+    throw new CoveyError('refused', `The preview ${name} is public, because the peer cannot protect sites.`, {
+      hint: `No data was copied. Run \`covey destroy ${name}\`, and finish the upgrade of the cluster.`,
     });
 }
 

@@ -1,18 +1,26 @@
 import { Command } from 'commander';
+import { findProtectionRule } from '../../app/protection.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import type { SiteProtection__Output as SiteProtection } from '../../generated/covey/v1/SiteProtection.ts';
+import { splitProtectedSite } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { listApps, resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
-import { formatTable, sanitizeLine } from '../output.ts';
+import { formatTable, print, printJson, sanitizeLine } from '../output.ts';
+import { withPeer } from '../session.ts';
 import { addUpOperationFlags, runSettingsChange } from './change.ts';
 import { DOMAIN_SYNTAX } from './flags.ts';
+import { protectCommand, unprotectCommand } from './protect.ts';
+import { protectionsText } from './site-access.ts';
 
 const help = `
-Each change deploys the app's running commit with the new domains. It creates a
+Adding or removing a domain deploys the app's running commit. It creates a
 release, so \`covey rollback --code-only\` undoes it.
 
 Examples:
   covey domain add shop www.example.com
+  covey domain protect shop staging.example.com
   covey domain list shop`;
 
 const addHelp = `
@@ -46,6 +54,8 @@ export function domainCommand(): Command {
     .addCommand(addCommand())
     .addCommand(removeCommand())
     .addCommand(listCommand())
+    .addCommand(protectCommand())
+    .addCommand(unprotectCommand())
     .addCommand(baseCommand());
 }
 
@@ -76,8 +86,18 @@ function listCommand(): Command {
     .description("list an app's domains")
     .argument('<app>', APP_HELP)
     .addHelpText('after', '\nExample:\n  covey domain list shop')
-    .action(async (app: string, _: object, command: Command) => {
-      await callAndPrint(command, clusterMethods.Settings, { app }, domainListText);
+    .action(async (name: string, _: object, command: Command) => {
+      await withPeer(command, async (session) => {
+        const { connection, signal, json } = session;
+        const app = await resolveAppName(name, session);
+        const settings = await connection.call(clusterMethods.Settings, { app }, { signal });
+        const listed = (await listApps(session)).find((each) => each.name === app);
+        // The reply has no URLs for an app without settings.
+        const urls = settings.hasSettings ? settings.urls : (listed?.urls ?? []);
+        const reply = { ...settings, urls, protections: listed?.protections ?? [] };
+        if (json) printJson(reply);
+        else print(domainListText(reply));
+      });
     });
 }
 
@@ -86,7 +106,8 @@ export function domainListText({
   app,
   domains,
   urls,
-}: Pick<SettingsReply, 'app' | 'domains' | 'urls'>): string {
+  protections = [],
+}: Pick<SettingsReply, 'app' | 'domains' | 'urls'> & { protections?: readonly SiteProtection[] }): string {
   const stored = domains.map((domain) => domain.split('='));
   const addressOf = (url: string) => url.replace(/^\w+:\/\//, '').replace(/\/?\*?$/, '');
   const declared = urls.filter((url) => !stored.some(([address]) => address === addressOf(url)));
@@ -95,7 +116,18 @@ export function domainListText({
     ...declared.map((url) => [url, '-', 'compose file']),
   ];
   const empty = `${app} has no domains. Add one with \`covey domain add ${app} HOST\`.`;
-  return formatTable(['URL', 'UPSTREAM', 'FROM'], rows, empty);
+  const columns = ['URL', 'UPSTREAM', 'FROM'];
+  if (protections.length === 0) return formatTable(columns, rows, empty);
+  const withAccess = rows.map((row) => [...row, accessText(addressOf(row[0] ?? ''), protections)]);
+  const table = formatTable([...columns, 'ACCESS'], withAccess, empty);
+  return `${table}\n\nProtected: ${sanitizeLine(protectionsText(protections))}`;
+}
+
+/** Returns who may open `HOST[:PORT][/PATH]`. */
+function accessText(address: string, protections: readonly SiteProtection[]): string {
+  const { host, path } = splitProtectedSite(address);
+  const rule = findProtectionRule(protections, host.replace(/:\d+$/, ''), path);
+  return typeof rule === 'object' ? rule.method : 'public';
 }
 
 function baseCommand(): Command {
