@@ -9,6 +9,9 @@ import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/timeouts.ts';
 import { abortableUntilStarted, callDocker } from './docker-call.ts';
 import { retainedImageId } from './images/image-name.ts';
 
+/** Marks a container that exists only during one call. The value is the name of the node. */
+export const TEMPORARY_LABEL = 'covey.temporary';
+
 /** The role of a service member. `lag` is the number of bytes by which a replica is behind. */
 interface Member {
   role: 'leader' | 'replica';
@@ -32,6 +35,8 @@ export interface Container {
   dependsOn: string[];
   /** Whether `docker compose run` created it. No service depends on such a one-off container. */
   oneOff: boolean;
+  /** For a one-off container that covey has created for a call, the node whose peer removes it. */
+  temporaryOn?: string | undefined;
   /** created, running, paused, restarting, removing, exited or dead. */
   state: string;
   /** starting, healthy or unhealthy, or `none` without a health check. */
@@ -119,6 +124,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(Aliases ?? []),
     ...(service ? [service] : []),
   ];
+  const oneOff = labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
   return {
     id: info.Id,
     name: info.Name.replace(/^\//, ''),
@@ -127,7 +133,9 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     number: Number(labels['com.docker.compose.container-number'] ?? 0),
     workingDir: labels['com.docker.compose.project.working_dir'] ?? '',
     dependsOn: parseDependsOn(labels['com.docker.compose.depends_on'] ?? ''),
-    oneOff: labels['com.docker.compose.oneoff']?.toLowerCase() === 'true',
+    oneOff,
+    // A service's container could inherit the label from its image.
+    ...(oneOff && TEMPORARY_LABEL in labels && { temporaryOn: labels[TEMPORARY_LABEL] }),
     state: info.State.Status,
     health: info.State.Health?.Status ?? 'none',
     complaint: lastHealthError(info.State.Health),

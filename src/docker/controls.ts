@@ -12,9 +12,20 @@ export interface ContainerControls {
   stopContainer(id: string, options?: DockerCallOptions & { graceSeconds?: number }): Promise<void>;
   /** Runs the container's `pre_stop` hooks, and returns why one failed, or undefined. */
   runPreStop(id: string, options?: DockerCallOptions): Promise<string | undefined>;
-  setRestartPolicy(id: string, policy: 'no' | 'unless-stopped', options?: DockerCallOptions): Promise<void>;
-  /** Removes a container, but not its volumes. `force` also removes a running container. */
-  removeContainer(id: string, options?: DockerCallOptions & { force?: boolean }): Promise<void>;
+  /** `retries` selects the policy `on-failure`, where 0 means no limit. */
+  setRestartPolicy(
+    id: string,
+    policy: 'no' | 'unless-stopped' | { retries: number },
+    options?: DockerCallOptions,
+  ): Promise<void>;
+  /**
+   * Removes a container, but not its named volumes. `force` also removes a running container, and
+   * `anonymousVolumes` the anonymous volumes that no other container uses.
+   */
+  removeContainer(
+    id: string,
+    options?: DockerCallOptions & { force?: boolean; anonymousVolumes?: boolean },
+  ): Promise<void>;
   /** Renames a running or stopped container. Errors: also `conflict` if the name is in use. */
   renameContainer(id: string, name: string, options?: DockerCallOptions): Promise<void>;
   /**
@@ -93,14 +104,20 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
     runPreStop: (id, options) => runPreStop(docker, call, id, options),
 
     async setRestartPolicy(id, policy, options) {
+      const RestartPolicy =
+        typeof policy === 'string'
+          ? { Name: policy }
+          : { Name: 'on-failure', MaximumRetryCount: policy.retries };
       await call(`set the restart policy of container ${id}`, options, (abortSignal) =>
-        docker.getContainer(id).update({ RestartPolicy: { Name: policy }, abortSignal }),
+        docker.getContainer(id).update({ RestartPolicy, abortSignal }),
       );
     },
 
     async removeContainer(id, options) {
       const remove = (abortSignal: AbortSignal) =>
-        docker.getContainer(id).remove({ force: options?.force ?? false, abortSignal });
+        docker
+          .getContainer(id)
+          .remove({ force: options?.force ?? false, v: options?.anonymousVolumes ?? false, abortSignal });
       await ignoreDockerStatus(call(`remove container ${id}`, options, remove, 120_000));
     },
 

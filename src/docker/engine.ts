@@ -1,5 +1,6 @@
 import Docker from 'dockerode';
 import type { CoveyError } from '../lib/errors.ts';
+import { type AttachedContainerApi, createAttachedContainerApi } from './attached-containers.ts';
 import { type Container, listContainers, watchContainers } from './containers.ts';
 import { type ContainerControls, createContainerControls } from './controls.ts';
 import {
@@ -22,7 +23,13 @@ export type { Container };
  * Errors: `unavailable` (Docker does not respond), `not-found`, `conflict` (in use), `failed` with
  * Docker's message, `timeout`, `cancelled`.
  */
-export interface Engine extends ImageApi, LogApi, InteractiveExec, ContainerControls, NetworkApi {
+export interface Engine
+  extends ImageApi,
+    LogApi,
+    InteractiveExec,
+    ContainerControls,
+    NetworkApi,
+    AttachedContainerApi {
   /** Returns containers in any state, sorted by name: all, or those of a project or a volume. */
   containers(options?: DockerCallOptions & { project?: string; volume?: string }): Promise<Container[]>;
   /** Returns the container with this name, in any state, or undefined if there is none. */
@@ -187,5 +194,6 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
     ...createImageApi(docker, call),
     ...createNetworkApi(docker, call),
     ...createContainerControls(docker, call),
+    ...createAttachedContainerApi(docker, call),
   };
 }

@@ -91,6 +91,31 @@ export async function openExec(
       stream: await startWhenThawed(id, () => abortableUntilStarted(abortSignal, start)),
     };
   });
+  return createExecSession(docker, stream, {
+    signal,
+    tty,
+    size,
+    description: `${argv[0]} in container ${name}`,
+    resize: ({ rows, columns }) => call(() => exec.resize({ h: rows, w: columns })),
+    inspect: () => call((abortSignal) => exec.inspect({ abortSignal })),
+  });
+}
+
+/** A started process: an exec instance, or the main process of a container. */
+interface AttachedProcess extends Pick<ExecOptions, 'signal' | 'tty' | 'size'> {
+  /** Names the process in error messages. */
+  description: string;
+  resize(size: TerminalSize): Promise<unknown>;
+  inspect(): Promise<{ Running: boolean; ExitCode: number | null }>;
+}
+
+/** Returns the session of a process whose input and output are the hijacked connection `stream`. */
+export async function createExecSession(
+  docker: Docker,
+  stream: Duplex,
+  attached: AttachedProcess,
+): Promise<ExecSession> {
+  const { signal, tty, size, description } = attached;
   let state: 'open' | 'ended' | 'broken' = 'open';
   const { items, push, end } = createItemStream<{ stream: StreamName; data: Buffer }>(stream);
   stream.on('end', () => {
@@ -105,9 +130,9 @@ export async function openExec(
   if (tty) stream.on('data', (data: Buffer) => push({ stream: 'stdout', data }));
   else demuxFrames(docker, stream, (streamName, data) => push({ stream: streamName, data }));
   addAbortSignal(signal, items);
-  const resize: ExecSession['resize'] = async ({ rows, columns }) => {
+  const resize: ExecSession['resize'] = async (newSize) => {
     // The size affects only the display, and the command may have exited.
-    await call(() => exec.resize({ h: rows, w: columns })).catch(() => undefined);
+    await attached.resize(newSize).catch(() => undefined);
   };
   if (tty && size) await resize(size);
 
@@ -115,7 +140,7 @@ export async function openExec(
     try {
       yield* items;
     } catch (thrown) {
-      throw signal.aborted ? abortError(signal, `The Docker request to ${action}`) : thrown;
+      throw signal.aborted ? abortError(signal, `The Docker request to run ${description}`) : thrown;
     }
   }
 
@@ -128,12 +153,12 @@ export async function openExec(
     resize,
     exitCode: async () => {
       for (;;) {
-        const { ExitCode, Running } = await call((abortSignal) => exec.inspect({ abortSignal }));
+        const { ExitCode, Running } = await attached.inspect();
         if (!Running && ExitCode !== null) return ExitCode;
         if (state === 'broken') {
           throw new CoveyError(
             'failed',
-            `The connection to ${argv[0]} in container ${name} was lost. The command is still running.`,
+            `The connection to ${description} was lost. The command is still running.`,
             {
               hint: 'Check the effects of the command before you run it again.',
             },

@@ -13,6 +13,7 @@ import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './ba
 import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadComposeModel } from './load-model.ts';
 import type { ModelSource } from './missing-values.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
+import { type OneOffTemplate, planOneOffTemplate } from './one-off.ts';
 import {
   type DeclaredImage,
   declaredImagesOf,
@@ -163,6 +164,16 @@ export interface Compose {
    * The `retained` containers keep their links, so that a later `up` does not recreate them either.
    */
   scaleUp(dir: string, project: string, options: ComposeOptions & ScaleOptions): Promise<void>;
+  /**
+   * Creates a one-off container of a service of a pinned release, with the networks and secret files
+   * that it needs. No program runs in it. It is the template for `Engine.createFromTemplate`.
+   * Errors: also `not-found` if the release has no such service.
+   */
+  createOneOffTemplate(
+    dir: string,
+    project: string,
+    options: DockerCallOptions & { service: string; name: string; labels: Readonly<Record<string, string>> },
+  ): Promise<OneOffTemplate>;
   /** Stops the containers without removing them. */
   stop: ComposeCommand;
   /**
@@ -338,8 +349,12 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         );
   };
 
-  async function hasLocalImage(image: string, signal: AbortSignal | undefined): Promise<boolean> {
-    const args = ['image', 'inspect', '--format', '{{.Id}}', image];
+  async function existsLocally(
+    kind: 'image' | 'container',
+    name: string,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    const args = [kind, 'inspect', '--format', '{{.Id}}', name];
     return (await runCommand('docker', args, { env, signal, accept: [0, 1] })).exitCode === 0;
   }
 
@@ -501,7 +516,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       for (const [service, { image, build, pull_policy: policy }] of declared) {
         if (!image || build || policy === 'never' || policy === 'build') continue;
         if (selected && !selected.includes(service)) continue;
-        if (!missing || !(await hasLocalImage(image, signal))) toPull.push({ service, image });
+        if (!missing || !(await existsLocally('image', image, signal))) toPull.push({ service, image });
       }
       if (toPull.length === 0) return;
       const isTenantApp = tenant !== undefined;
@@ -528,7 +543,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         try {
           await pull([service]);
         } catch (error) {
-          if (asCoveyError(error).code !== 'failed' || !(await hasLocalImage(image, signal))) throw error;
+          if (asCoveyError(error).code !== 'failed' || !(await existsLocally('image', image, signal)))
+            throw error;
           onLine?.(`Cannot pull ${image}, using the local image instead`);
         }
       }
@@ -582,6 +598,21 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         ...options,
         timeoutMs: await prepareStart(dir, options),
       });
+    },
+
+    async createOneOffTemplate(dir, project, { signal, ...container }) {
+      await prepareStart(dir, { signal });
+      const create = async (runnable?: RunnableModel) => {
+        const full = runnable?.model ?? (await escapedConfig(dir, project, { signal }));
+        const { model, args, template } = planOneOffTemplate(full, container);
+        const input = inputOptions({ model, redact: runnable?.redact ?? ((text) => text) });
+        await compose(dir, project, args, { signal, ...input }).catch(async (thrown: unknown) => {
+          // The start fails on purpose. The error matters only if the container was not created.
+          if (signal?.aborted || !(await existsLocally('container', container.name, signal))) throw thrown;
+        });
+        return template;
+      };
+      return whileStarting(dir, project, create, { signal });
     },
 
     async stop(dir, project, options = {}) {

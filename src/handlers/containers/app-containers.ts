@@ -17,8 +17,10 @@ export interface ContainerSelector {
 
 export function matchesContainerSelector(
   { service, container }: ContainerSelector,
-  { service: ownService, name }: Container,
+  { service: ownService, name, temporaryOn }: Container,
 ): boolean {
+  // The container of `covey run` belongs to its caller, and has no log.
+  if (temporaryOn !== undefined) return false;
   return (service === '' || ownService === service) && (container === '' || name === container);
 }
 
@@ -32,7 +34,8 @@ export async function findAppContainers(
   signal: AbortSignal,
 ): Promise<Container[]> {
   const { app, service, container } = selector;
-  const all = await engine.containers({ project: projectOf(app), signal });
+  const listed = await engine.containers({ project: projectOf(app), signal });
+  const all = listed.filter(({ temporaryOn }) => temporaryOn === undefined);
   if (all.length === 0) {
     throw new CoveyError('not-found', `${app} has no container on ${node}.`, {
       hint: `Run \`covey app ${app}\` to see the app's state and problems.`,

@@ -3,19 +3,20 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { ExecSession } from '../../docker/exec.ts';
-import type { ExecInput, ExecInput__Output } from '../../generated/covey/v1/ExecInput.ts';
+import type { ExecInput__Output } from '../../generated/covey/v1/ExecInput.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { findAppContainers, resolveContainerNode } from './app-containers.ts';
+import { commandArgumentSchema, commandSettingFields, forwardCommandInput } from './command-input.ts';
+import { readStartMessage } from './start-message.ts';
 
 /** Runs a command in a container of an app, on the requested node or else on the app's master. */
 export function execHandler(
   deps: Pick<ClusterContext, 'kv' | 'members' | 'peer' | 'logger'>,
 ): RpcHandlers['Cluster']['Exec'] {
   return async function* (inputs, { signal, caller }) {
-    const { start, first, rest } = await readExecStart(inputs);
+    const { start, all } = await readExecStart(inputs);
     const { app, service, container, argv } = start;
     const existing = findApp(await loadRecords(deps.kv, signal), app);
     const on = resolveContainerNode(existing, start.node, await deps.members());
@@ -23,13 +24,8 @@ export function execHandler(
       { app, service, container, argv, caller: caller.name, on },
       "Forwarding an exec request to the app's node",
     );
-    yield* deps.peer(on).ContainerExec(prepend(first, rest), { signal });
+    yield* deps.peer(on).ContainerExec(all, { signal });
   };
-}
-
-async function* prepend(first: ExecInput, rest: AsyncIterable<ExecInput>): AsyncGenerator<ExecInput, void> {
-  yield first;
-  yield* rest;
 }
 
 /** Runs a command in a container on this node. */
@@ -53,7 +49,9 @@ export function containerExecHandler(deps: {
       signal: sessionSignal,
     });
     // This is not awaited, because it may still be waiting for input after the command has exited.
-    forwardInput(rest, session).catch((thrown: unknown) => inputFailure.abort(asCoveyError(thrown)));
+    forwardCommandInput(rest, session, 'exec').catch((thrown: unknown) =>
+      inputFailure.abort(asCoveyError(thrown)),
+    );
     try {
       for await (const { stream, data } of session.output) yield { [stream]: data };
       yield { exitCode: await session.exitCode() };
@@ -61,20 +59,6 @@ export function containerExecHandler(deps: {
       session.close();
     }
   };
-}
-
-/** Forwards the caller's input and terminal sizes, no faster than the command reads its input. */
-async function forwardInput(inputs: AsyncIterable<ExecInput__Output>, session: ExecSession): Promise<void> {
-  for await (const { stdin, resize, start } of inputs) {
-    if (start)
-      throw new CoveyError(
-        'invalid',
-        'Only the first message of an exec request may contain the `start` field.',
-      );
-    if (resize) await session.resize(parseTerminalSize(resize));
-    else if (stdin) await session.write(stdin);
-  }
-  session.endInput();
 }
 
 /**
@@ -105,49 +89,20 @@ function chooseContainer(
   );
 }
 
-// An argument may contain any character but NUL, which cannot be passed to a program.
-const argumentSchema = z.string().regex(/^[^\0]*$/u, 'must not contain a NUL character');
-const size = z.object({
-  rows: z.number().int().min(1).max(10_000),
-  columns: z.number().int().min(1).max(10_000),
-});
-
 const startSchema = z.object({
   app: z.string().min(1),
   service: z.string(),
   container: z.string(),
-  argv: z.tuple([argumentSchema.min(1, 'must not be empty')], argumentSchema),
-  tty: z.boolean(),
-  environment: z.array(argumentSchema.regex(/^[A-Za-z_][A-Za-z0-9_]*=/, 'must have the form NAME=value')),
-  user: z.string().regex(/^[A-Za-z0-9._:-]*$/, 'must be a valid user name or ID'),
-  size: size.nullish(),
+  argv: z.tuple([commandArgumentSchema.min(1, 'must not be empty')], commandArgumentSchema),
+  ...commandSettingFields,
   node: z.string(),
 });
 
 export type ExecStart = z.output<typeof startSchema>;
 
 /**
- * Reads and validates the first message, which specifies the command. Returns it together with the
- * remaining messages.
+ * Reads and validates the first message, which specifies the command.
  * @throws CoveyError `invalid`
  */
-export async function readExecStart(
-  inputs: AsyncIterable<ExecInput__Output>,
-): Promise<{ start: ExecStart; first: ExecInput; rest: AsyncIterable<ExecInput__Output> }> {
-  const iterator = inputs[Symbol.asyncIterator]();
-  const { value: first, done } = await iterator.next();
-  if (done || !first.start) {
-    throw new CoveyError('invalid', 'The first message of an exec request must contain the `start` field.');
-  }
-  const { success, data, error } = startSchema.safeParse(first.start);
-  if (success) return { start: data, first, rest: { [Symbol.asyncIterator]: () => iterator } };
-  const problems = error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
-  throw new CoveyError('invalid', `Invalid exec request: ${problems}.`);
-}
-
-/** @throws CoveyError `invalid` */
-function parseTerminalSize(input: unknown): { rows: number; columns: number } {
-  const { success, data } = size.safeParse(input);
-  if (success) return data;
-  throw new CoveyError('invalid', 'Invalid terminal size: rows and columns must be between 1 and 10000.');
-}
+export const readExecStart = (inputs: AsyncIterable<ExecInput__Output>) =>
+  readStartMessage(inputs, startSchema, 'exec');

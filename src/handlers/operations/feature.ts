@@ -7,7 +7,7 @@ import { createProgressLog, nodeStepsHandler, type ProgressLog, stepsHandler } f
 import { OPERATION_ACCESS_RULES } from './rules.ts';
 import { runStepHandler, type StepDeps, undoStepHandler } from './run-step.ts';
 
-export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'>;
+export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'> & Pick<StepDeps, 'turns'>;
 
 /**
  * Runs the steps of operations on this node, reports their progress and history, and recovers them.
@@ -23,11 +23,13 @@ export function operationsFeature({ consul, guards, engine, assembled }: Core): 
     faults: engine.faults,
     turns: createStepTurns(),
     watch: guards.onStep,
+    prepare: (...args) => Promise.all(assembled().features.map(({ beforeStep }) => beforeStep?.(...args))),
   };
   const recover = (app: string, signal: AbortSignal) =>
     runAutomaticOperation(engine, { app, kind: 'recover', signal }, async () => undefined);
   return {
     withProgressLog: progressLog.withProgressLog,
+    turns: stepDeps.turns,
     rules: OPERATION_ACCESS_RULES,
     handlers: {
       Cluster: { Steps: stepsHandler(engine), History: historyHandler(engine) },

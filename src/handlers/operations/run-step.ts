@@ -17,6 +17,8 @@ export interface StepDeps {
   turns: StepTurns;
   /** Called before each step is run or undone. `by` is the name of the caller. */
   watch(app: string, by: string, action: Action, undoes: boolean): void;
+  /** Awaited before each step is run or undone. An error fails the step. */
+  prepare?(app: string, action: Action, signal: AbortSignal): Promise<unknown>;
 }
 
 /** Handles the Peer call `RunStep`, which runs one action of an operation on this node. */
@@ -38,7 +40,7 @@ export function undoStepHandler(deps: StepDeps): StreamHandler<StepRequest__Outp
 }
 
 function createStepHandler(
-  { fences, turns, watch }: StepDeps,
+  { fences, turns, watch, prepare }: StepDeps,
   undoes: boolean,
   work: (action: Action, result: unknown, options: ActionOptions) => Promise<unknown>,
 ): StreamHandler<StepRequest__Output, StepEvent> {
@@ -52,7 +54,8 @@ function createStepHandler(
       let last = { percent: -1, detail: 'still in progress' };
       const emitLast = () => emit({ ...last, result: '' });
       const result = await withHeartbeat(emitLast, (resetHeartbeat) =>
-        turns.take({ app, fence, undoes }, context.signal, (signal) => {
+        turns.take({ app, fence, undoes }, context.signal, async (signal) => {
+          await prepare?.(app, action, signal);
           watch(app, context.caller.name, action, undoes);
           return work(action, earlierResult, {
             signal,

@@ -1,0 +1,213 @@
+import { posix } from 'node:path';
+import type { Duplex } from 'node:stream';
+import type Docker from 'dockerode';
+import { asCoveyError } from '../lib/errors.ts';
+import type { OneOffTemplate } from './compose/one-off.ts';
+import { abortableUntilStarted, type RunDockerRequest } from './docker-call.ts';
+import { createExecSession, type ExecOptions, type ExecSession } from './exec.ts';
+
+/** The command of a one-off container. An empty value selects the service's default. */
+export interface OneOffCommand extends Pick<ExecOptions, 'argv' | 'tty' | 'environment' | 'user'> {
+  /** A single empty string removes the entrypoint. */
+  entrypoint: readonly string[];
+  workdir: string;
+}
+
+/** An unprivileged container that shares only the network namespace of another container. */
+interface NetworkSidecar {
+  name: string;
+  /** The ID of the other container. */
+  target: string;
+  image: string;
+  argv: readonly string[];
+  labels: Readonly<Record<string, string>>;
+}
+
+/**
+ * Containers whose input and output belong to one caller. Creating and starting cannot be aborted,
+ * because Docker would continue, and the container could appear after its removal.
+ * Errors: as `Engine`.
+ */
+export interface AttachedContainerApi {
+  /** Creates a container with the template's image, mounts, networks, variables, labels and limits. */
+  createFromTemplate(name: string, template: OneOffTemplate, command: OneOffCommand): Promise<void>;
+  createNetworkSidecar(sidecar: NetworkSidecar): Promise<void>;
+  /**
+   * Attaches to such a container and starts it. As with `openExec`, a program that cannot be started
+   * results in the exit code 126 or 127, and the output contains the reason.
+   */
+  startAttached(name: string, options: Pick<ExecOptions, 'signal' | 'tty' | 'size'>): Promise<ExecSession>;
+}
+
+const CREATE_TIMEOUT_MS = 120_000;
+
+/** `StdinOnce` closes the program's input when the caller closes theirs. */
+const ATTACHED_CONFIG = {
+  AttachStdin: true,
+  AttachStdout: true,
+  AttachStderr: true,
+  OpenStdin: true,
+  StdinOnce: true,
+  Healthcheck: { Test: ['NONE'] },
+};
+
+/** The output may be a large dump or contain secrets, so it is not written to the disk. */
+const ATTACHED_HOST_CONFIG = { LogConfig: { Type: 'none', Config: {} }, RestartPolicy: { Name: 'no' } };
+
+/** Docker always has keys that detach a terminal. Its default would swallow Ctrl-P. */
+const UNUSED_DETACH_KEYS = 'ctrl-^,ctrl-_,ctrl-^,ctrl-_,ctrl-^,ctrl-_';
+
+const SIDECAR_LIMITS = { Memory: 128 * 1024 * 1024, PidsLimit: 64 };
+const NOBODY = '65534:65534';
+
+export function createAttachedContainerApi(docker: Docker, call: RunDockerRequest): AttachedContainerApi {
+  const inspect = (name: string) =>
+    call(`inspect container ${name}`, undefined, (abortSignal) =>
+      docker.getContainer(name).inspect({ abortSignal }),
+    );
+
+  async function create(name: string, config: Docker.ContainerCreateOptions): Promise<void> {
+    // Without `_query`, the library also puts the configuration and its secrets into the URL.
+    const request = { _query: { name }, _body: config };
+    await call(
+      `create container ${name}`,
+      undefined,
+      (abortSignal) => docker.createContainer({ ...request, abortSignal }),
+      CREATE_TIMEOUT_MS,
+    );
+  }
+
+  /** Copies a file, together with the parent directories that the other container does not have. */
+  async function copyFile(from: string, to: string, path: string, abortSignal: AbortSignal): Promise<void> {
+    const parent = posix.dirname(path);
+    const archive = await docker.getContainer(from).getArchive({ path, abortSignal });
+    try {
+      await docker.getContainer(to).putArchive(archive, { path: parent, abortSignal });
+    } catch (thrown) {
+      if ((thrown as { statusCode?: number }).statusCode !== 404 || parent === posix.dirname(parent))
+        throw thrown;
+      await copyFile(from, to, parent, abortSignal);
+    }
+  }
+
+  return {
+    async createFromTemplate(name, template, command) {
+      const { Config, HostConfig, NetworkSettings } = await inspect(template.name);
+      // Links resolve the app's own services. Aliases are omitted, so that no traffic arrives.
+      const endpoints = Object.entries(NetworkSettings.Networks ?? {}).map(([network, { Links }]) => ({
+        network,
+        config: { Links },
+      }));
+      const first = endpoints.find(({ network }) => network === HostConfig.NetworkMode);
+      const entrypoint = command.entrypoint.length > 0 ? command.entrypoint : template.entrypoint;
+      await create(name, {
+        ...Config,
+        ...ATTACHED_CONFIG,
+        Hostname: '',
+        Tty: command.tty,
+        Entrypoint: entrypoint && [...entrypoint],
+        Cmd: [...command.argv],
+        Env: mergeEnvironments(Config.Env ?? [], command.environment),
+        User: command.user || Config.User,
+        WorkingDir: command.workdir || Config.WorkingDir,
+        HostConfig: { ...HostConfig, ...ATTACHED_HOST_CONFIG },
+        NetworkingConfig: { EndpointsConfig: first ? { [first.network]: first.config } : {} },
+      });
+      // Older engines accept only one network when they create a container.
+      for (const { network, config } of endpoints.filter((each) => each !== first)) {
+        const endpoint = { Container: name, EndpointConfig: config };
+        await call(`connect container ${name} to network ${network}`, undefined, (abortSignal) =>
+          docker.getNetwork(network).connect({ ...endpoint, abortSignal } as typeof endpoint),
+        );
+      }
+      for (const path of template.copiedFiles)
+        await call(`copy ${path} into container ${name}`, undefined, (abortSignal) =>
+          copyFile(template.name, name, path, abortSignal),
+        );
+    },
+
+    createNetworkSidecar: ({ name, target, image, argv, labels }) =>
+      create(name, {
+        ...ATTACHED_CONFIG,
+        Image: image,
+        Entrypoint: [...argv],
+        User: NOBODY,
+        Labels: { ...labels },
+        HostConfig: {
+          ...ATTACHED_HOST_CONFIG,
+          ...SIDECAR_LIMITS,
+          NetworkMode: `container:${target}`,
+          ReadonlyRootfs: true,
+          CapDrop: ['ALL'],
+          SecurityOpt: ['no-new-privileges:true'],
+        },
+      }),
+
+    async startAttached(name, { signal, tty, size }) {
+      const container = docker.getContainer(name);
+      const stream = await call(`attach to container ${name}`, undefined, (timeout) =>
+        abortableUntilStarted(timeout, (abortSignal) => attachToContainer(docker, name, abortSignal)),
+      );
+      // The session reads the stream from now on, so that it misses neither output nor an error.
+      const session = await createExecSession(docker, stream, {
+        signal,
+        tty,
+        description: `the command in container ${name}`,
+        resize: ({ rows, columns }) =>
+          call(`resize container ${name}`, undefined, (abortSignal) =>
+            container.resize({ h: rows, w: columns, abortSignal }),
+          ),
+        inspect: async () => (await inspect(name)).State,
+      });
+      try {
+        const start = (abortSignal: AbortSignal) => container.start({ abortSignal });
+        await call(`start container ${name}`, undefined, start, CREATE_TIMEOUT_MS);
+      } catch (thrown) {
+        stream.destroy();
+        const reason = /exec: ".*/.exec(asCoveyError(thrown).message)?.[0];
+        if (reason === undefined) throw thrown;
+        return notStartedSession(reason.replace(/: unknown\.?$/, ''));
+      }
+      if (tty && size) await session.resize(size);
+      return session;
+    },
+  };
+}
+
+/** The library's `attach` sends a request body, which Docker passes to the program as input. */
+function attachToContainer(docker: Docker, name: string, abortSignal: AbortSignal): Promise<Duplex> {
+  const request = {
+    method: 'POST',
+    path: `/containers/${name}/attach?`,
+    options: { stream: true, stdin: true, stdout: true, stderr: true, detachKeys: UNUSED_DETACH_KEYS },
+    file: Buffer.alloc(0),
+    hijack: true,
+    isStream: true,
+    statusCodes: { 200: true, 404: 'no such container', 500: 'server error' },
+    abortSignal,
+  };
+  return new Promise((resolve, reject) => {
+    docker.modem.dial(request, (error, stream) => (error ? reject(error) : resolve(stream as Duplex)));
+  });
+}
+
+/** Merges lists of `NAME=value`. Programs disagree on which of two equal names applies. */
+function mergeEnvironments(defaults: readonly string[], overrides: readonly string[]): string[] {
+  const byName = new Map([...defaults, ...overrides].map((entry) => [entry.split('=', 1)[0], entry]));
+  return [...byName.values()];
+}
+
+/** Returns the session of a program that could not be started, with the exit codes of a shell. */
+function notStartedSession(reason: string): ExecSession {
+  async function* output(): AsyncGenerator<{ stream: 'stderr'; data: Buffer }, void> {
+    yield { stream: 'stderr', data: Buffer.from(`${reason}\n`) };
+  }
+  return {
+    output: output(),
+    write: async () => undefined,
+    endInput: () => undefined,
+    resize: async () => undefined,
+    exitCode: async () => (/not found|no such file/.test(reason) ? 127 : 126),
+    close: () => undefined,
+  };
+}

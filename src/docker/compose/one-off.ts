@@ -1,0 +1,95 @@
+import { z } from 'zod';
+import { CoveyError } from '../../lib/errors.ts';
+import { unescapeDollars } from './model.ts';
+import { secretTargetOf } from './secret-files.ts';
+
+/**
+ * Only Compose can translate a service into a container's configuration. But `docker compose run`
+ * reads the model from standard input, mixes its messages with the command's output, and needs a
+ * real terminal. So it only creates a template, whose start fails because this path cannot exist.
+ */
+const IMPOSSIBLE_ENTRYPOINT = '/dev/null/covey-template';
+
+/**
+ * These keys would make the container receive the service's traffic, collide with the service's own
+ * container, or run its hooks. Docker's DNS also resolves a `hostname`.
+ */
+const OMITTED_KEYS = ['ports', 'container_name', 'hostname', 'mac_address', 'post_start', 'pre_stop'];
+const OMITTED_NETWORK_KEYS = ['aliases', 'ipv4_address', 'ipv6_address', 'link_local_ips', 'mac_address'];
+
+/** A container that Compose has created, and the properties of the service that it does not have. */
+export interface OneOffTemplate {
+  name: string;
+  /** The service's entrypoint. Undefined if the image's applies. */
+  entrypoint: readonly string[] | undefined;
+  /** The paths of the configs and secrets that Compose copies into a container instead of mounting. */
+  copiedFiles: readonly string[];
+}
+
+const references = z.array(z.looseObject({ source: z.string(), target: z.string().optional() })).nullish();
+const sources = z
+  .record(z.string(), z.looseObject({ content: z.string().nullish(), environment: z.string().nullish() }))
+  .nullish();
+
+const modelSchema = z.looseObject({
+  services: z.record(
+    z.string(),
+    z.looseObject({
+      entrypoint: z.array(z.string()).nullish(),
+      networks: z.record(z.string(), z.looseObject({}).nullable()).nullish(),
+      configs: references,
+      secrets: references,
+    }),
+  ),
+  configs: sources,
+  secrets: sources,
+});
+
+const without = (object: object, keys: readonly string[]) =>
+  Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key)));
+
+/**
+ * Returns the model and the arguments with which Compose creates the template of a one-off
+ * container. In both models, `$` is escaped.
+ * @throws CoveyError `not-found` if the model has no such service
+ */
+export function planOneOffTemplate(
+  fullModel: unknown,
+  { service, name, labels }: { service: string; name: string; labels: Readonly<Record<string, string>> },
+): { model: unknown; args: string[]; template: OneOffTemplate } {
+  const model = modelSchema.parse(fullModel);
+  const declared = Object.hasOwn(model.services, service) ? model.services[service] : undefined;
+  if (declared === undefined) throw new CoveyError('not-found', `The release has no service ${service}.`);
+  const { entrypoint, networks, configs, secrets } = declared;
+  const attachments = Object.entries(networks ?? {}).map(([network, attachment]) => [
+    network,
+    attachment && without(attachment, OMITTED_NETWORK_KEYS),
+  ]);
+  const oneOff = {
+    ...without(declared, OMITTED_KEYS),
+    ...(networks && { networks: Object.fromEntries(attachments) }),
+  };
+  const isCopiedFrom = (all: z.output<typeof sources>) => (reference: { source: string }) =>
+    Boolean(all?.[reference.source]?.content || all?.[reference.source]?.environment);
+  const copiedFiles = [
+    ...(configs ?? [])
+      .filter(isCopiedFrom(model.configs))
+      .map(({ source, target }) => target || `/${source}`),
+    ...(secrets ?? []).filter(isCopiedFrom(model.secrets)).map(secretTargetOf),
+  ];
+  const unescaped = (texts: readonly string[]) => z.array(z.string()).parse(unescapeDollars(texts));
+  return {
+    model: { ...model, services: { ...model.services, [service]: oneOff } },
+    args: [
+      ...['run', '--detach', '--no-deps', '--no-TTY', '--interactive=false'],
+      ...['--name', name, '--entrypoint', IMPOSSIBLE_ENTRYPOINT],
+      ...Object.entries(labels).flatMap(([key, value]) => ['--label', `${key}=${value}`]),
+      ...['--', service],
+    ],
+    template: {
+      name,
+      entrypoint: entrypoint ? unescaped(entrypoint) : undefined,
+      copiedFiles: unescaped(copiedFiles),
+    },
+  };
+}

@@ -1,0 +1,159 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { projectOf } from '../../../../src/app/identity.ts';
+import { lockKey } from '../../../../src/app/keys.ts';
+import { deployDirectory } from '../../../../src/app/record.ts';
+import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { loadHistory } from '../../../../src/engine/operations/log.ts';
+import type { RunInput } from '../../../../src/generated/covey/v1/RunInput.ts';
+import type { RunStart } from '../../../../src/generated/covey/v1/RunStart.ts';
+import { createActiveRuns } from '../../../../src/handlers/one-off/active-runs.ts';
+import { containerRunHandler, runHandler } from '../../../../src/handlers/one-off/run.ts';
+import { createTemporaryContainers } from '../../../../src/handlers/one-off/temporary-containers.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { clusterMethods } from '../../../../src/rpc/proto.ts';
+import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
+import { app, cleanup, fakeMembers, startNodes, useNodes } from '../containers/app-nodes.ts';
+import { collectOutput, readUntil, sh, stdin } from '../containers/exec-nodes.ts';
+
+useNodes();
+
+const engine = createDockerEngine();
+const logger = createLogger({ level: 'silent' });
+const { signal } = new AbortController();
+
+const COMPOSE_FILE = `services:
+  web:
+    image: ${TINY_IMAGE}
+    entrypoint: [/bin/sh, -c, 'export VIA=entrypoint; exec "$$@"', sh]
+    hostname: web
+    restart: always
+    mem_limit: 64m
+    ports: ["127.0.0.1::80"]
+    environment: { KEPT: "a$$b", REPLACED: old }
+    volumes: ["data:/data"]
+    networks: [front, back]
+    configs: [{ source: motd, target: /new/directory/motd }]
+configs:
+  motd: { content: copied }
+volumes:
+  data:
+networks:
+  front:
+  back: { internal: true }
+`;
+
+/** Pins a release on node2 without starting it, so that it has neither networks nor volumes yet. */
+async function startStoppedApp() {
+  const deployRoot = await mkdtemp(join(tmpdir(), 'covey-run-'));
+  cleanup.add(() => rm(deployRoot, { recursive: true }));
+  const project = projectOf(app);
+  const record = { repo_url: 'https://h/shop', branch: 'master', master: 'node2', deploy_date: '1' };
+  const directory = deployDirectory(deployRoot, app, record);
+  await mkdir(directory);
+  await writeFile(join(directory, 'compose.yaml'), COMPOSE_FILE);
+  const compose = createCompose(await dockerTools());
+  await compose.pin(directory, project, { images: { web: TINY_IMAGE }, logLimits: undefined });
+  const kv = fakeKv();
+  kv.write(`app/${app}`, JSON.stringify(record));
+  // The label has a value of its own, so that no sweep removes the containers of another test.
+  const temporary = createTemporaryContainers({ node: project, engine, logger });
+  cleanup.add(async () => {
+    await temporary.close();
+    await compose.down(directory, project, { removeVolumes: true });
+  });
+  const runs = createActiveRuns({ node: 'node2', kv, temporary });
+  const deps = { kv, logger, engine, compose, deployRoot, runs, members: fakeMembers() };
+  const { node1 } = await startNodes((node, peer) => ({
+    Cluster: { Run: runHandler({ ...deps, node, peer }) },
+    Peer: {
+      ContainerRun: containerRunHandler({
+        ...deps,
+        node,
+        forbids: () => false,
+        regainImage: async () => false,
+      }),
+    },
+  }));
+  const open = (start: RunStart, ...inputs: RunInput[]) =>
+    node1.exchange(clusterMethods.Run, async function* () {
+      yield { start: { app, service: 'web', ...start } };
+      yield* inputs;
+    });
+  return { kv, runs, open, project, containers: () => engine.containers({ project }) };
+}
+
+test('runs a command with the settings of a stopped service, and leaves only a history entry', async () => {
+  const { open, containers, kv } = await startStoppedApp();
+  const script = 'cat - /new/directory/motd; echo " $VIA $KEPT $REPLACED $PWD" >&2; echo x > /data/f; exit 7';
+  const start = { argv: sh(script, 'a-password'), environment: ['REPLACED=new'], workdir: '/data' };
+  expect(await collectOutput(open(start, stdin('input ')))).toEqual({
+    stdout: 'input copied',
+    stderr: ' entrypoint a$b new /data\n',
+    exitCode: 7,
+  });
+  expect(await containers()).toEqual([]);
+  const missing = await collectOutput(open({ entrypoint: [''], argv: ['no-such-program'] }));
+  expect(missing).toMatchObject({ exitCode: 127, stderr: expect.stringContaining('no-such-program') });
+  expect(await containers()).toEqual([]);
+  const history = await loadHistory(kv, app, signal);
+  expect(history).toMatchObject([{ operation: 'run', by: 'alice', outcome: 'failed', light: true }, {}]);
+  expect(JSON.stringify(history)).not.toContain('a-password');
+});
+
+test('a one-off container with a terminal takes no traffic, and is removed before a stop step', async () => {
+  const { open, containers, kv, runs, project } = await startStoppedApp();
+  const argv = sh('trap "exit 0" INT TERM; test -t 0 && echo terminal; sleep 600 & wait');
+  const outputs = open({ argv, tty: true, size: { rows: 30, columns: 90 }, user: '1234' });
+  await readUntil(outputs, 'terminal');
+  const [container, ...others] = await containers();
+  expect(others).toEqual([]);
+  expect(container).toMatchObject({
+    oneOff: true,
+    restartable: false,
+    mounts: [{ name: `${project}_data` }],
+  });
+  expect(Object.keys(container?.networks ?? {}).sort()).toEqual([`${project}_back`, `${project}_front`]);
+  expect(
+    Object.values(container?.aliases ?? {})
+      .flat()
+      .join(),
+  ).not.toMatch(/(^|,)web\b/);
+  const [info] = JSON.parse((await runCommand('docker', ['inspect', container?.id ?? ''])).stdout);
+  expect(info).toMatchObject({ Config: { User: '1234' }, HostConfig: { Memory: 64 * 1024 * 1024 } });
+  expect(Object.keys(info.HostConfig.PortBindings ?? {})).toEqual([]);
+  expect(info.NetworkSettings.Networks[`${project}_back`].Links.join()).toContain(`web.${project}:web`);
+
+  const value = JSON.stringify({ node: 'node1', operation: 'deploy', requestId: 'r1', since: 'now' });
+  const key = lockKey(app);
+  kv.entries.set(key, { key, value, session: 'session', modifyIndex: 1, createIndex: 1 });
+  await runs.beforeStep(app, { kind: 'stop' }, signal);
+  expect(await containers()).toEqual([]);
+  await expect(collectOutput(outputs)).rejects.toMatchObject({
+    code: 'locked',
+    message: expect.stringContaining(`terminated, because ${app} is being deployed`),
+  });
+  await expect(collectOutput(open({ argv }))).rejects.toMatchObject({ code: 'locked' });
+});
+
+test('rejects an unknown service and invalid requests without creating a container', async () => {
+  const { open, containers } = await startStoppedApp();
+  const cases: [RunStart, string, string][] = [
+    [{ argv: ['ls'], service: 'db' }, 'not-found', 'has no service db'],
+    [{ argv: ['ls'], service: 'constructor' }, 'not-found', 'has no service constructor'],
+    [{ argv: [] }, 'invalid', 'must name a command'],
+    [{ argv: ['ls'], workdir: 'data' }, 'invalid', 'absolute path'],
+    [{ argv: ['ls'], environment: ['NAME'] }, 'invalid', 'NAME=value'],
+  ];
+  for (const [start, code, text] of cases)
+    await expect(collectOutput(open(start))).rejects.toMatchObject({
+      code,
+      message: expect.stringContaining(text),
+    });
+  expect(await containers()).toEqual([]);
+});
