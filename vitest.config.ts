@@ -88,6 +88,7 @@ const LONG = [
   'proxy/ipv6',
   'proxy/long-lived-connections',
   'proxy/pacing',
+  'proxy/protection',
   'proxy/relay',
   'proxy/replicas',
   'proxy/stream-names',

@@ -9,6 +9,7 @@ import { ClusterPage } from './cluster/cluster.tsx';
 import { ErrorAlert } from './error-alert.tsx';
 import { HistoryPage } from './history.tsx';
 import { LANGUAGES, language, saveLanguage, t } from './i18n.ts';
+import { OpenSite } from './open-site.tsx';
 import { OperationPage } from './operation.tsx';
 import { RunningOperations } from './running.tsx';
 import { SignIn, SignInCallback } from './sign-in.tsx';
@@ -162,6 +163,7 @@ const LanguagePicker = () => (
 storeKeyFromUrl();
 document.documentElement.lang = language;
 if (isServedByNode && location.pathname === '/signed-in') render(<SignInCallback />, document.body);
+else if (isSignedIn() && location.hash.startsWith('#/site/')) render(<OpenSite />, document.body);
 else if (isSignedIn()) {
   void followLive();
   render(<WebUi />, document.body);

@@ -27,6 +27,7 @@ import { releasesFeature } from '../handlers/releases/feature.ts';
 import { renameFeature } from '../handlers/rename/feature.ts';
 import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
+import { siteProtectionFeature } from '../handlers/site-protection/feature.ts';
 import { sourceFeature } from '../handlers/source/feature.ts';
 import { statusFeature } from '../handlers/status/feature.ts';
 import { tenantsFeature } from '../handlers/tenants/feature.ts';
@@ -92,6 +93,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     maintenanceFeature(core),
     cronFeature(core, releases, images),
     routesFeature(core),
+    siteProtectionFeature(core, access, secrets),
     push,
     follow,
     previewsFeature(core, volumes, push, follow),

@@ -12,6 +12,7 @@ import { resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { formatDeployTime, formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
+import { protectionsText } from '../up/site-access.ts';
 import { volumesText } from '../volumes/volumes.ts';
 import { type AppField, loadSettingsFields, sourceFields } from './app-settings.ts';
 import { appStateText, balancedNodeStateText, containerStateText } from './apps.ts';
@@ -80,6 +81,7 @@ function recordText(
     ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
     ['generation', String(record.generation)],
     ['sites', record.urls.join(' ')],
+    ['protected', protectionsText(record.protections)],
     ...settings,
     ['locked', lock === null ? '' : lockText(lock)],
     ['last', lastOperation === null ? '' : operationText(lastOperation)],

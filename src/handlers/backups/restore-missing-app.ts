@@ -18,6 +18,7 @@ import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
 import { withRecordFields } from '../apps/deploy/record-fields.ts';
+import { restoredProtection } from '../site-protection/deploys.ts';
 import { defaultHostFor } from '../up/base-domain.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
@@ -100,6 +101,7 @@ export async function createAppFromBackup(
             warn(warnings);
             return {
               ...described,
+              protection: restoredProtection(record, savedNameOf(backup) !== app),
               ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
               images: backupImages,
               data: { from: 'snapshots', choices },

@@ -2,6 +2,7 @@ import { perNodeBtrfsVolumes } from '../../app/definition/schedules.ts';
 import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
 import { unreplicatedLocations } from '../../app/outside-resources.ts';
+import { describeProtection } from '../../app/protection.ts';
 import { siteUrls } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
@@ -78,6 +79,7 @@ function appRows(
     deployId: record.deploy_id ?? '',
     deployDate: record.deploy_date,
     urls: siteUrls(record),
+    ...(record.protection?.length && { protections: describeProtection(record.protection) }),
     volumes: record.volumes,
     maintenance: inMaintenance.has(name),
     ...stopFieldsOf(record),

@@ -12,6 +12,7 @@ import {
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { assertReplicas } from '../../operations/placement.ts';
+import { withRequestedProtection } from '../../site-protection/deploys.ts';
 import { checkOwnerQuotas } from '../../tenants/ownership.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
@@ -23,7 +24,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
   const quotaWarnings = owner
     ? checkOwnerQuotas(owner, { takes: release.takes, others, hasRun, master: spec.master })
     : [];
-  const record = nextRecord({
+  const next = nextRecord({
     identity: spec.identity,
     master: deploy.masterMember,
     slave: spec.slave,
@@ -41,6 +42,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
+  const record = withRequestedProtection(deps.gossip, deploy, next);
   assertWildcardsSupported(deps, deploy);
   if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
   // A failover waits for no other node, and builds the images that its node cannot run.

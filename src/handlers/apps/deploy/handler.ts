@@ -23,6 +23,7 @@ import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
+import { previewProtection } from '../../site-protection/deploys.ts';
 import { resolveAppIdentity } from '../../tenants/ownership.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { deployRelease } from './deploy-release.ts';
@@ -120,7 +121,7 @@ async function resolvePreview(
     operation: AppOperation;
     by: string;
   },
-): Promise<Pick<ReleaseSpec, 'trial' | 'settings'>> {
+): Promise<Pick<ReleaseSpec, 'trial' | 'settings' | 'protection'>> {
   const { records, identity, existing, operation, by } = options;
   const { tenant } = operation;
   const source = findApp(records, requested.of);
@@ -134,10 +135,12 @@ async function resolvePreview(
     requested,
     Date.now(),
   );
+  const protection = await previewProtection(operation, requested, { original: source, existing });
   // An existing preview keeps its settings, because they name its own variables and data paths.
-  if (existing) return { trial };
+  if (existing) return { trial, protection };
   const { branch } = identity;
-  return { trial, settings: await inheritedSettings(deps, operation, { original: source, branch, by }) };
+  const settings = await inheritedSettings(deps, operation, { original: source, branch, by });
+  return { trial, protection, settings };
 }
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */

@@ -46,6 +46,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   newest?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
   trial?: PreviewSettings | undefined;
+  /** The sites that are not public. If absent, the app keeps its current protection. */
+  protection?: AppRecord['protection'];
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
   /** Stops the app as part of this deploy. If absent, the app stays stopped or running as it is. */
