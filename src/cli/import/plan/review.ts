@@ -1,5 +1,4 @@
-import { formatSize } from '../../../access/sizes.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { print, printJson, sanitizeLine } from '../../output.ts';
 import { nodesOfPlan, printPlanned } from '../../up/deploy.ts';
@@ -7,6 +6,7 @@ import { alignedSection } from '../../up/summary-text.ts';
 import { type ImportContext, importSourceOf } from '../context.ts';
 import { currentContainersOf, helperImagesOf } from '../discover/project.ts';
 import { measureDirectories } from '../discover/sizes.ts';
+import { byteSizeText } from '../transfer/progress.ts';
 import type { ImportPlan } from './plan-import.ts';
 
 /** The data grows during the import, and the filesystem needs space for its metadata. */
@@ -84,7 +84,7 @@ function findingLines(found: ReturnType<typeof findingsOf>): string[] {
       ...found.copied.map(({ path, hostPath, bytes }) => [
         path,
         hostPath,
-        bytes === null ? 'size unknown' : formatSize(bytes),
+        bytes === null ? 'size unknown' : byteSizeText(bytes),
       ]),
       ...found.copiedWithSource.map((path) => [path === '.' ? path : `./${path}`, 'with the source', '']),
     ]),
@@ -103,18 +103,14 @@ function findingLines(found: ReturnType<typeof findingsOf>): string[] {
 
 async function assertEnoughSpace({ session }: ImportContext, plan: ImportPlan, bytes: number): Promise<void> {
   const { master } = nodesOfPlan(plan.planned.plan);
-  const reply = await session.connection
-    .call(clusterMethods.Nodes, {}, { signal: session.signal })
-    .catch((thrown) => {
-      // A tenant cannot see the nodes. The master enforces the quota during the copy.
-      if (asCoveyError(thrown).code !== 'denied') throw thrown;
-    });
-  const load = reply?.nodes.find(({ name }) => name === master)?.load;
+  const { nodes } = await session.connection.call(clusterMethods.Nodes, {}, { signal: session.signal });
+  // A tenant does not see the load. The master also checks its free space during the copy.
+  const load = nodes.find(({ name }) => name === master)?.load;
   const needed = Math.ceil(bytes * SPACE_FACTOR);
   if (!load || load.storeBytes === 0 || load.storeFreeBytes >= needed) return;
   throw new CoveyError(
     'refused',
-    `The data of ${plan.app} needs ${formatSize(needed)}, but the volume store of ${master} has ${formatSize(load.storeFreeBytes)} free.`,
+    `The data of ${plan.app} needs ${byteSizeText(needed)}, but the volume store of ${master} has ${byteSizeText(load.storeFreeBytes)} free.`,
     { hint: 'Free some space, choose another node with `--master`, or leave a path behind with `--leave`.' },
   );
 }

@@ -7,7 +7,8 @@ import type { RemoteHost } from '../remote.ts';
 import { appOfRestartScript, renderRestartScript, restartScriptPath } from './restart-script.ts';
 import { groupInStopOrder } from './stop-order.ts';
 
-const RESTART_TIMEOUT_MS = 120_000;
+const RESTART_TIMEOUT_MS = 15 * 60_000;
+const RECONNECT_TIMEOUT_MS = 120_000;
 const RECONNECT_DELAY_MS = 2_000;
 
 /** The exit status of a container that was killed after its grace period. */
@@ -108,14 +109,15 @@ export function openOldApp(host: RemoteHost, project: HostProject): OldApp {
 
     async restart() {
       const signal = AbortSignal.timeout(RESTART_TIMEOUT_MS);
+      const reconnecting = AbortSignal.timeout(RECONNECT_TIMEOUT_MS);
       for (;;) {
         try {
           await host.run(shell(RESTART, script), { signal, label: 'Restarting the old app' });
           return;
         } catch (thrown) {
           if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-          await sleep(RECONNECT_DELAY_MS, signal);
-          if (signal.aborted) throw thrown;
+          await sleep(RECONNECT_DELAY_MS, reconnecting);
+          if (reconnecting.aborted) throw thrown;
         }
       }
     },

@@ -3,6 +3,10 @@ import type { CliSession } from '../../session.ts';
 
 const REDRAW_MS = 200;
 
+/** Returns a text such as `525 B` or `1.5 GiB`. */
+export const byteSizeText = (bytes: number): string =>
+  formatSize(bytes).replace(/[A-Z]?$/, (unit) => (unit === '' ? ' B' : ` ${unit}iB`));
+
 export const secondsText = (milliseconds: number): string => `${(milliseconds / 1_000).toFixed(1)} s`;
 
 /** Runs a transfer. On a terminal, one line shows the bytes so far until the transfer ends. */
@@ -18,7 +22,7 @@ export async function withByteProgress<T>(
     return await transfer((bytes) => {
       if (performance.now() - drawnAt < REDRAW_MS) return;
       drawnAt = performance.now();
-      draw(`${title}: ${formatSize(bytes)}`);
+      draw(`${title}: ${byteSizeText(bytes)}`);
     });
   } finally {
     draw('');

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { formatSize } from '../../../access/sizes.ts';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
@@ -11,7 +10,7 @@ import type { ImportContext } from '../context.ts';
 import type { DataCopier } from '../copy/data-copier.ts';
 import { sendImages } from '../copy/send-images.ts';
 import type { ImportPlan } from '../plan/plan-import.ts';
-import { secondsText, withByteProgress } from './progress.ts';
+import { byteSizeText, secondsText, withByteProgress } from './progress.ts';
 import { needsAnotherRound } from './rounds.ts';
 
 /** Sends the images, and creates the stopped app with empty volumes. Returns the `Up` request. */
@@ -71,7 +70,7 @@ export function createDataRounds(
     if (session.json) printJson({ round: { number, final, bytes, files, elapsedMs } });
     printNote(
       session,
-      `${title}: ${countText(files, 'file')}, ${formatSize(bytes)} sent in ${secondsText(elapsedMs)}`,
+      `${title}: ${countText(files, 'file')}, ${byteSizeText(bytes)} sent in ${secondsText(elapsedMs)}`,
     );
   };
   return {
