@@ -265,3 +265,14 @@ it.each([
   expect(JSON.stringify(history())).toContain(expected);
   expect(JSON.stringify([history(), stored()])).not.toContain('horse');
 });
+
+it('skips the runs of a stopped service, and does not make up for them after the start', async () => {
+  const { on, ran, history } = cluster(succeeds);
+  const node = on('node1');
+  const deployedAt = Date.now() - 5 * MINUTE;
+  const stopped = { by: 'alice', at: 1, services: ['web'] };
+  const job = await onlyJob(node, viewOf(deployedAt, '* * * * *', ['mail'], { stopped }));
+  expect(await job.run(signal)).toBe('done');
+  expect([ran, history()]).toEqual([[], []]);
+  expect((await onlyJob(node, viewOf(deployedAt))).due).toBeGreaterThan(Date.now());
+});

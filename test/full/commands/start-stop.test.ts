@@ -1,0 +1,157 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
+import {
+  composeFile,
+  covey,
+  deploy,
+  destroy,
+  dropSnapshots,
+  eventually,
+  must,
+  NODES,
+  type PublishedApp,
+  publish,
+  record,
+  requestVia,
+} from '../../e2e/support.ts';
+import { startTraffic } from '../../e2e/traffic.ts';
+import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+
+const HOST = 'start-stop.lab';
+
+/** The worker exits at once if its secret is "bad". */
+const WORKER = `    depends_on: [worker]
+  worker:
+    build: .
+    restart: always
+    environment: { MODE: }
+    command: ['sh', '-c', '[ "$$MODE" != bad ] && exec perl /srv/server.pl']`;
+
+let app: PublishedApp;
+
+const cli = (...args: string[]) => must('node3', 'covey', ...args);
+const get = (node: string, path: string) => requestVia(node, { host: HOST, path });
+const workerMode = () => cli('exec', app.name, '--service', 'worker', '--', 'sh', '-c', 'echo "$MODE"');
+const setMode = (value: string) =>
+  must('node3', 'sh', '-c', 'printf %s "$1" | covey secret set "$2" MODE', 'sh', value, app.name);
+
+async function runningServices(node: string): Promise<string[]> {
+  const filter = `label=com.docker.compose.project=${app.project}`;
+  const format = '{{.Label "com.docker.compose.service"}}';
+  const output = await must(node, 'docker', 'ps', '--filter', filter, '--format', format);
+  return output.split('\n').filter(Boolean).toSorted();
+}
+
+async function appReply(): Promise<{ app: { state: string }; problems: string[] }> {
+  return JSON.parse((await covey('node3', 'app', app.name, '--json')).stdout);
+}
+
+const settlesAs = (state: string) =>
+  eventually(appReply, (reply) => reply.app.state === state && reply.problems.length === 0, 30_000);
+
+beforeAll(async () => {
+  app = await publish('start-stop', { compose: composeFile(HOST, WORKER) });
+  await destroy(app.http);
+  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await requestVia('node3', { host: HOST, path: '/notes', form: { text: 'kept' } });
+});
+afterAll(async () => {
+  await destroy(app.http);
+  await covey('node1', 'secret', 'remove', app.name, 'MODE', '--force');
+  await dropSnapshots(app);
+});
+
+describe('covey restart', () => {
+  it('passes a new secret, fails no request and creates no release', async () => {
+    const before = await record(app.name);
+    await setMode('good');
+    const traffic = startTraffic(HOST, '/release');
+    await cli('restart', app.name);
+    expect((await traffic.end()).failed).toEqual([]);
+    expect(await workerMode()).toBe('good\n');
+    expect(await record(app.name)).toEqual(before);
+  });
+
+  it('returns to the previous secret if a service fails with the new one', async () => {
+    await setMode('bad');
+    const { exitCode, stderr } = await covey('node3', 'restart', app.name, 'worker');
+    expect({ exitCode, stderr }).toEqual({ exitCode: 2, stderr: expect.stringContaining('previous values') });
+    expect(await workerMode()).toBe('good\n');
+    await setMode('good');
+  });
+});
+
+describe('covey stop', () => {
+  it('keeps a stopped dependency stopped when the app restarts', async () => {
+    await cli('stop', app.name, 'worker');
+    expect(await cli('restart', app.name)).toContain('stays stopped');
+    expect(await runningServices('node1')).toEqual(['web']);
+    expect((await get('node2', '/release')).status).toBe(200);
+    await settlesAs('live');
+  });
+
+  it('shows the maintenance page on every node, and is not a problem', async () => {
+    await cli('stop', app.name);
+    expect(await cli('stop', app.name)).toContain('already stopped');
+    for (const node of NODES) expect((await get(node, '/release')).status).toBe(503);
+    expect(await runningServices('node1')).toEqual([]);
+    await settlesAs('stopped');
+  });
+
+  it('survives a restart of the peer and a move, and the app then starts with its data', async () => {
+    await must('node1', 'docker', 'restart', 'covey-peer');
+    await eventually(
+      () => covey('node1', 'health'),
+      ({ exitCode }) => exitCode === 0,
+    );
+    await settlesAs('stopped');
+    expect(await runningServices('node1')).toEqual([]);
+    const moved = await cli('move', app.name, '--to', 'node2', '--same-commit', '--wait');
+    expect(moved).toContain('stays stopped');
+    expect(await runningServices('node2')).toEqual([]);
+    await cli('start', app.name);
+    expect(await runningServices('node2')).toEqual(['web', 'worker']);
+    for (const node of NODES) expect((await get(node, '/notes')).body).toBe('text=kept\n');
+    expect(await cli('history', app.name)).toMatch(/\bstop\b/);
+  });
+});
+
+describe('a tenant', () => {
+  const TENANT = 'stop-agency';
+  const BASE = `${REGISTRY}/debian:1`;
+  let laptop: Laptop;
+  let token = '';
+  const asTenant = (...args: string[]) => laptop.attempt('paused', args, { COVEY_TOKEN: token });
+
+  beforeAll(async () => {
+    laptop = await createLaptop();
+    await startRegistry('node1');
+    await push('node1', 'debian:trixie-slim', BASE);
+    await covey('node1', 'user', 'remove', TENANT);
+    const limits = ['--repo', 'covey:*', '--domain', '*.agency.lab', '--apps', '1', '--memory', '1G'];
+    await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
+    token = (await must('node1', 'covey', 'token', 'add', TENANT)).trim();
+    const files = {
+      'compose.yaml': 'services:\n  web:\n    build: .\n    ports: ["80:8000"]\n',
+      Dockerfile: NOTES_DOCKERFILE.replace('debian:trixie-slim', BASE),
+      release: 'tenant\n',
+    };
+    await laptop.write('paused', files, NOTES_TEMPLATE);
+  });
+  afterAll(async () => {
+    await removeApp('paused');
+    await covey('node1', 'user', 'remove', TENANT);
+    await stopRegistry('node1');
+    await laptop.remove();
+  });
+
+  it("stops, starts and restarts their own app of `covey up`, and cannot stop another owner's", async () => {
+    const up = ['up', '--domain', 'paused.agency.lab', '--master', 'node1', '--yes'];
+    for (const args of [up, ['stop', 'paused'], ['start', 'paused'], ['restart', 'paused']])
+      expect(await asTenant(...args)).toMatchObject({ exitCode: 0 });
+    expect(await fetchPage('node2', 'paused.agency.lab', '/release')).toBe('tenant\n');
+    expect((await asTenant('stop', app.name)).exitCode).not.toBe(0);
+    expect((await record(app.name))?.stopped).toBeFalsy();
+  });
+});
