@@ -3,6 +3,7 @@ import { limitsSchema } from '../../../../src/access/people.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { BASE_DOMAIN_KEY, USER_PREFIX } from '../../../../src/app/keys.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../../../src/app/settings/change.ts';
+import { importedImageName } from '../../../../src/docker/images/image-name.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../../src/generated/covey/v1/DeployRequest.ts';
@@ -121,6 +122,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     kv,
     deps,
     locked,
+    steps,
     fetched: () =>
       steps.flatMap(({ node, action }) => (action.kind === 'fetch' ? { node, ...action } : []))[0],
     up: (request: Partial<UpRequest>, caller: Caller = call.caller) =>
@@ -390,5 +392,42 @@ describe("the name of a tenant's new app", () => {
     const cluster = createCluster({});
     await expect(cluster.up({ source: git, planOnly: false }, agency)).rejects.toThrow('build failed');
     expect(cluster.kv.entries.get('covey/left/shop')?.value).toBe('agency');
+  });
+});
+
+describe('Up with an import', () => {
+  const id = `sha256:${'c'.repeat(64)}`;
+  const imported = { source: 'root@old:/srv/shop', rehearsal: false, images: { web: id } };
+  const importing = { ...shop, stopped: { by: 'anna', at: 1 }, importing: { source: imported.source } };
+
+  test.each([
+    ['creates', {}],
+    ['resumes', { shop: importing }],
+  ])('%s the app with the sent images, and does not start it', async (_, records) => {
+    const cluster = createCluster(records);
+    const request = { source: { ...upload, upload: RUNNING }, import: imported };
+    const plan = (await cluster.up(request)).find((message) => message.plan)?.plan;
+    const titles = plan?.steps?.map(({ title }) => title);
+    expect(titles).toContain('create the containers without starting them');
+    expect(titles).not.toContain('start the containers');
+
+    await expect(cluster.up({ ...request, planOnly: false })).rejects.toThrow('The build failed.');
+    expect(cluster.steps.find(({ action }) => action.kind === 'image-volumes')?.action).toMatchObject({
+      imported: { web: importedImageName('shop', '', id) },
+    });
+  });
+
+  test.each<[object, Partial<UpRequest>, string]>([
+    [shop, { import: imported }, 'that app already exists'],
+    [importing, { import: { ...imported, source: 'root@other:/srv' } }, 'already being imported'],
+    [importing, { import: { ...imported, images: { web: 'covey-kept/blog:1' } } }, 'not a valid image ID'],
+    [importing, { import: { ...imported, source: '' } }, 'printable characters'],
+    [importing, { import: imported, update: true }, 'do not apply to an import'],
+    [importing, { import: imported, master: 'n3', slave: 'n2' }, 'Cannot move shop'],
+    [importing, {}, 'Cannot deploy shop'],
+  ])('rejects request %# before it fetches anything', async (record, request, message) => {
+    const cluster = createCluster({ shop: record });
+    await expect(cluster.up({ source: upload, ...request })).rejects.toThrow(message);
+    expect(cluster.fetched()).toBeUndefined();
   });
 });
