@@ -9,6 +9,7 @@ import {
   type NodeActions,
   proxySteps,
   registrationSteps,
+  renameSteps,
   surveySteps,
   tenantSteps,
   transferSteps,
@@ -28,6 +29,7 @@ const groups = [
   volumeSteps,
   transferSteps,
   cleanupSteps,
+  renameSteps,
 ];
 
 /** The dependencies of all groups of steps. A test fakes those that its steps use. */
