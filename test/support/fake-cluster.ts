@@ -37,6 +37,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     generation: 1,
     balanced: [],
     unreplicated: [],
+    services: [],
     owner: '',
     cpus: 0,
     memoryBytes: 0,

@@ -79,6 +79,7 @@ function appRows(
     deployId: record.deploy_id ?? '',
     deployDate: record.deploy_date,
     urls: siteUrls(record),
+    services: Object.keys(record.ct).toSorted(),
     ...(record.protection?.length && { protections: describeProtection(record.protection) }),
     volumes: record.volumes,
     maintenance: inMaintenance.has(name),

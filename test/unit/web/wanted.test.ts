@@ -18,6 +18,7 @@ const app = {
   state: 'live',
   balanced: [],
   unreplicated: [],
+  services: [],
   owner: '',
   cpus: 0,
   memoryBytes: 0,

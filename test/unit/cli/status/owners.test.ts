@@ -25,6 +25,7 @@ const app = (overrides: Partial<App>): App => ({
   even: false,
   source: '',
   unreplicated: [],
+  services: [],
   owner: '',
   cpus: 0,
   memoryBytes: 0,
