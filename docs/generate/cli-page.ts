@@ -37,7 +37,8 @@ Apps and volumes always have their full names. Commands that stream print one do
 | \`watch\` | An [Occurrence](api.md#occurrence) (cluster event) |
 | \`logs\` | A [LogsEvent](api.md#logsevent), with the log line as text |
 | \`event\` | A [FiredEvent](api.md#firedevent). With \`--list\`, the result is a single document. |
-| \`exec\` | \`{"stdout": TEXT}\` or \`{"stderr": TEXT}\`. The last line is \`{"exitCode": N}\`. |
+| \`exec\`, \`run\` | \`{"stdout": TEXT}\` or \`{"stderr": TEXT}\`. The last line is \`{"exitCode": N}\`. |
+| \`port-forward\` | \`{listening}\`, which contains \`{address, localPort, app, service, port, node, container}\`. Then, for each connection, \`{connected}\` with \`{client, node, container}\`, or \`{failed}\` with \`{client, code, message, hint}\`. |
 
 These commands print documents that are not API messages:
 

@@ -22,6 +22,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   },
   'Apps:': {
     app: async () => (await import('./status/app.ts')).appCommand(),
+    run: async () => (await import('./containers/run.ts')).runOneOffCommand(),
+    'port-forward': async () => (await import('./containers/port-forward.ts')).portForwardCommand(),
     check: async () => (await import('./apps/check.ts')).checkCommand(),
     push: async () => (await import('./apps/push.ts')).pushCommand(),
     deploy: async () => (await import('./apps/deploy.ts')).deployCommand(),

@@ -67,6 +67,12 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
     { status: 126, meaning: 'the command could not be started' },
     { status: 127, meaning: 'the program does not exist in the container' },
   ],
+  run: [
+    { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
+    { status: 126, meaning: 'the command could not be started' },
+    { status: 127, meaning: 'the program does not exist in the container' },
+  ],
+  'port-forward': [{ status: 0, meaning: 'stopped with Ctrl-C' }],
   logs: [
     { status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; with `--follow`, no error is printed' },
   ],

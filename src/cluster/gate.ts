@@ -230,7 +230,8 @@ async function findUnmarkedDestroy(
   // Read the history after the journal: it is written as soon as the journal is deleted.
   const history = await kv.get(key, { signal, consistent: true });
   const lastDone =
-    history && parseHistoryOrEmpty(key, history.value).findLast(({ outcome }) => outcome === 'done');
+    history &&
+    parseHistoryOrEmpty(key, history.value).findLast(({ outcome, light }) => outcome === 'done' && !light);
   const isDestroy = (one: { operation: string; begun: number } | undefined) =>
     one?.operation === 'destroy' && one.begun > revision;
   return (committed && isDestroy(draft)) || isDestroy(lastDone) ? revision : undefined;

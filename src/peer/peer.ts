@@ -18,8 +18,10 @@ import { lifecycleFeature } from '../handlers/lifecycle/feature.ts';
 import { maintenanceFeature } from '../handlers/maintenance/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
 import { nodesFeature } from '../handlers/nodes/feature.ts';
+import { oneOffFeature } from '../handlers/one-off/feature.ts';
 import { operationsFeature } from '../handlers/operations/feature.ts';
 import { plansFeature } from '../handlers/plans/feature.ts';
+import { portForwardFeature } from '../handlers/port-forward/feature.ts';
 import { previewsFeature } from '../handlers/previews/feature.ts';
 import { pushFeature } from '../handlers/push/feature.ts';
 import { recordsFeature } from '../handlers/records/feature.ts';
@@ -67,6 +69,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const status = statusFeature(core, follow, backups);
   const webUi = webUiFeature(core, access, follow);
   const metrics = metricsFeature(core, access, backups);
+  const oneOff = oneOffFeature(core, releases, images);
   const reconciler = createReconciler(core, releases, images);
 
   // Tasks, jobs, checks and shutdown steps run in this order.
@@ -80,6 +83,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     images,
     releases,
     containersFeature(core, releases, images),
+    oneOff,
+    portForwardFeature(core, oneOff),
     backups,
     lifecycle,
     plansFeature(apps, up, volumes, backups, lifecycle),

@@ -182,7 +182,9 @@ export const surveyStep = defineNodeStep({
     const inDocker = await engine.volumes({ signal });
     const existing = new Set([...inDocker, ...(await store.list())]);
     for (const volume of await store.provisional()) existing.delete(volume);
-    const containers = await engine.containers({ project, signal });
+    // The containers of `covey run` are removed before any step that they could affect.
+    const listed = await engine.containers({ project, signal });
+    const containers = listed.filter(({ temporaryOn }) => temporaryOn === undefined);
     const blocked = (await store.blockingLeftovers())
       .filter(({ volume }) => volumes.includes(volume))
       .map(blockedWarning);

@@ -150,7 +150,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
       // The releases of an unreadable record are not listed.
       tryRead(async () => existing && listAppReleases(deps, existing, signal)),
       tryRead(() => loadLockHolder(deps, name, signal)),
-      tryRead(async () => (await loadHistory(deps.kv, name, signal))?.at(-1)),
+      tryRead(async () => (await loadHistory(deps.kv, name, signal))?.findLast(({ light }) => !light)),
     ]);
     const { releases = [], problem } = retained.value ?? {};
     const { problems: running, ...described } = describeApp(row, records, health, Date.now());

@@ -287,7 +287,8 @@ const isActiveIn =
     isManagedContainer(container, deployRoot) && !['exited', 'created'].includes(container.state);
 
 /** Returns true if some container runs, and all others are tasks that have succeeded since boot. */
-function isUp({ containers, bootedAt }: ReconcileSituation): boolean {
+function isUp({ containers: all, bootedAt }: ReconcileSituation): boolean {
+  const containers = all.filter(({ temporaryOn }) => temporaryOn === undefined);
   const isDone = ({ state, exitCode, restartable, startedAt }: Container) =>
     state === 'exited' && exitCode === 0 && !restartable && startedAt.getTime() > bootedAt;
   const running = containers.filter(({ state }) => state === 'running');

@@ -169,6 +169,15 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { exitCode: 0 },
   },
+  run: {
+    args: ['shop', 'web', 'ls'],
+    handlers: {
+      async *Run() {
+        yield { exitCode: 0 };
+      },
+    },
+    lastLine: { exitCode: 0 },
+  },
   volumes: { args: [], handlers: { Volumes: async () => ({}) }, lastLine: { volumes: [], retention: [] } },
   cp: {
     args: [import.meta.filename, 'shop:web:/data'],

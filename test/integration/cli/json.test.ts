@@ -15,6 +15,7 @@ const page = await cliPage();
  * test files.
  */
 const testedSeparately = [
+  'port-forward',
   'push',
   'up',
   'import',

@@ -88,6 +88,11 @@ async function run(
     async *Migrate({ source, target }) {
       yield select(source?.name, target?.name);
     },
+    PortForward: stream,
+    async *Run(inputs) {
+      for await (const input of inputs) select(input.start?.app);
+      yield { exitCode: 0 };
+    },
     async *Exec(inputs) {
       for await (const input of inputs) select(input.start?.app);
       yield { exitCode: 0 };

@@ -93,12 +93,12 @@ export function diffFinishedOperations(
   });
 }
 
-/** Omits maintenance, which has its own events. */
+/** Omits maintenance, which has its own events, and calls that are not operations. */
 function readHistory({ key, value }: Entry): PastOperation[] {
   try {
     return parseOperations(key, value).filter(
-      ({ operation }) =>
-        operation !== maintenanceOperation(true) && operation !== maintenanceOperation(false),
+      ({ operation, light }) =>
+        !light && operation !== maintenanceOperation(true) && operation !== maintenanceOperation(false),
     );
   } catch {
     return []; // `covey history` reports an unreadable history

@@ -1,6 +1,7 @@
 import { projectOf } from '../../../app/identity.ts';
 import type { ClusterView } from '../../../cluster/view.ts';
 import type { Engine } from '../../../docker/engine.ts';
+import { holdExecStarts } from '../../../docker/exec-gate.ts';
 import type { ContainerFreezer } from '../../../docker/freezer.ts';
 import type { SnapshotSetSteps } from '../../../engine/actions/snapshots.ts';
 import { type Check, combineFindings, errorFinding, okFinding } from '../../../lib/check.ts';
@@ -74,6 +75,8 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
   }
 
   const create: SnapshotSets['create'] = async (app, volumes, { signal, isForReplication, report }) => {
+    // A one-off container that started from now on would not be frozen.
+    using _held = await holdExecStarts([projectOf(app)]);
     const found = await findWriters(app, volumes, signal);
     let { problem } = found;
     const frozen = async (snapshot: () => Promise<void>) => {

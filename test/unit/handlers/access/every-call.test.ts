@@ -56,6 +56,7 @@ const tenantAppCalls = [
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
+  ...['Run', 'PortForward', 'ForwardConnection'],
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
 ];
 
