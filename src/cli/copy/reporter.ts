@@ -42,9 +42,9 @@ export function createCopyReporter({ json, quiet }: { json: boolean; quiet: bool
   }
 
   function showProgress(bytes: number, totalBytes: number, elapsedMs: number): void {
-    if (json) return printJson({ progress: { bytes, totalBytes } });
     const text = copyProgressText(bytes, totalBytes, elapsedMs);
-    stderr.write(isLive ? `${CLEAR_LINE}${text}` : `${text}\n`);
+    if (json) printJson({ progress: { bytes, totalBytes } });
+    else stderr.write(isLive ? `${CLEAR_LINE}${text}` : `${text}\n`);
     hasLiveLine = isLive;
   }
 

@@ -1,8 +1,10 @@
+import { statfs } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import Docker from 'dockerode';
-import { callDocker, type DockerRequest } from '../../docker/docker-call.ts';
+import { callDocker, type DockerRequest, fetchDockerInfo } from '../../docker/docker-call.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type ByteString, quotePath, type TreeItem } from '../../lib/file-copy/entries.ts';
+import { ifExists } from '../../lib/files.ts';
 import { type DeclaredMounts, mountsOfContainer } from './mounts.ts';
 import { tarToTree, toDockerPath, treeToTar } from './tar-archive.ts';
 
@@ -13,6 +15,8 @@ import { tarToTree, toDockerPath, treeToTar } from './tar-archive.ts';
  */
 export interface ContainerArchives {
   mounts(container: string, signal: AbortSignal): Promise<DeclaredMounts>;
+  /** Returns the free space in Docker's data directory, or undefined if this peer cannot see it. */
+  freeBytes(signal: AbortSignal): Promise<number | undefined>;
   /** Streams a path without following a final link. Yields nothing if the path does not exist. */
   read(container: string, path: ByteString, signal: AbortSignal): AsyncGenerator<TreeItem, void>;
   /** Extracts entries into `directory`, below the name `base`. It is not atomic. */
@@ -40,6 +44,15 @@ export function createContainerArchives(socket: string): ContainerArchives {
         async (abortSignal) =>
           mountsOfContainer(await docker.getContainer(container).inspect({ abortSignal })),
       ),
+
+    async freeBytes(signal) {
+      const limits = { socket, signal, timeoutMs: INSPECT_TIMEOUT_MS };
+      const { DockerRootDir } = await callDocker('report its data directory', limits, (abortSignal) =>
+        fetchDockerInfo(docker, abortSignal),
+      );
+      const disk = await ifExists(statfs(DockerRootDir));
+      return disk && disk.bavail * disk.bsize;
+    },
 
     async *read(container, path, signal) {
       const dockerPath = toDockerPath(path);

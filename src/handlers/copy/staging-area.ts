@@ -86,7 +86,7 @@ export function createStagingArea(storeRoot: string, node: string): StagingArea 
 
 const formatFree = (bytes: number): string => formatSize(Math.max(0, Math.floor(bytes)));
 
-function diskFullError(disk: string, freeBytes: number): CoveyError {
+export function diskFullError(disk: string, freeBytes: number): CoveyError {
   return new CoveyError(
     'refused',
     `The copy does not fit on ${disk}, which has ${formatFree(freeBytes)} of space available. No file was changed.`,

@@ -11,7 +11,7 @@ import {
 import { readStagedTree, type StagedTree, stageTree } from '../../lib/file-copy/staging.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { ContainerArchives } from './container-archives.ts';
-import type { CopyBudget } from './staging-area.ts';
+import { type CopyBudget, diskFullError } from './staging-area.ts';
 import { toDockerPath } from './tar-archive.ts';
 import { type UploadTarget, unprotectedFilesError, withinOneMount } from './upload-target.ts';
 
@@ -40,6 +40,9 @@ export async function writeToContainer(
   const checked = withUtf8Names(withinOneMount(tree.entries(), target));
   const replaced = await countReplacedFiles(placeEntries(checked, { ...destination, inspect: inspectOnce }));
   if (replaced > 0 && !force) throw unprotectedFilesError(target, replaced);
+  // A bind mount may be on any disk of the node.
+  const freeBytes = target.mount.kind === 'bind' ? undefined : await archives.freeBytes(signal);
+  if (freeBytes !== undefined && tree.bytes > freeBytes) throw diskFullError("Docker's disk", freeBytes);
 
   async function* select(matches: (entry: PlacedEntry) => boolean): AsyncGenerator<PlacedEntry, void> {
     const inspect = async (relative: ByteString) => existingFiles.get(relative);
