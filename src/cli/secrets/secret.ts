@@ -130,7 +130,7 @@ function setText(name: string, { app, services, repo, branch }: SetSecretReply):
   if (services.length === 0) return `${saved} No service of the running release uses it.\n${usageNote}`;
   // This address only identifies an app that `covey up` created.
   if (repo.startsWith('covey://apps/'))
-    return `${saved} The next \`covey up\` passes it to ${services.join(', ')}.`;
+    return `${saved} The next \`covey restart\` or \`covey up\` passes it to ${services.join(', ')}.`;
   const deployLine = `covey deploy ${shellQuote(sanitizeLine(repo))} ${shellQuote(sanitizeLine(branch))} --same-commit`;
   return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${deployLine}`;
 }

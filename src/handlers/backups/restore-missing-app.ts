@@ -104,6 +104,8 @@ export async function createAppFromBackup(
               protection: restoredProtection(record, savedNameOf(backup) !== app),
               ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
               images: backupImages,
+              // A copy is made in order to run, whatever the state of the original was.
+              stopped: backup.app === app ? record.stopped : undefined,
               data: { from: 'snapshots', choices },
             };
           },

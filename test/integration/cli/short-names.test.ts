@@ -67,6 +67,9 @@ async function run(
       yield select(source, target);
     },
     Rollback: stream,
+    Restart: stream,
+    Start: stream,
+    Stop: stream,
     Snapshot: stream,
     Up: stream,
     Watch: stream,

@@ -26,6 +26,8 @@ const app = {
   trial: null,
   quorum: [],
   even: false,
+  stopped: null,
+  importing: '',
   source: '',
 };
 const origin = { repo: app.repo, branch: app.branch };
