@@ -65,6 +65,8 @@ const LONG = [
   'handlers/follow/follow-hooks',
   'peer/image',
   'handlers/images/image-transfers',
+  'handlers/import/data',
+  'handlers/import/image-stores',
   'handlers/containers/logs',
   'peer/package',
   'handlers/metrics/alerts',
