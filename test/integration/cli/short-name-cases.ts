@@ -11,6 +11,8 @@ export const appParameters: Readonly<Record<string, string>> = {
   'destroy app': 'destroy APP --yes',
   'domain add app': 'domain add APP a.example.com --yes',
   'domain list app': 'domain list APP',
+  'domain protect app': 'domain protect APP',
+  'domain unprotect app': 'domain unprotect APP',
   'domain remove app': 'domain remove APP a.example.com --yes',
   'drill app': 'drill APP --redeploy-only --plan',
   'env import app': 'env import APP test/integration/cli/variables.txt --yes',

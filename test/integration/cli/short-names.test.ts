@@ -60,6 +60,7 @@ async function run(
     Clone: stream,
     Files: stream,
     Logs: stream,
+    Protect: stream,
     ProveBackup: stream,
     Restore: stream,
     ChangeSource: stream,

@@ -27,7 +27,7 @@ const requestOf = (call: string, app: keyof typeof records) => {
 const viewerCalls = [
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
   ...['Events', 'Records', 'Doctor', 'RootCertificate', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
-  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain'],
+  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite'],
 ];
 const adminCalls = [
   'Users',
@@ -52,6 +52,7 @@ const tenantAppCalls = [
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings'],
   ...['Traffic', 'Steps', 'Outdated'],
+  ...['Protect', 'OpenSite'],
   ...['ChangeSource', 'RestoreInto'],
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],
