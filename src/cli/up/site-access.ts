@@ -64,5 +64,5 @@ export function printSiteLogin(
 }
 
 /** Example: `all sites (sign-in), shop.example.com/admin (password)`. */
-export const protectionsText = (protections: readonly SiteProtection[]): string =>
+export const protectionsText = (protections: readonly SiteProtection[] = []): string =>
   protections.map(({ site, method }) => `${site === '*' ? 'all sites' : site} (${method})`).join(', ');
