@@ -104,6 +104,8 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
         ...Config,
         ...ATTACHED_CONFIG,
         Hostname: '',
+        // Docker rejects exposed ports in a container that shares the network of another one.
+        ExposedPorts: {},
         Tty: command.tty,
         Entrypoint: entrypoint && [...entrypoint],
         Cmd: [...command.argv],

@@ -8,7 +8,8 @@ const MAX_WAIT_MS = 2_000;
 
 /**
  * The runtime rejects a command in a frozen container. These maps, by container ID, keep the
- * commands that this process starts and its freezes from overlapping.
+ * commands that this process starts and its freezes from overlapping. One-off containers use the
+ * name of their compose project as the ID.
  */
 const holds = new Map<string, Promise<void>>();
 const starts = new Map<Promise<unknown>, string>();

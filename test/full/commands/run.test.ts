@@ -114,7 +114,9 @@ it('a move terminates a run without losing its writes, and a forwarded port foll
   expect(await web.get('/notes')).toBe('first\n');
   const writer = runScript('i=0; while i=$((i+1)); echo $i >> /data/notes; do echo $i; sleep 0.2; done');
   await firstOutput(writer);
-  expect(JSON.parse(await must('node2', 'covey', 'app', APP, '--json')).problems).toEqual([]);
+  expect(
+    await must('node2', 'covey', 'exec', APP, '--service', 'web', '--', 'cat', '/proc/1/cmdline'),
+  ).toContain('server.pl');
 
   await must('node3', 'covey', 'move', APP, '--to', 'node2');
   const { exitCode, stdout, stderr } = await writer;
@@ -142,7 +144,7 @@ it("forwards to a container's loopback, and reports a port on which nothing list
 });
 
 it('a run works on a stopped app, and its container is removed after a crash of the peer', async () => {
-  await must('node3', 'covey', 'stop', APP, '--yes');
+  await must('node3', 'covey', 'stop', APP);
   expect((await cliAs(TENANT, 'port-forward', APP, '0:web:8000')).stderr).toContain('is stopped');
   const running = runScript('head -n 1 /data/notes; exec sleep 600');
   expect(await firstOutput(running)).toBe('first\n');
