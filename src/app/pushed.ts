@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { identify, nameInAddress, normaliseRepo } from './identity.ts';
+import { type ExistingApp, identify, namedAppSource, nameInAddress, normaliseRepo } from './identity.ts';
 import { PUSHED_PREFIX, parseKeyValue } from './keys.ts';
 import type { AppRecord } from './record.ts';
 
@@ -16,16 +16,40 @@ export const isPushedRepo = (repo: string): boolean =>
 /** An app that `covey push` created may be adopted. Its uploads must not replace its branch. */
 const UPLOAD_SUFFIX = '+upload';
 
+/** The same for a renamed app, whose name alone refers to its uploads. */
+const BRANCH_SUFFIX = '+branch';
+
 /** Returns the name under which the commits of an app are stored, in Consul and on the nodes. */
-export const pushedNameOf = (app: string, repo: string): string =>
-  nameInAddress(repo) !== undefined && app.includes('.') ? `${app}${UPLOAD_SUFFIX}` : app;
+export function pushedNameOf(app: string, repo: string): string {
+  const isDerivedName = app.includes('.');
+  if (nameInAddress(repo) !== undefined) return isDerivedName ? `${app}${UPLOAD_SUFFIX}` : app;
+  return isDerivedName ? app : `${app}${BRANCH_SUFFIX}`;
+}
 
-/** As `pushedNameOf`, for a repository and a branch. */
-export const pushedNameOfSource = (repo: string, branch: string): string =>
-  pushedNameOf(identify(repo, branch).name, repo);
+/** As `pushedNameOf`, for a repository and a branch. Their app may have been renamed. */
+export function pushedNameOfSource(
+  repo: string,
+  branch: string,
+  existing: readonly ExistingApp[] = [],
+): string {
+  const { name, repoUrl } = identify(repo, branch);
+  const app = existing.find((each) => normaliseRepo(each.repoUrl) === repoUrl && each.branch === branch);
+  return pushedNameOf(app?.name ?? name, repo);
+}
 
-export const appOfPushedName = (name: string): string =>
-  name.endsWith(UPLOAD_SUFFIX) ? name.slice(0, -UPLOAD_SUFFIX.length) : name;
+/** Maps the names of an app's uploads and pushed branch to their names after a rename. */
+export function pushedNamesOfRenamed(
+  { from, to }: { from: string; to: string },
+  repo: string,
+): Record<string, string> {
+  const repos = [namedAppSource(from).repo, ...(isPushedRepo(repo) ? [repo] : [])];
+  return Object.fromEntries(repos.map((each) => [pushedNameOf(from, each), pushedNameOf(to, each)]));
+}
+
+export function appOfPushedName(name: string): string {
+  const suffix = [UPLOAD_SUFFIX, BRANCH_SUFFIX].find((each) => name.endsWith(each));
+  return suffix ? name.slice(0, -suffix.length) : name;
+}
 
 /** The value of `covey/pushed/APP`: a branch that was pushed to the cluster. */
 const schema = z.object({

@@ -154,15 +154,19 @@ export async function loadUncommittedRecords(
   kv: Pick<Kv, 'list'>,
   signal: AbortSignal,
 ): Promise<Map<string, string>> {
-  const all = await kv.list(JOURNAL_PREFIX, { signal, consistent: true });
-  const uncommitted = all.flatMap(({ value }) => {
-    const found = tryParseEntry(value);
-    const started = found && !found.committed ? startedStepsOf(found) : [];
+  const uncommitted = (await loadJournalEntries(kv, signal)).flatMap((entry) => {
+    const started = entry.committed ? [] : startedStepsOf(entry);
     return started.flatMap(({ step: { action } }) =>
       action.kind === 'check' ? [[action.name, action.record] as const] : [],
     );
   });
   return new Map(uncommitted);
+}
+
+/** Returns the readable journals of all apps. */
+export async function loadJournalEntries(kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<JournalEntry[]> {
+  const all = await kv.list(JOURNAL_PREFIX, { signal, consistent: true });
+  return all.flatMap(({ value }) => tryParseEntry(value) ?? []);
 }
 
 function tryParseEntry(value: string): JournalEntry | undefined {

@@ -107,6 +107,11 @@ export interface VolumeStore {
   snapshots(volume?: string, options?: { parts: boolean }): Promise<VolumeSnapshot[]>;
   /** Returns the latest plain snapshot that is complete and has a valid date. */
   newest(volume: string): Promise<VolumeSnapshot | null>;
+  /**
+   * Gives all snapshots of a volume the name of another volume. They keep their BTRFS identities, so
+   * they remain the parents of incremental transfers. Errors: `conflict` if a new name is taken.
+   */
+  renameSnapshots(volume: string, to: string): Promise<void>;
   /** Deletes a snapshot. Returns whether it existed. */
   removeSnapshot(snapshot: string, options?: BtrfsOptions): Promise<boolean>;
   /**
@@ -349,6 +354,18 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     },
 
     flush: (options) => flushFilesystem(volumesDir, options),
+
+    renameSnapshots: (volume, to) =>
+      allLocked([volume, to], async () => {
+        for (const { name } of await snapshots(volume, { parts: true })) {
+          const renamed = `${to}${name.slice(volume.length)}`;
+          if (await subvolumeExists(snapshotPath(renamed)))
+            throw new CoveyError('conflict', `Cannot rename snapshot ${name}: ${renamed} already exists.`, {
+              hint: `Delete one of the two from ${snapshotsDir} with \`btrfs subvolume delete\`.`,
+            });
+          await rename(snapshotPath(name), snapshotPath(renamed));
+        }
+      }),
 
     async removeSnapshot(snapshot, { signal } = {}) {
       const target = snapshotPath(snapshot);

@@ -21,7 +21,7 @@ import { defineNodeStep, releaseLocationFields } from './kind.ts';
 import { findUnmanagedVolumes } from './unmanaged.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
-interface ClearDeps extends VolumeDeps {
+export interface ClearDeps extends VolumeDeps {
   registration: ServiceRegistry;
   deployRoot: string;
   /** Returns whether another node is known to have the snapshot too. */

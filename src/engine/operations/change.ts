@@ -1,3 +1,4 @@
+import { formerNamesEntries } from '../../app/former-names.ts';
 import { APP_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
 import { formatLastKnown, lastRevision, nextRevision } from '../../app/last-known.ts';
 import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
@@ -34,6 +35,8 @@ export interface RecordUpdate {
   quota?: QuotaUse | undefined;
   /** Set to check the record's claims again before anything is stopped. */
   claims?: ClaimsRecheck | undefined;
+  /** Set to store the record under another name. `writes` returns the moves of the other keys. */
+  rename?: { to: string; writes(signal: AbortSignal): Promise<KvOp[]> };
 }
 
 /** The input for adding a release to the app's list of releases. */
@@ -84,6 +87,15 @@ export function commitWrites(
     ...(change.unnamed && { unnamed: findUnnamedVolumes(change.unnamed, results).all }),
     revision: nextRevision(Date.now(), record, destroyed),
   };
+  if (change.rename) {
+    const { to } = change.rename;
+    return [
+      { op: 'delete-cas', key, index },
+      destroyedMarkerWrite(app, record),
+      { op: 'cas', key: `${APP_PREFIX}${to}`, index: 0, value: formatRecord(next) },
+      { op: 'delete', key: `${LAST_KNOWN_PREFIX}${to}` },
+    ];
+  }
   const releases =
     change.release && releasesAfter(change.release, { from: record, to: change.record }, results);
   return [
@@ -104,15 +116,18 @@ export function removalWrites(
 ): KvOp[] {
   return [
     ...[...appKeyPrefixes, RELEASES_PREFIX].map((prefix): KvOp => ({ op: 'delete', key: `${prefix}${app}` })),
-    // Without this marker, nodes would assume that Consul has lost the record.
-    {
-      op: 'set',
-      key: `${LAST_KNOWN_PREFIX}${app}`,
-      value: formatLastKnown({ destroyed: record ? lastRevision(record) : 0 }),
-    },
+    destroyedMarkerWrite(app, record),
     formerOwnerWrite(app, record),
+    ...formerNamesEntries(app, record?.former_names).map((entry): KvOp => ({ op: 'set', ...entry })),
   ];
 }
+
+/** Without this marker, nodes would assume that Consul has lost the record. */
+const destroyedMarkerWrite = (app: string, record: AppRecord | undefined): KvOp => ({
+  op: 'set',
+  key: `${LAST_KNOWN_PREFIX}${app}`,
+  value: formatLastKnown({ destroyed: record ? lastRevision(record) : 0 }),
+});
 
 /** Returns the app's releases after the record `to` has replaced `from`. */
 export function releasesAfter(

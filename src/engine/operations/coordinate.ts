@@ -51,8 +51,9 @@ export interface CoordinatedOperation {
  */
 export function createCoordinator(deps: EngineContext, context: CoordinatedOperation) {
   const { app, lock, existing, change, performer, journal } = context;
-  const key = `${APP_PREFIX}${app}`;
-  const quota = recordUpdateOf(change)?.quota;
+  const { quota, rename } = recordUpdateOf(change) ?? {};
+  const committedName = rename?.to ?? app;
+  const key = `${APP_PREFIX}${committedName}`;
   let generation = context.generation ?? NO_RECORD_GENERATION;
   let heldForMs: number | undefined;
   let unreachable: string[] = [];
@@ -61,7 +62,8 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   const hold = createRequestHold(deps, { app, lock, requestId: context.requestId, warn });
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
-    const writes = commitWrites(context, results, deps.appKeyPrefixes());
+    const movedKeys = (await rename?.writes(signal)) ?? [];
+    const writes = [...commitWrites(context, results, deps.appKeyPrefixes()), ...movedKeys];
     const holdWrites = hold.endOps(change === 'unchanged' ? 'returned' : 'open');
     let committedIndex: number | undefined;
     try {
@@ -120,7 +122,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
 
   const acknowledge = async (signal: AbortSignal): Promise<void> => {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.acknowledge)]);
-    const expected = { app, generation, nodes: liveMemberNames(await deps.members()) };
+    const expected = { app: committedName, generation, nodes: liveMemberNames(await deps.members()) };
     const unconfirmed = await findUnconfirmedNodes(deps, expected, () => deadline);
     unreachable = unconfirmed.flatMap(({ node, isUnreachable }) => (isUnreachable ? [node] : []));
     const problems = describeUnconfirmedNodes(unconfirmed);

@@ -143,7 +143,7 @@ export async function runOperation(
         log.plan(plan, placementOf(existing, change));
         const unlock = async () => source?.lock.release();
         const commitInput = { app, requestId, lock, existing, change, destroyed };
-        const { claims, unnamed } = recordUpdateOf(change) ?? {};
+        const { claims, unnamed, rename } = recordUpdateOf(change) ?? {};
         const performer = claims ? withClaimsRecheck(remote, deps.kv, claims) : remote;
         const coordinator = createCoordinator(deps, { ...commitInput, performer, journal, unlock });
         const { warnings, results } = await runPlan(plan, {
@@ -163,7 +163,7 @@ export async function runOperation(
         const volumeWarnings = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];
         reportWarnings([...coordinator.warnings(), ...warnings, ...volumeWarnings]);
         const outcome = {
-          app,
+          app: rename?.to ?? app,
           deployId,
           generation: coordinator.generation(),
           elapsedMs: Date.now() - requestedAt,

@@ -90,7 +90,8 @@ export async function recoverOperation(
       for (const warning of warnings) logger.warn(problemText(warning));
       if (failed) isFinished = false;
     }
-    if (!isFinished && waitsForAllNodes)
+    // No node cleans up after a rename automatically, and a new app would inherit the snapshots.
+    if (!isFinished && (waitsForAllNodes || entry.operation === 'rename'))
       throw new CoveyError('unavailable', `An earlier ${entry.operation} of ${app} is not finished yet.`, {
         hint: "Check this peer's log for the remaining steps and their nodes. covey retries them automatically.",
       });

@@ -8,6 +8,7 @@ import {
   parsePushed,
   pushedNameOfSource,
 } from '../../app/pushed.ts';
+import { existingAppsOf, loadRecords } from '../../cluster/records.ts';
 import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Git } from '../../git/git.ts';
@@ -114,7 +115,7 @@ export function createPushedCommits(
     branch: string,
     signal: AbortSignal,
   ): Promise<string> {
-    const app = pushedNameOfSource(repo, branch);
+    const app = await resolvePushedName(repo, branch, signal);
     if (await copies.has(app, commit, signal)) return copies.pathOf(app);
     const pushed = await findPushed(repo, branch, signal);
     // With this code, the deploy tries the other nodes, which may have retained the upload.
@@ -226,13 +227,23 @@ export function createPushedCommits(
     },
   };
 
+  async function resolvePushedName(
+    repo: string,
+    branch: string,
+    signal = new AbortController().signal,
+  ): Promise<string> {
+    // The address of an upload contains the app's current name.
+    const apps = nameInAddress(repo) === undefined ? existingAppsOf(await loadRecords(kv, signal)) : [];
+    return pushedNameOfSource(repo, branch, apps);
+  }
+
   /** Errors: `not-found` if the branch has not been pushed. */
   async function findPushed(
     repo: string,
     branch: string,
     signal: AbortSignal | undefined,
   ): Promise<PushedBranch> {
-    const found = await loadPushed(kv, pushedNameOfSource(repo, branch), signal);
+    const found = await loadPushed(kv, await resolvePushedName(repo, branch, signal), signal);
     if (found) return found;
     const app = nameInAddress(repo);
     if (app !== undefined)

@@ -2,11 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { gitSourceOf, releaseSettingsOf } from '../../../app/settings/settings.ts';
+import { assertNotImporting } from '../../../app/stopped.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
 import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
+import { assertNoPendingRename } from '../../../engine/operations/pending-rename.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/ownership.ts';
@@ -40,8 +42,12 @@ export async function deployRelease(
   if (existing?.record.deploy_id === requestId && !dryRun)
     return operation.repeated(requestId, existing.index);
 
-  const requested = await resolveRequest(deps, operation, { records, existing }, resolveSpec);
+  if (!existing) await assertNoPendingRename(deps.kv, operation);
+  const requested = await resolveDeployRequest(deps, operation, { records, existing }, resolveSpec);
   const { spec, fetch, viewer } = requested;
+  // A move would leave a partial copy on the old master, from which a failover could start later.
+  if (existing && spec.master !== existing.record.master) assertNotImporting(existing, 'move');
+  if (existing && !spec.importing) assertNotImporting(existing, 'deploy');
   const hint = sameCommitHint(spec.settings === undefined ? existing?.record : undefined, spec);
   // Redact here, because errors are stored in the history, which outlives the other apps' records.
   const tenantView = viewer && tenantViewOf(viewer, [...records.readable, ...records.unreadable]);
@@ -76,7 +82,8 @@ export async function deployRelease(
   if (dryRun) await operation.forget(spec.master, 'fetch', fetch);
 }
 
-async function resolveRequest(
+/** Resolves the spec, and describes the deploy before its first step. */
+export async function resolveDeployRequest(
   deps: DeployDeps,
   operation: AppOperation,
   { records, existing }: Omit<LockedAppState, 'live'>,

@@ -167,7 +167,11 @@ function requiredVacancy(
   { spec, old, course }: AdmittedDeploy,
   node: string,
 ): 'containers' | 'everything' | undefined {
-  if (nameInAddress(spec.identity.repoUrl) === undefined || course.isTakeover) return undefined;
+  const { name, repoUrl } = spec.identity;
+  // Only a restore from a backup creates an app from a repository under a name without a hash.
+  const isRenamed = old ? old.former_names?.length || old.restored_from : !name.includes('.');
+  const hasChosenName = nameInAddress(repoUrl) !== undefined || isRenamed;
+  if (!hasChosenName || course.isTakeover) return undefined;
   if (old) return [old.master, old.slave].includes(node) ? undefined : 'containers';
   // A restore saves the volumes that it replaces.
   return spec.data.from === 'volumes' ? 'everything' : 'containers';

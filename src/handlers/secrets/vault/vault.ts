@@ -59,7 +59,8 @@ export interface Vault {
    * Returns the decrypted value. Errors: `invalid`, and `unavailable` if no node provides the key.
    */
   open(secretId: SecretId, stored: StoredSecret, signal: AbortSignal): Promise<Buffer>;
-  set(secretId: SecretId, value: Buffer, by: string, signal: AbortSignal): Promise<void>;
+  /** @param changed the time of the change, in unix milliseconds. Default: now */
+  set(secretId: SecretId, value: Buffer, by: string, signal: AbortSignal, changed?: number): Promise<void>;
   /** Returns whether the secret existed. */
   remove(secretId: SecretId, signal: AbortSignal): Promise<boolean>;
   /**
@@ -253,8 +254,8 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Se
     },
     find,
     open,
-    set: async (secretId, value, by, signal) => {
-      while (!(await write(secretId, value, { changed: Date.now(), by }, signal))) signal.throwIfAborted();
+    set: async (secretId, value, by, signal, changed = Date.now()) => {
+      while (!(await write(secretId, value, { changed, by }, signal))) signal.throwIfAborted();
     },
     remove: async (secretId, signal) => {
       const exists = (await kv.get(keyOf(secretId), { signal, consistent: true })) !== undefined;
