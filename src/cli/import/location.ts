@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** A directory on another machine. */
-export interface ImportLocation {
+interface ImportLocation {
   /** The destination for `ssh`. */
   destination: string;
   /** Absolute, or relative to the user's home directory. */

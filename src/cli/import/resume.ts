@@ -24,8 +24,8 @@ export function recoveryStepsOf(
 type EarlierStop = { state: 'none' } | { state: 'undone' } | { state: 'finished'; app: string };
 
 /**
- * Handles a project that an earlier import has stopped. Unless that import has finished, the old app
- * is restarted at once, so that it serves clients while the import catches up.
+ * Handles a project that an earlier import has stopped. Unless that import has finished, the old
+ * app is restarted at once, so that it serves clients while the import catches up.
  * @throws CoveyError `refused` or `unavailable` if the app may be running elsewhere
  */
 export async function settleEarlierStop(

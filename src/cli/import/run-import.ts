@@ -55,8 +55,8 @@ export async function runImport(command: Command, typed: string, flags: ImportFl
 }
 
 /**
- * Returns a signal that aborts if the terminal or the output pipe closes. The process would otherwise
- * exit at once, and leave the old app stopped.
+ * Returns a signal that aborts if the terminal or the output pipe closes. The process would
+ * otherwise exit at once, and leave the old app stopped.
  */
 function surviveClosedTerminal(): AbortSignal {
   const controller = new AbortController();

@@ -11,7 +11,7 @@ const PREFIX = 'covey-import-';
  * Runs `work` with a temporary directory that only the user can read, and then removes it. It also
  * removes the directories of imports that were killed, because they contain secrets.
  */
-export async function withScratchDirectory<T>(work: (directory: string) => Promise<T>): Promise<T> {
+export async function withImportDirectory<T>(work: (directory: string) => Promise<T>): Promise<T> {
   const parent = await realpath(tmpdir());
   for (const name of await readdir(parent))
     if (await isAbandoned(parent, name)) await removeTree(join(parent, name));

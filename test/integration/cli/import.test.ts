@@ -74,6 +74,13 @@ test('a name that is taken is rejected', async () => {
   expect(await temporaryFiles()).toEqual([]);
 });
 
+test('data that does not fit on the master is rejected before an app is created', async () => {
+  cluster = { volumes: cluster.volumes, requests: [], storeFreeBytes: 1_000 };
+  const { stderr } = await runImport();
+  expect(stderr).toContain('the volume store of node1 has 1000 B free');
+  expect(cluster.requests).toEqual([]);
+});
+
 test('the old app is restarted with its restart policies if the new one does not start', async () => {
   cluster = { volumes: cluster.volumes, requests: [], failsToStart: true };
   const { stderr } = await runImport();

@@ -65,7 +65,10 @@ const INSPECT_CONTAINERS = `ids=$(docker ps --all --quiet --no-trunc) || exit
 if [ -z "$ids" ]; then echo '[]'; else docker container inspect $ids || docker info >/dev/null; fi`;
 
 /** @throws CoveyError `denied` or `unavailable` if the SSH user cannot use Docker */
-export async function assertDockerAccess(host: RemoteHost, signal: AbortSignal): Promise<void> {
+export async function assertDockerAccess(
+  host: Pick<RemoteHost, 'name' | 'run'>,
+  signal: AbortSignal,
+): Promise<void> {
   try {
     await host.run(['docker', 'version', '--format', '{{.Server.Version}}'], { signal });
   } catch (thrown) {

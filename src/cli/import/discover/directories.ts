@@ -12,7 +12,8 @@ const LIST = `for path; do
 done`;
 
 /**
- * Returns the entries of those paths that are directories. One that the SSH user cannot read has none.
+ * Returns the entries of those paths that are directories. One that the SSH user cannot read has
+ * none.
  * @param paths absolute, or relative to `root`
  */
 export async function listDirectories(

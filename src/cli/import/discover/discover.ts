@@ -9,7 +9,10 @@ import {
 } from './containers.ts';
 import { findHostProject, type HostProject, projectDirectoriesOf } from './project.ts';
 
-/** Prints the home directory, then the real path of each argument, or nothing if it is not accessible. */
+/**
+ * Prints the home directory, then the real path of each argument, or nothing if it is not
+ * accessible.
+ */
 const RESOLVE_DIRECTORIES = `printf '%s\\0' "$PWD"
 for directory; do printf '%s\\0' "$(CDPATH= cd -- "$directory" 2>/dev/null && pwd -P)"; done`;
 

@@ -26,7 +26,7 @@ export interface HostProject {
   containers: HostContainer[];
 }
 
-export interface ProjectSearch {
+interface ProjectSearch {
   host: string;
   /** The absolute path as the user typed it. */
   directory: string;

@@ -2,12 +2,12 @@ import { asCoveyError } from '../../../lib/errors.ts';
 import type { RemoteHost } from '../remote.ts';
 
 /** Prints one line for each argument. `du` also fails if a file vanishes, but prints the total. */
-const MEASURE =
-  'command -v du >/dev/null || exit; for path; do set -- $(du -sk "$path/." 2>/dev/null); echo "$1"; done';
+const MEASURE = `command -v du >/dev/null || exit
+for path; do set -- $(du -sk "$path/." 2>/dev/null); echo "$1"; done`;
 
 /**
- * Returns the bytes that each directory occupies. The files may belong to any user, so `du` runs in
- * a container. The map is empty if no image has `du`.
+ * Returns the bytes that each directory occupies. The files may belong to any user, so `du` runs as
+ * root, if necessary in a container. The map is empty if no image has `du`.
  */
 export async function measureDirectories(
   host: RemoteHost,
@@ -20,19 +20,18 @@ export async function measureDirectories(
       `--mount=type=bind,"source=${path.replaceAll('"', '""')}",target=${targets[index]},readonly`,
   );
   const run = ['docker', 'run', '--rm', '--network=none', '--user=0', '--entrypoint=sh', ...mounts];
-  for (const image of paths.length === 0 ? [] : helperImages) {
-    const output = await host
-      .run([...run, image, '-c', MEASURE, 'sh', ...targets], { signal })
-      .catch((thrown) => {
-        if (asCoveyError(thrown).code !== 'failed') throw thrown;
-      });
+  const commands = [
+    ['sh', '-c', `[ "$(id -u)" = 0 ] || exit\n${MEASURE}`, 'sh', ...paths],
+    ...helperImages.map((image) => [...run, image, '-c', MEASURE, 'sh', ...targets]),
+  ];
+  for (const argv of paths.length === 0 ? [] : commands) {
+    const output = await host.run(argv, { signal }).catch((thrown) => {
+      if (asCoveyError(thrown).code !== 'failed') throw thrown;
+    });
     if (output === undefined) continue;
-    const lines = output.split('\n');
-    return new Map(
-      paths.flatMap((path, index) =>
-        /^\d+$/.test(lines[index] ?? '') ? [[path, Number(lines[index]) * 1024]] : [],
-      ),
-    );
+    const kibibytes = output.split('\n').map((line) => Number.parseInt(line, 10));
+    const sizes = paths.map((path, index) => [path, (kibibytes[index] ?? Number.NaN) * 1024] as const);
+    return new Map(sizes.filter(([, bytes]) => !Number.isNaN(bytes)));
   }
   return new Map();
 }

@@ -5,7 +5,7 @@ import { pathInRoot } from '../../up/project-directory.ts';
 import type { HostContainer, HostMount } from '../discover/containers.ts';
 
 /** A directory of the old host, and the app's volume that receives its content. */
-export interface DataCopy {
+interface DataCopy {
   /** The path as the summary spells it. */
   path: string;
   hostPath: string;

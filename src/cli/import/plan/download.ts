@@ -6,7 +6,10 @@ import { listDirectories } from '../discover/directories.ts';
 import { removeTree } from '../scratch.ts';
 import { selectExcludedPaths, sourceMountsOf } from './source-selection.ts';
 
-/** Returns paths that are spelled as in the compose file relative to the root, if they are inside it. */
+/**
+ * Returns paths that are spelled as in the compose file relative to the root, if they are inside
+ * it.
+ */
 export const pathsInSource = (
   { project }: Pick<ImportContext, 'project'>,
   paths: readonly string[],
@@ -40,7 +43,9 @@ export async function chooseExcludedPaths(
   return selectExcludedPaths({ mounts, listings, unneeded, needed });
 }
 
-/** Downloads the source into a scratch directory, replacing an earlier download. Returns its root. */
+/**
+ * Downloads the source into a scratch directory, replacing an earlier download. Returns its root.
+ */
 export async function downloadSource(
   { host, project, session }: ImportContext,
   scratch: string,

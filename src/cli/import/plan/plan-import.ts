@@ -14,13 +14,15 @@ import { uploadPathsOf } from '../../up/upload-selection.ts';
 import { type ImportContext, importSourceOf } from '../context.ts';
 import { findUnmountedData } from '../discover/directories.ts';
 import { currentContainersOf, serviceImagesOf } from '../discover/project.ts';
-import { withScratchDirectory } from '../scratch.ts';
+import { withImportDirectory } from '../scratch.ts';
 import { type AnalyzedImport, analyzeImport } from './analyze.ts';
 import { type DataMap, type DataMapInput, mapData, otherWriterProblems } from './data-map.ts';
 import { describeDifferences } from './differences.ts';
 import { downloadSource } from './download.ts';
 
-/** An import whose source is uploaded. No app has changed, and no local file is needed any longer. */
+/**
+ * An import whose source is uploaded. No app has changed, and no local file is needed any longer.
+ */
 export interface ImportPlan {
   app: string;
   isResumed: boolean;
@@ -36,9 +38,12 @@ export interface ImportPlan {
   uploadAgain(): Promise<string>;
 }
 
-/** Errors: `invalid` for the project, `conflict` for the name, `refused` if data would be left behind. */
+/**
+ * Errors: `invalid` for the project, `conflict` for the name, `refused` if data would be left
+ * behind.
+ */
 export function planImport(context: ImportContext): Promise<ImportPlan> {
-  return withScratchDirectory(async (scratch) => {
+  return withImportDirectory(async (scratch) => {
     const { session, project, flags } = context;
     const analyzed = await analyzeImport(context, scratch);
     const { source, target, analysis, excluded } = analyzed;
@@ -89,7 +94,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
       recovered: analyzed.recovered,
       differences: describeDifferences(services, currentContainersOf(project)),
       uploadAgain: () =>
-        withScratchDirectory(
+        withImportDirectory(
           async (next) => (await upload(await downloadSource(context, next, excluded))).commit,
         ),
     };

@@ -14,7 +14,7 @@ import { inferProfiles } from './differences.ts';
 import { recoverShellVariables } from './shell-variables.ts';
 
 /** The flags with which `covey up` would run the project as it runs on the old host. */
-export interface RunningSettings {
+interface RunningSettings {
   flags: Required<Pick<SettingsFlags, 'path' | 'file' | 'profile' | 'env' | 'envFile'>>;
   /** The names of the variables whose values come from the containers. */
   recovered: string[];

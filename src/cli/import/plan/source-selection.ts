@@ -7,9 +7,9 @@ import type { HostContainer } from '../discover/containers.ts';
 /** In this module, paths are relative to the root of the source. */
 
 /** The names in a directory. A directory that the SSH user cannot read has none. */
-export type DirectoryListings = ReadonlyMap<string, readonly string[]>;
+type DirectoryListings = ReadonlyMap<string, readonly string[]>;
 
-export interface SourceMount {
+interface SourceMount {
   path: string;
   targets: string[];
   isWritable: boolean;

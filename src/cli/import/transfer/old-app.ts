@@ -18,8 +18,8 @@ const WRITE_FILE = 'mkdir -p "$(dirname "$1")" && cat >"$1.new" && mv "$1.new" "
 const READ_FILE = 'if [ -e "$1" ]; then cat "$1"; fi';
 
 /**
- * A `docker stop` continues after its client has disconnected, and `docker start` does nothing while
- * the container is still shutting down. The marker lists the containers of such a stop.
+ * A `docker stop` continues after its client has disconnected, and `docker start` does nothing
+ * while the container is still shutting down. The marker lists the containers of such a stop.
  */
 const STOP = 'marker=$1; shift; echo "$@" >"$marker" && docker stop "$@" && rm "$marker"';
 const RESTART = `if [ -e "$1.stopping" ]; then docker stop $(cat "$1.stopping"); rm "$1.stopping"; fi

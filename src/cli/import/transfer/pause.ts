@@ -15,7 +15,8 @@ status=$?
 docker unpause "$@" >/dev/null && exit $status`;
 
 /**
- * Runs `work` while the containers are paused, so that it sees their files as after a power failure.
+ * Runs `work` while the containers are paused, so that it sees their files as after a power
+ * failure.
  * @throws CoveyError `failed` if they were not paused for the whole time
  */
 export async function whilePaused<T>(

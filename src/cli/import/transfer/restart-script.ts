@@ -3,7 +3,10 @@ import type { HostContainer } from '../discover/containers.ts';
 
 type RecordedContainer = Pick<HostContainer, 'id' | 'restartPolicy'>;
 
-/** Compose allows only letters, digits, `-` and `_` in a project's name, but a label can be anything. */
+/**
+ * Compose allows only letters, digits, `-` and `_` in a project's name, but a label can be
+ * anything.
+ */
 export const restartScriptPath = (project: string): string =>
   `.covey-import/restart-${project.replace(/[^\w-]/g, '_')}.sh`;
 
@@ -15,8 +18,8 @@ const APP_LINE = /^# app: (\S+)$/m;
 export const appOfRestartScript = (script: string): string | undefined => APP_LINE.exec(script)?.[1];
 
 /**
- * Returns the shell script that undoes the stop of the old app, and then removes itself. It is stored
- * on the old host, so that it outlives the CLI and works without it.
+ * Returns the shell script that undoes the stop of the old app, and then removes itself. It is
+ * stored on the old host, so that it outlives the CLI and works without it.
  * @param stopOrder the containers that are running
  */
 export function renderRestartScript(

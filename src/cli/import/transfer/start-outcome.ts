@@ -4,7 +4,10 @@ import { sleep } from '../../../lib/sleep.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import type { CliSession } from '../../session.ts';
 
-/** `not-started` means that the app does not run in the cluster, and that no earlier call will start it. */
+/**
+ * `not-started` means that the app does not run in the cluster, and that no earlier call will start
+ * it.
+ */
 export type StartOutcome = 'started' | 'not-started';
 
 /** Runs `work` with a new connection to any peer that is serving. */
@@ -17,7 +20,7 @@ const RETRY_MS = 1_000;
 const ACTIVE_STATES = ['running', 'restarting', 'paused'];
 
 /** Returns the outcome that a reply proves, if no operation was pending just before it. */
-export function startOutcomeOf({
+function startOutcomeOf({
   app,
   lock,
   containers,
@@ -56,8 +59,8 @@ export async function resolveStartOutcome(
 async function probe({ connection, signal }: CliSession, app: string): Promise<StartOutcome> {
   const read = async () => startOutcomeOf(await connection.call(clusterMethods.App, { app }, { signal }));
   if ((await read()) === 'started') return 'started';
-  // Without `finishImport`, this call cannot start an unfinished import. It is refused only after it
-  // has acquired the app's lock, and an earlier start has been committed or undone.
+  // Without `finishImport`, this call cannot start an unfinished import. It is refused only after
+  // it has acquired the app's lock, and an earlier start has been committed or undone.
   try {
     for await (const { outcome } of connection.stream(clusterMethods.Start, { app, wait: true }, { signal }))
       if (outcome) return 'started';

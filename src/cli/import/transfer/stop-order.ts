@@ -4,8 +4,8 @@ import type { HostContainer } from '../discover/containers.ts';
 type StoppableContainer = Pick<HostContainer, 'service' | 'labels'>;
 
 /**
- * Returns the containers in groups. Each group stops after those that depend on it. Compose 1 has no
- * label for dependencies, so the compose file is used too.
+ * Returns the containers in groups. Each group stops after those that depend on it. Compose 1 has
+ * no label for dependencies, so the compose file is used too.
  */
 export function groupInStopOrder<Container extends StoppableContainer>(
   containers: readonly Container[],

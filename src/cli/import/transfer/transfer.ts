@@ -83,8 +83,8 @@ export function createDataRounds(
 }
 
 /**
- * Copies the rest after the stop. If the app can write to its source, that is uploaded again too, and
- * deployed if it has changed.
+ * Copies the rest after the stop. If the app can write to its source, that is uploaded again too,
+ * and deployed if it has changed.
  */
 export async function copyAfterStop(
   { session }: ImportContext,
@@ -105,7 +105,9 @@ export async function copyAfterStop(
   });
 }
 
-/** Starts the app and finishes its import. `onRefused` is called if the cluster rejects the call. */
+/**
+ * Starts the app and finishes its import. `onRefused` is called if the cluster rejects the call.
+ */
 export async function startImportedApp(
   { session }: ImportContext,
   app: string,

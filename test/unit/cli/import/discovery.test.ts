@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
+import { assertDockerAccess } from '../../../../src/cli/import/discover/containers.ts';
 import { findHostProject } from '../../../../src/cli/import/discover/project.ts';
 import { parseImportLocation } from '../../../../src/cli/import/location.ts';
+import type { RemoteHost } from '../../../../src/cli/import/remote.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { hostContainer } from './host-fixtures.ts';
 
 test.each([
@@ -77,4 +80,17 @@ test('two projects in one directory require --project', () => {
   const containers = [inDirectory('a', '/srv/shop'), inDirectory('b', '/srv/shop')];
   expect(() => findHostProject(containers, SEARCH)).toThrow('several compose projects: a, b');
   expect(findHostProject(containers, { ...SEARCH, name: 'b' })?.name).toBe('b');
+});
+
+test.each([
+  [
+    'permission denied while trying to connect to the Docker daemon socket',
+    'denied',
+    'has no access to Docker',
+  ],
+  ['sh: 1: docker: not found', 'unavailable', 'Docker is not available on me@old'],
+])('the Docker error "%s" is explained', async (output, code, message) => {
+  const run: RemoteHost['run'] = () => Promise.reject(new CoveyError('failed', output));
+  const checking = assertDockerAccess({ name: 'me@old', run }, new AbortController().signal);
+  await expect(checking).rejects.toMatchObject({ code, message: expect.stringContaining(message) });
 });
