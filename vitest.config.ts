@@ -23,6 +23,7 @@ const LONG = [
   'cli/app',
   'cli/cluster',
   'cli/clusters',
+  'cli/import',
   'cli/drain',
   'cli/drill',
   'cli/event',
