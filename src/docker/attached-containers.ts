@@ -29,12 +29,14 @@ interface NetworkSidecar {
  * Errors: as `Engine`.
  */
 export interface AttachedContainerApi {
-  /** Creates a container with the template's image, mounts, networks, variables, labels and limits. */
+  /**
+   * Creates a container with the template's image, mounts, networks, variables, labels and limits.
+   */
   createFromTemplate(name: string, template: OneOffTemplate, command: OneOffCommand): Promise<void>;
   createNetworkSidecar(sidecar: NetworkSidecar): Promise<void>;
   /**
-   * Attaches to such a container and starts it. As with `openExec`, a program that cannot be started
-   * results in the exit code 126 or 127, and the output contains the reason.
+   * Attaches to such a container and starts it. As with `openExec`, a program that cannot be
+   * started results in the exit code 126 or 127, and the output contains the reason.
    */
   startAttached(name: string, options: Pick<ExecOptions, 'signal' | 'tty' | 'size'>): Promise<ExecSession>;
 }

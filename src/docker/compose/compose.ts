@@ -165,8 +165,8 @@ export interface Compose {
    */
   scaleUp(dir: string, project: string, options: ComposeOptions & ScaleOptions): Promise<void>;
   /**
-   * Creates a one-off container of a service of a pinned release, with the networks and secret files
-   * that it needs. No program runs in it. It is the template for `Engine.createFromTemplate`.
+   * Creates a one-off container of a service of a pinned release, with the networks and secret
+   * files that it needs. No program runs in it. It is the template for `Engine.createFromTemplate`.
    * Errors: also `not-found` if the release has no such service.
    */
   createOneOffTemplate(

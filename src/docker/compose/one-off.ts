@@ -17,12 +17,16 @@ const IMPOSSIBLE_ENTRYPOINT = '/dev/null/covey-template';
 const OMITTED_KEYS = ['ports', 'container_name', 'hostname', 'mac_address', 'post_start', 'pre_stop'];
 const OMITTED_NETWORK_KEYS = ['aliases', 'ipv4_address', 'ipv6_address', 'link_local_ips', 'mac_address'];
 
-/** A container that Compose has created, and the properties of the service that it does not have. */
+/**
+ * A container that Compose has created, and the properties of the service that it does not have.
+ */
 export interface OneOffTemplate {
   name: string;
   /** The service's entrypoint. Undefined if the image's applies. */
   entrypoint: readonly string[] | undefined;
-  /** The paths of the configs and secrets that Compose copies into a container instead of mounting. */
+  /**
+   * The paths of the configs and secrets that Compose copies into a container instead of mounting.
+   */
   copiedFiles: readonly string[];
 }
 

@@ -13,7 +13,9 @@ const MAX_RUNS_PER_TENANT = 2;
 /** The steps that stop or replace an app's containers, or replace its data. */
 const REPLACING_STEPS: readonly string[] = ['stop', 'start', 'beside', 'restore', 'adopt'];
 
-/** In these operations, a snapshot or a transfer may be the last one, even without a `stop` step. */
+/**
+ * In these operations, a snapshot or a transfer may be the last one, even without a `stop` step.
+ */
 const REPLACING_OPERATIONS = ['deploy', 'rollback', 'restore', 'rename', 'destroy'];
 const COPYING_STEPS: readonly string[] = ['snapshot', 'send'];
 

@@ -88,7 +88,9 @@ export function assertLeaseHeld({ node, forbids }: RunAdmissionDeps, app: string
   );
 }
 
-/** Returns true if an undo may still restore the volumes here, or the app may run on another node. */
+/**
+ * Returns true if an undo may still restore the volumes here, or the app may run on another node.
+ */
 async function hasPendingUndo(
   { kv, node }: RunAdmissionDeps,
   app: string,

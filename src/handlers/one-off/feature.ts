@@ -10,7 +10,9 @@ export interface OneOffFeature extends Feature {
   temporary: TemporaryContainers;
 }
 
-/** Runs commands in one-off containers, and removes those containers whatever happens to the call. */
+/**
+ * Runs commands in one-off containers, and removes those containers whatever happens to the call.
+ */
 export function oneOffFeature(
   { docker: engine, guards, watched, cluster }: Core,
   { compose }: ReleasesFeature,

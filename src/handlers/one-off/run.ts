@@ -65,7 +65,8 @@ export function containerRunHandler(
       const session = await container.start(() => startOneOffContainer(deps, existing, start, container));
       // If the lease expired during the start, its keeper may have missed this container.
       assertLeaseHeld(deps, app);
-      // This is not awaited, because it may still be waiting for input after the command has exited.
+      // This is not awaited, because it may still be waiting for input after the command has
+      // exited.
       forwardCommandInput(rest, session, 'run').catch((thrown: unknown) =>
         container.remove(asCoveyError(thrown)),
       );

@@ -43,7 +43,9 @@ export async function connectDirectly(
   return connection;
 }
 
-/** Returns undefined if the connection fails. The caller has another way, which reports the cause. */
+/**
+ * Returns undefined if the connection fails. The caller has another way, which reports the cause.
+ */
 async function tryConnect(
   address: { host: string; port: number; localAddress?: string },
   signal: AbortSignal,

@@ -26,7 +26,10 @@ async function findMaster({ kv, members }: ForwardDeps, app: string, signal: Abo
   return resolveContainerNode(await loadForwardedApp(kv, app, signal), '', await members());
 }
 
-/** Checks the target and writes one history entry. It stays open, so that a revocation reaches the caller. */
+/**
+ * Checks the target and writes one history entry. It stays open, so that a revocation reaches the
+ * caller.
+ */
 export function portForwardHandler(deps: ForwardDeps): RpcHandlers['Cluster']['PortForward'] {
   return async function* (request, { signal, caller }) {
     const target = parseCallRequest(request, forwardTargetSchema, CALL_NAME);
@@ -76,7 +79,8 @@ export function containerConnectHandler(
     await using connection =
       (await connectDirectly(deps.engine, container, target, signal)) ??
       (await deps.connectThroughSidecar(container, target, signal));
-    // This is not awaited, because the caller may keep its side open after the connection has closed.
+    // This is not awaited, because the caller may keep its side open after the connection has
+    // closed.
     forwardData(rest, connection).catch((thrown: unknown) => inputFailure.abort(asCoveyError(thrown)));
     yield { connected: { node: deps.node, container: container.name } };
     for await (const data of connection.output) yield { data };

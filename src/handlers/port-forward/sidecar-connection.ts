@@ -11,8 +11,9 @@ const MAX_SIDECARS_PER_APP = 32;
 const EXIT_NOT_CONNECTED = 3;
 
 /**
- * Relays standard input and output to the port in its argument. The first byte of the output reports
- * that it has connected. Docker cannot close only the output, so it exits when the server is done.
+ * Relays standard input and output to the port in its argument. The first byte of the output
+ * reports that it has connected. Docker cannot close only the output, so it exits when the server
+ * is done.
  */
 const RELAY_SCRIPT = `
 const socket = require('node:net').connect({ host: 'localhost', port: Number(process.argv[1]), noDelay: true });

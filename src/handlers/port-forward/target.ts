@@ -27,7 +27,10 @@ export async function loadForwardedApp(kv: Kv, app: string, signal: AbortSignal)
   return (await loadRecord(kv, app, signal)) ?? findApp(await loadRecords(kv, signal), app);
 }
 
-/** Returns the container on this node that receives connections. Errors: as `chooseForwardedContainer`. */
+/**
+ * Returns the container on this node that receives connections. Errors: as
+ * `chooseForwardedContainer`.
+ */
 export async function findForwardedContainer(
   { node, deployRoot, kv, engine }: ForwardTargetDeps,
   { app, service }: ForwardTarget,

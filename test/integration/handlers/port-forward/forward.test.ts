@@ -75,7 +75,9 @@ async function startForwardedApp() {
   });
   await waitForLog('ready');
 
-  /** Returns a local client, and the node that it was forwarded to once the connection has closed. */
+  /**
+   * Returns a local client, and the node that it was forwarded to once the connection has closed.
+   */
   async function open(port: number) {
     const server = createServer({ allowHalfOpen: true });
     await once(server.listen(0, '127.0.0.1'), 'listening');
