@@ -50,7 +50,7 @@ const tenantGeneralCalls = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificat
 const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Stop', 'Start', 'Restart'],
-  ...['Follow', 'Push', 'Up', 'Settings'],
+  ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
   ...['Traffic', 'Steps', 'Outdated'],
   ...['Protect', 'OpenSite'],
   ...['ChangeSource', 'RestoreInto'],
