@@ -4,9 +4,9 @@ import { isJson } from './options.ts';
 import { print, printJson } from './output.ts';
 
 const help = `
-The script completes commands, options, paths, and the names of apps and nodes.
-It requests the names from the peer on the command line, or from the default
-peer.
+The script completes commands, options, paths, and the names of apps, services
+and nodes. It requests the names from the peer on the command line, or from the
+default peer.
 
 Examples:
   covey completion bash > /etc/bash_completion.d/covey

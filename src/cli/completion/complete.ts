@@ -1,7 +1,7 @@
 import { type Argument, Command, type Option } from 'commander';
-import { clusterMethods } from '../../rpc/proto.ts';
 import { print, sanitizeLine } from '../output.ts';
-import { type CliSession, withPeer } from '../session.ts';
+import { withPeer } from '../session.ts';
+import { type Candidate, listNames, type NameQuery } from './names.ts';
 
 // The user is waiting at the prompt, so names that arrive later are useless.
 const LOOKUP_TIMEOUT_MS = 2_000;
@@ -9,7 +9,8 @@ const LOOKUP_TIMEOUT_MS = 2_000;
 /**
  * `covey complete -- WORD…`, which the shell scripts call with the words between `covey` and the
  * cursor. The last word is unfinished. Prints a `VALUE<tab>DESCRIPTION` line for each candidate, or
- * `:files` or `:folders` if the shell should complete a path.
+ * `:files` or `:folders` if the shell should complete a path. The shell adds no space after a value
+ * that ends with ":".
  */
 export function completeCommand(): Command {
   return new Command('complete')
@@ -18,32 +19,24 @@ export function completeCommand(): Command {
     .action(async (words: string[], _: object, command: Command) => {
       const program = command.parent ?? command;
       const before = words.slice(0, -1);
-      const { words: fixed, kind, typed, prefix } = findCompletions(program, before, words.at(-1) ?? '');
+      const { words: fixed, kind, app, typed, prefix } = findCompletions(program, before, words.at(-1) ?? '');
       if (kind === 'files' || kind === 'folders') return print(`:${kind}`);
-      const names = kind === undefined ? [] : await fetchNames(kind, command, before);
+      if (kind === 'copy-paths') print(':files');
+      const query = kind && ({ kind: kind === 'copy-paths' ? 'app-prefixes' : kind, app } as const);
+      const names = query ? await fetchNames(query, command, before) : [];
       for (const { value, description } of [...fixed, ...names]) {
         if (value.startsWith(typed)) print(`${prefix}${value}\t${description}`);
       }
     });
 }
 
-/**
- * Requests app or node names from the peer that the preceding words select, or from the default
- * peer.
- */
-async function fetchNames(kind: Kind, command: Command, before: string[]): Promise<Candidate[]> {
-  const request = async ({ connection, signal }: CliSession) => {
-    if (kind === 'apps') {
-      const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
-      return apps.map(({ name, master }) => [name, `on ${master}`] as const);
-    }
-    const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
-    return nodes.map(({ name, state }) => [name, state] as const);
-  };
+/** Requests names from the peer that the preceding words select, or from the default peer. */
+async function fetchNames(query: NameQuery, command: Command, before: string[]): Promise<Candidate[]> {
   try {
     command.parent?.parseOptions(before);
-    const names = await withPeer(command, request, { timeoutSignal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS) });
-    return names.map(([value, description]) => ({
+    const timeoutSignal = AbortSignal.timeout(LOOKUP_TIMEOUT_MS);
+    const names = await withPeer(command, (session) => listNames(query, session), { timeoutSignal });
+    return names.map(({ value, description }) => ({
       value: sanitizeLine(value),
       description: sanitizeLine(description),
     }));
@@ -52,17 +45,17 @@ async function fetchNames(kind: Kind, command: Command, before: string[]): Promi
   }
 }
 
-interface Candidate {
-  readonly value: string;
-  readonly description: string;
-}
-
-/** Candidates that are not fixed: names from a peer, or paths from the shell. */
-type Kind = 'apps' | 'nodes' | 'files' | 'folders';
+/**
+ * Candidates that are not fixed: names from a peer, or paths from the shell. `copy-paths` is a
+ * local path or the start of `APP:SERVICE:/PATH`.
+ */
+type Kind = NameQuery['kind'] | 'files' | 'folders' | 'copy-paths';
 
 interface Completions {
   readonly words: readonly Candidate[];
   readonly kind: Kind | undefined;
+  /** The typed name of the app whose services or sites are the candidates. */
+  readonly app?: string | undefined;
   /** The part of the word that is already typed. For `--master=no`, it is `no`. */
   readonly typed: string;
   /** The text to put before each candidate. For `--master=no`, it is `--master=`. */
@@ -75,21 +68,27 @@ const kinds: Readonly<Record<string, Kind>> = {
   source: 'apps',
   target: 'apps',
   node: 'nodes',
+  service: 'services',
+  'service:port': 'service-prefixes',
+  site: 'sites',
+  'source-path': 'copy-paths',
+  'destination-path': 'copy-paths',
   file: 'files',
   dir: 'folders',
 };
 
 /** Returns the completions for the word at the cursor, given the words before it. */
 export function findCompletions(program: Command, before: readonly string[], current: string): Completions {
-  const { command, position, pendingOption } = parseWords(program, before);
-  if (pendingOption) return { ...valuesOf(pendingOption), typed: current, prefix: '' };
+  const { command, operands, pendingOption } = parseWords(program, before);
+  const app = operands[command.registeredArguments.findIndex((each) => each.name() === 'app')];
+  if (pendingOption) return { ...valuesOf(pendingOption), app, typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
   if (flag !== undefined && value !== undefined) {
     const option = findOption(command, flag);
     const { words, kind } = option && takesValue(option) ? valuesOf(option) : noValues;
     // Paths are left to the shell, and shells differ in how they complete them after a "=".
     const names = kind === 'files' || kind === 'folders' ? undefined : kind;
-    return { words, kind: names, typed: value, prefix: `${flag}=` };
+    return { words, kind: names, app, typed: value, prefix: `${flag}=` };
   }
   const rest = { typed: current, prefix: '' };
   if (current.startsWith('-'))
@@ -97,22 +96,32 @@ export function findCompletions(program: Command, before: readonly string[], cur
   if (command.commands.length > 0) return { words: subcommandsOf(command), kind: undefined, ...rest };
   const parameters = command.registeredArguments;
   const last = parameters.at(-1);
-  const argument = parameters[position] ?? (last?.variadic ? last : undefined);
-  return { ...(argument ? valuesOf(argument) : noValues), ...rest };
+  const argument = parameters[operands.length] ?? (last?.variadic ? last : undefined);
+  const values = argument ? valuesOf(argument) : noValues;
+  return values.kind === 'copy-paths' ? copyPathCompletions(current) : { ...values, app, ...rest };
+}
+
+/** Completes a local path, or the app and then the service of `APP:SERVICE:/PATH`. */
+function copyPathCompletions(current: string): Completions {
+  const [, app, service] = /^([^./:][^/:]*):(.*)$/.exec(current) ?? [];
+  if (app === undefined || service === undefined)
+    return { words: [], kind: /^[.~]|\//.test(current) ? 'files' : 'copy-paths', typed: current, prefix: '' };
+  const kind = /[/:]/.test(service) ? undefined : 'service-prefixes';
+  return { words: [], kind, app, typed: service, prefix: `${app}:` };
 }
 
 const noValues = { words: [], kind: undefined };
 
 /**
- * Returns the command that the words select, the number of its arguments so far, and the option
- * that still needs a value, if any.
+ * Returns the command that the words select, its arguments so far, and the option that still needs
+ * a value, if any.
  */
 function parseWords(
   program: Command,
   before: readonly string[],
-): { command: Command; position: number; pendingOption: Option | undefined } {
+): { command: Command; operands: string[]; pendingOption: Option | undefined } {
   let command = program;
-  let position = 0;
+  const operands: string[] = [];
   let pendingOption: Option | undefined;
   for (const word of before) {
     if (pendingOption) {
@@ -125,10 +134,10 @@ function parseWords(
         (each) => each.name() === word || each.aliases().includes(word),
       );
       if (subcommand) command = subcommand;
-      else position++;
+      else operands.push(word);
     }
   }
-  return { command, position, pendingOption };
+  return { command, operands, pendingOption };
 }
 
 const takesValue = ({ required, optional }: Option): boolean => required || optional;
@@ -159,5 +168,6 @@ function valuesOf(parameter: Option | Argument): { words: readonly Candidate[]; 
   const name =
     'flags' in parameter ? (/[<[]([^>\]]+)[>\]]/.exec(parameter.flags)?.[1] ?? '') : parameter.name();
   const words = (parameter.argChoices ?? []).map((value) => ({ value, description: '' }));
-  return { words, kind: kinds[name] };
+  const isServiceOption = 'flags' in parameter && parameter.long === '--service';
+  return { words, kind: isServiceOption ? 'services' : kinds[name] };
 }

@@ -11,7 +11,7 @@ useCertificates();
 const apps = [
   { name: 'shop_master.ddb14', master: 'node1' },
   { name: 'shop_qualif.4f94d', master: 'node2' },
-  { name: 'blog_master.c83c5', master: 'node1' },
+  { name: 'blog_master.c83c5', master: 'node1', services: ['db', 'web'] },
 ];
 const nodes = [
   { name: 'node1', state: 'alive' },
@@ -77,7 +77,15 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
   }
 
   test('completes commands, options, choices and paths', async () => {
-    expect(await tab('covey s')).toEqual(['status', 'secret', 'snapshot', 'snapshots']);
+    expect(await tab('covey s')).toEqual([
+      'status',
+      'source',
+      'secret',
+      'stop',
+      'start',
+      'snapshot',
+      'snapshots',
+    ]);
     expect(await tab('covey deploy --m')).toEqual(['--master']);
     expect(await tab('covey maintenance ')).toEqual(['on', 'off']);
     expect(await tab('covey check do')).toEqual(['docs']);
@@ -91,6 +99,9 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
     const [option, peer] = peerArgs(fakePeer);
     expect(await tab(`covey ${option} ${peer} volumes blog`)).toEqual(['blog_master.c83c5']);
     expect(await tab(`covey ${option} ${peer} deploy repo main --master=`)).toEqual(['node1', 'node2']);
+    expect(await tab(`covey ${option} ${peer} stop blog `)).toEqual(['db', 'web']);
+    expect(await tab(`covey ${option} ${peer} cp a blo`)).toEqual(['blog_master.c83c5:']);
+    expect(await tab(`covey ${option} ${peer} cp a blog:w`)).toEqual(['web:']);
   });
 });
 

@@ -44,12 +44,34 @@ describe('argument and option values', () => {
     ['covey check ', 'folders'],
     ['covey apps --tls-dir ', 'folders'],
     ['covey apps --ca /etc/', 'files'],
+    ...['stop', 'start', 'restart', 'run', 'port-forward', 'rename', 'source', 'domain protect'].map(
+      (command) => [`covey ${command} `, 'apps'],
+    ),
+    ['covey logs --previous ', 'apps'],
+    ['covey cp sh', 'copy-paths'],
+    ['covey cp shop:/a ./', 'files'],
+    ['covey rename shop ', undefined],
+    ['covey import ', undefined],
     ['covey deploy ', undefined],
     ['covey clone shop --volume ', undefined],
     ['covey maintenance on shop ', undefined],
     ['covey deploy --nonsense ', undefined],
   ])('selects the kind of candidates for "%s"', (line, kind) => {
     expect(completionsFor(line)).toMatchObject({ kind, fixed: [], prefix: '' });
+  });
+
+  test.each([
+    ['covey stop shop ', 'services'],
+    ['covey restart --wait shop web ', 'services'],
+    ['covey run shop ', 'services'],
+    ['covey exec shop --service ', 'services'],
+    ['covey logs shop --previous --service=', 'services'],
+    ['covey port-forward shop ', 'service-prefixes'],
+    ['covey cp ./theme shop:w', 'service-prefixes'],
+    ['covey domain protect shop ', 'sites'],
+    ['covey cp shop:web:/', undefined],
+  ])('selects the candidates of the typed app for "%s"', (line, kind) => {
+    expect(completionsFor(line)).toMatchObject({ kind, app: 'shop' });
   });
 
   test.each([
