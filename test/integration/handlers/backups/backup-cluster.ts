@@ -8,7 +8,8 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { appBackupsOf } from '../../../../src/handlers/backups/backup.ts';
+import { createBackupCatalog } from '../../../../src/handlers/backups/catalog.ts';
+import type { ClusterBackups } from '../../../../src/handlers/backups/contents/cluster-data.ts';
 import {
   type BackupContents,
   createBackupContents,
@@ -17,7 +18,7 @@ import { backupHandler } from '../../../../src/handlers/backups/create-backup.ts
 import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/node-handlers.ts';
 import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
-import { clusterTag, createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
+import { createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
 import { generateSecretKey, type SecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
 import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
@@ -30,7 +31,7 @@ import { fakePeers, receivedEvents } from '../../../support/peers.ts';
 import { installRestic } from '../../../support/restic.ts';
 import { type Machine, openMachine } from '../apps/fake-machine.ts';
 
-const REPO = 'https://git.example.com/hosting/shop';
+export const REPO = 'https://git.example.com/hosting/shop';
 const { name, project } = identify(REPO, 'master');
 export const APP = name;
 export const VOLUME = `${project}_data`;
@@ -38,6 +39,11 @@ const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 const NODES = ['n1', 'n2'];
 const PASSWORD = 'correct horse battery';
+const PEER_REPORT = {
+  entries: [
+    { key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities: ['app-settings'] }) },
+  ],
+};
 let count = 0;
 
 /** An in-memory directory. It is per process, because other test runs may share the machine. */
@@ -138,16 +144,8 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
           loadBackupHandler(contents.get(node) as BackupContents)(request as never, { ...call, ...options }),
         ),
     }),
-    backups: {
-      ...where,
-      list: async (app: string) => {
-        const { settings, repository } = await where.open(signal);
-        return appBackupsOf(
-          await restic.list(repository, signal, `${app},${clusterTag(settings)}`),
-          settings,
-        );
-      },
-    },
+    backups: createBackupCatalog({ kv, restic, backupStore: where }, {} as ClusterBackups),
+    gossip: { states: () => new Map(NODES.map((node) => [node, PEER_REPORT])), contacts: () => new Map() },
     deployRoot: common,
     timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
     observer: { operation: () => undefined },

@@ -87,6 +87,27 @@ async function cluster(url: string, more: object = {}) {
   };
 }
 
+it("restores the data of a renamed app under its current name, and a missing app's former names", async () => {
+  const url = join(workDir, `repository${++count}`);
+  await mkdir(url);
+  const { kv, vault, backup, restore, value } = await cluster(url);
+  kv.write(`app/${KEY.app}`, '{}');
+  kv.write('app/blog', JSON.stringify({ former_names: [{ name: 'diary', until: 5 }] }));
+  await vault.set(KEY, Buffer.from('secret'), 'root', signal);
+  await backup();
+  await vault.remove(KEY, signal);
+  for (const app of [KEY.app, 'blog']) kv.entries.delete(`app/${app}`);
+  kv.write('app/store', JSON.stringify({ former_names: [{ name: KEY.app, until: Date.now() + 1_000 }] }));
+
+  const { parts = [] } = await restore();
+  expect(parts.map(({ kind, name }) => `${kind} ${name}`)).toEqual([
+    'rename blog@5',
+    'secret store key',
+    'app blog',
+  ]);
+  expect([await value(KEY), await value({ ...KEY, app: 'store' })]).toEqual([undefined, 'secret']);
+});
+
 describe("a backup of Consul's data", () => {
   let url: string;
   let old: Awaited<ReturnType<typeof cluster>>;

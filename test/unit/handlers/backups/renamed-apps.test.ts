@@ -1,0 +1,125 @@
+import { describe, expect, it } from 'vitest';
+import { currentNameOf, renamesOf } from '../../../../src/app/former-names.ts';
+import { recordSchema } from '../../../../src/app/record.ts';
+import { renamesInTags, renameTagsOf } from '../../../../src/handlers/backups/rename-tags.ts';
+import { describeRestoredApp } from '../../../../src/handlers/backups/restored-app.ts';
+import { createBackupRetention } from '../../../../src/handlers/backups/store/retention.ts';
+import { clusterTag } from '../../../../src/handlers/backups/store/store.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
+
+const { signal } = new AbortController();
+const renames = [
+  ...renamesOf('a', [
+    { name: 'a', until: 10 },
+    { name: 'b', until: 20 },
+  ]),
+  ...renamesOf('d', [{ name: 'b', until: 30 }]),
+];
+
+it.each([
+  ['a', 5, 'a'],
+  ['b', 15, 'a'],
+  ['b', 25, 'd'],
+  ['b', 35, 'b'],
+])('assigns a backup of %s from the time %i to %s', (name, at, expected) => {
+  expect(currentNameOf(name, at, renames)).toBe(expected);
+});
+
+it("reads an app's renames back from its tags, but not from another cluster's", () => {
+  const odd = [{ from: 'git@h:a,b_feature/x.1', to: 'shop', at: 1 }];
+  const tags = renameTagsOf('shop', [...odd, ...renames]);
+  expect(tags.join()).not.toContain(',');
+  expect(renamesInTags([{ tags: ['ours', ...tags] }], 'ours')).toEqual(odd);
+  expect(renamesInTags([{ tags: ['theirs', ...tags] }], 'ours')).toEqual([]);
+});
+
+describe('retention after a name was reused', () => {
+  const settings = { cluster: 'c', keep: '1m:2m' };
+  const backup = (app: string, at: number) => ({
+    id: `${app}${at}`,
+    at,
+    tags: [app, clusterTag(settings)],
+    paths: [],
+  });
+  const record = { repo_url: 'u', branch: 'b', master: 'n1' };
+
+  async function expiredOf(app: string, renamedRecord: string) {
+    const kv = fakeKv();
+    kv.write('app/old', JSON.stringify(record));
+    kv.write('app/new', renamedRecord);
+    const forgotten: string[] = [];
+    const restic = {
+      list: async () => [backup('old', 1), backup('old', 2), backup('old', 11), backup('old', 12)],
+      forget: async (_: unknown, ids: string[]) => forgotten.push(...ids),
+    };
+    const deps = { kv, restic, backupStore: { open: async () => ({ settings }) }, checkClock: () => null };
+    await createBackupRetention(deps as never).afterBackup(app, signal);
+    return forgotten;
+  }
+  const renamed = JSON.stringify({ ...record, former_names: [{ name: 'old', until: 10 }] });
+
+  it.each([
+    ['old', ['old11']],
+    ['new', ['old1']],
+  ])('expires only the backups of %s', async (app, expected) => {
+    expect(await expiredOf(app, renamed)).toEqual(expected);
+  });
+
+  it('expires nothing while the former names are unreadable', async () => {
+    expect(await expiredOf('old', renamed.slice(1))).toEqual([]);
+  });
+});
+
+describe('an app that is created from the backup of another app', () => {
+  const REPO = 'https://git.example.com/shop';
+  const deployed = recordSchema.parse({ repo_url: REPO, branch: 'master', master: 'n1' });
+  const withSettings = recordSchema.parse({
+    ...deployed,
+    repo_url: 'covey://apps/shop',
+    branch: 'covey-up',
+    haproxy: { 'shop-port-2222': {} },
+    settings: { domains: [{ host: 'shop.base', optional: true }, { host: 'shop.example.com' }] },
+  });
+  const create = (record: typeof deployed, exists: boolean) =>
+    describeRestoredApp({
+      app: 'copy',
+      backup: { app: 'shop' },
+      record,
+      records: { readable: exists ? [{ name: 'shop', record, index: 1 }] : [], unreadable: [] },
+      defaultHost: 'copy.base',
+    });
+
+  it('gets the domains and ports of a destroyed app', () => {
+    expect(create(withSettings, false)).toMatchObject({
+      identity: { name: 'copy', repoUrl: 'covey://apps/copy' },
+      settings: { domains: [{ host: 'shop.example.com' }], unpublished: [] },
+      warnings: [],
+    });
+  });
+
+  it('gets neither from an existing app, with a warning for each', () => {
+    expect(create(withSettings, true)).toMatchObject({
+      settings: { domains: [{ host: 'copy.base', optional: true }], unpublished: [2222] },
+      warnings: [{ subject: 'shop.example.com' }, { subject: '2222' }],
+    });
+  });
+
+  it('gets the repository and branch only if no app is identified by them', () => {
+    expect(create(deployed, false).identity).toMatchObject({ name: 'copy', repoUrl: REPO, branch: 'master' });
+    expect(() => create(deployed, true)).toThrow('only one app can be');
+  });
+
+  it('has the repository of an adopted app as a setting', () => {
+    expect(create(recordSchema.parse({ ...deployed, settings: { adopted: true } }), true)).toMatchObject({
+      identity: { repoUrl: 'covey://apps/copy' },
+      settings: { source: { kind: 'git', repo: REPO, branch: 'master' } },
+    });
+  });
+
+  it.each([
+    [{ owner: 'anna' }, 'only that tenant'],
+    [{ importing: { source: 'host:/srv' } }, 'import had not finished'],
+  ])('is rejected for a record with %j', (fields, message) => {
+    expect(() => create({ ...withSettings, ...fields }, false)).toThrow(message);
+  });
+});
