@@ -69,7 +69,7 @@ export function accessCheckRoute(run: string): JsonObject {
     { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }] },
     {
       match: [{ not: [{ vars: { [sessionCookie]: [''] } }] }],
-      handle: [{ handler: 'headers', response: { deferred: true, add: { 'Set-Cookie': [sessionCookie] } } }],
+      handle: [{ handler: 'headers', response: { add: { 'Set-Cookie': [sessionCookie] } } }],
     },
   ];
   const check = {
@@ -105,12 +105,12 @@ export function accessCheckRoute(run: string): JsonObject {
 
 const deleteAuthorization = { handle: [{ handler: 'headers', request: { delete: ['Authorization'] } }] };
 
-/** Replaces the app's response with an empty one. Consul would follow a redirect to a private page. */
-const emptyResponse = (status: number | string) => [
+/** Replaces the app's response. With an empty `body`, Caddy would send the app's body instead. */
+const replaceResponse = (status: number | string, body: string) => [
   {
     handle: [
       { handler: 'headers', response: { delete: ['*'] } },
-      { handler: 'static_response', status_code: status, headers: NO_STORE },
+      { handler: 'static_response', status_code: status, headers: NO_STORE, body },
     ],
   },
 ];
@@ -118,12 +118,13 @@ const emptyResponse = (status: number | string) => [
 /** Passes a request on without the client's headers, and returns only whether it succeeded. */
 const statusOnly = {
   handle: [
-    { handler: 'headers', request: { delete: ['*'] } },
+    { handler: 'headers', request: { delete: ['*'], set: { Host: ['{http.request.hostport}'] } } },
     {
       handler: 'intercept',
       handle_response: [
-        { match: { status_code: [4, 5] }, routes: emptyResponse('{http.intercept.status_code}') },
-        { routes: emptyResponse(204) },
+        { match: { status_code: [4, 5] }, routes: replaceResponse('{http.intercept.status_code}', 'failed') },
+        // This includes redirects, which Consul would follow to a private page.
+        { routes: replaceResponse(200, 'ok') },
       ],
     },
   ],

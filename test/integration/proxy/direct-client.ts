@@ -58,9 +58,9 @@ export function visitAt(
 }
 
 /** Opens a connection and upgrades it, as a WebSocket client does. */
-export async function upgrade(address: string, scheme: Scheme, host: string, path = '/') {
+export async function upgrade(address: string, scheme: Scheme, host: string, path = '/', extraHeaders = {}) {
   const key = { 'sec-websocket-key': randomBytes(16).toString('base64'), 'sec-websocket-version': '13' };
-  const headers = { host, connection: 'Upgrade', upgrade: 'websocket', ...key };
+  const headers = { host, connection: 'Upgrade', upgrade: 'websocket', ...key, ...extraHeaders };
   const options = { host: address, path, headers, servername: host, rejectUnauthorized: false };
   const outgoing =
     scheme === 'http'
