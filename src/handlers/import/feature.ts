@@ -9,17 +9,18 @@ import { importToolsHandler } from './tools-handler.ts';
 /** Receives the images and the data that `covey import` copies from another Docker host. */
 export function importFeature({ docker, store, watched, cluster, engine }: Core): Feature {
   const cleanup = createImportedImageCleanup({ engine: docker, view: watched.view.get });
+  const receiveData = receiveDataHandler({ ...cluster, store, acquireImportLock: createImportLocks(engine) });
   return {
     rules: IMPORT_ACCESS_RULES,
     handlers: {
       Cluster: {
         ImportImage: importImageHandler(cluster),
-        ImportData: importDataHandler(cluster),
+        ImportData: importDataHandler(cluster, receiveData),
         ImportTools: importToolsHandler,
       },
       Peer: {
         ReceiveImage: receiveImageHandler({ ...cluster, engine: docker, onNeeded: cleanup.retain }),
-        ReceiveData: receiveDataHandler({ ...cluster, store, acquireImportLock: createImportLocks(engine) }),
+        ReceiveData: receiveData,
       },
     },
     tasks: { 'cleanup of imported images': cleanup.run },

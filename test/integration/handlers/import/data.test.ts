@@ -26,8 +26,8 @@ async function differences(from = source, to = target): Promise<string> {
   return (await runCommand('rsync', args)).stdout;
 }
 
-beforeEach(async () => {
-  peer = await startImportPeer();
+beforeEach(async ({ task }) => {
+  peer = await startImportPeer({ isRelayed: !task.name.includes('called directly') });
   source = join(peer.root, 'old, "host"');
   target = peer.volumePath(peer.volumes[0]);
   await mkdir(source);
@@ -61,7 +61,7 @@ it('copies two volumes with owners, modes, links and holes, and then only the di
   expect(peer.state).toMatchObject({ isLocked: false, flushes: 4 });
 });
 
-it('stops writing when the lock is lost, and resumes with the data that has arrived', async () => {
+it('stops a master that is called directly when the lock is lost, and resumes the copy', async () => {
   await shell(source, 'head -c 30000000 /dev/urandom > db');
   const onProgress = ({ bytes }: { bytes: number }) => {
     if (bytes > 20_000_000) peer.state.lock.abort(new CoveyError('unavailable', 'The lock was lost.'));

@@ -57,7 +57,7 @@ export function localHost(facts: Record<string, string> = {}): RemoteHost {
 export type ImportPeer = Awaited<ReturnType<typeof startImportPeer>>;
 
 /** Starts a peer with the import handlers, and with an importing app that has two volumes. */
-export async function startImportPeer() {
+export async function startImportPeer({ isRelayed = true } = {}) {
   const app = `imp${randomBytes(4).toString('hex')}`;
   const root = await mkdtemp(join(tmpdir(), 'covey-import-'));
   const volumes = [`${app}_data`, `${app}_files`] as const;
@@ -90,21 +90,22 @@ export async function startImportPeer() {
   const channels = { to: () => connection } as unknown as PeerDirectory['channels'];
   const peer = createPeerClients({ channels, port: 0, address: async () => '127.0.0.1' });
   const members = async () => [{ name: NODE, address: '127.0.0.1', state: 'alive' }];
-  const cluster = fakeContext({ node: NODE, kv, peer, members, logger });
+  const cluster = fakeContext({ node: isRelayed ? 'node2' : NODE, kv, peer, members, logger });
   const engine = createDockerEngine();
+  const receiveData = receiveDataHandler({
+    node: NODE,
+    kv,
+    store,
+    acquireImportLock: createImportLocks({ node: NODE, acquire }),
+  });
   const handlers = {
     Cluster: {
-      ImportData: importDataHandler(cluster),
+      ImportData: importDataHandler(cluster, receiveData),
       ImportImage: importImageHandler(cluster),
       ImportTools: importToolsHandler,
     },
     Peer: {
-      ReceiveData: receiveDataHandler({
-        node: NODE,
-        kv,
-        store,
-        acquireImportLock: createImportLocks({ node: NODE, acquire }),
-      }),
+      ReceiveData: receiveData,
       ReceiveImage: receiveImageHandler({ node: NODE, kv, engine, onNeeded: () => undefined }),
     },
   };
