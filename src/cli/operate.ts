@@ -9,6 +9,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import { withFullAppName } from './call-and-print.ts';
+import { isContainerStartStep, withFailedLogsHint } from './containers/failed-start-hint.ts';
 import { print, printJson, sanitizeLine } from './output.ts';
 import { isStepInProgress, progressText } from './progress-text.ts';
 import { type CliSession, withPeer } from './session.ts';
@@ -131,16 +132,20 @@ export async function showOperationProgress(
   const elapsed = () => performance.now() - startedAt;
   const warnings = createWarningPrinter(shownWarnings);
   const live = json || verbose ? undefined : await openLiveView(process.stdout, elapsed, warnings);
+  let hasStartedContainers = false;
   try {
     for await (const progress of stream) {
       const { plan, step, outcome } = progress;
       if (plan) result.plan = plan;
       if (outcome) result.outcome = outcome;
+      if (step && isContainerStartStep(step.id)) hasStartedContainers = true;
       if (json) printJson(withoutEmpty(progress));
       else if (live) live.show(progress);
       else if (verbose || !isStepInProgress(step))
         for (const text of progressText(progress, elapsed(), warnings)) print(text);
     }
+  } catch (thrown) {
+    throw hasStartedContainers && result.plan ? withFailedLogsHint(thrown, result.plan) : thrown;
   } finally {
     live?.close();
     for (const line of warnings.flush()) print(line);

@@ -14,6 +14,7 @@ import type { ConsulMembers } from '../consul/members.ts';
 import type { ServiceRegistry } from '../consul/registration.ts';
 import type { Container } from '../docker/containers.ts';
 import type { Engine } from '../docker/engine.ts';
+import type { RemovalHook } from '../docker/removal-hook.ts';
 import type { BoundSteps } from '../engine/actions/group.ts';
 import type { NodeActions } from '../engine/actions/table.ts';
 import type { EngineContext } from '../engine/context.ts';
@@ -46,6 +47,13 @@ export interface Feature {
   steps?: readonly BoundSteps[];
   /** Is awaited before a step of an operation runs or is undone on this node. An error fails it. */
   beforeStep?: (app: string, action: Action, signal: AbortSignal) => Promise<void>;
+  /** Wraps the `work` that runs or undoes a step of an operation on this node. */
+  aroundStep?: <T>(
+    step: { app: string; operation: string; action: Action; undoes: boolean },
+    work: () => Promise<T>,
+  ) => Promise<T>;
+  /** Is awaited before the peer removes a container, and before compose may recreate some. */
+  beforeContainerRemoval?: RemovalHook;
   /** The protocols that the peer's port serves in addition to gRPC. They are closed after gRPC. */
   streams?: { protocols: Record<string, RawProtocol>; close(): Promise<void> };
   /** Creates the scheduler's jobs. It is called once the records have been read from Consul. */

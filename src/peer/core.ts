@@ -6,6 +6,7 @@ import type { ClusterView, ViewSources } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
 import type { Container } from '../docker/containers.ts';
 import { createDockerEngine } from '../docker/engine.ts';
+import { engineWithRemovalHook } from '../docker/removal-hook.ts';
 import { openFences } from '../engine/guards/fences.ts';
 import { createMountGuard } from '../engine/guards/mounts.ts';
 import { joinObservers } from '../engine/operations/log.ts';
@@ -152,7 +153,9 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     signal,
     metrics: counters.registry,
     consul,
-    docker,
+    docker: engineWithRemovalHook(docker, async (target) => {
+      for (const feature of assembledPeer?.features ?? []) await feature.beforeContainerRemoval?.(target);
+    }),
     store,
     peers,
     gossip,

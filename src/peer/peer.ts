@@ -82,7 +82,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     volumes,
     images,
     releases,
-    containersFeature(core, releases, images),
+    containersFeature(core, secrets, releases, images),
     oneOff,
     portForwardFeature(core, oneOff),
     backups,

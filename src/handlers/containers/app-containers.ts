@@ -17,7 +17,7 @@ export interface ContainerSelector {
 
 export function matchesContainerSelector(
   { service, container }: ContainerSelector,
-  { service: ownService, name, temporaryOn }: Container,
+  { service: ownService, name, temporaryOn }: Pick<Container, 'service' | 'name' | 'temporaryOn'>,
 ): boolean {
   // The container of `covey run` belongs to its caller, and has no log.
   if (temporaryOn !== undefined) return false;

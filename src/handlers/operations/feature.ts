@@ -1,6 +1,8 @@
+import type { ActionOptions } from '../../engine/actions/action.ts';
 import { createStepTurns } from '../../engine/guards/turns.ts';
 import { runAutomaticOperation } from '../../engine/operations/operation.ts';
 import { recoverAbandonedOperations } from '../../engine/operations/recover.ts';
+import type { Action } from '../../engine/plan.ts';
 import type { Core, Feature } from '../feature.ts';
 import { historyHandler } from './history.ts';
 import { createProgressLog, nodeStepsHandler, type ProgressLog, stepsHandler } from './progress-log.ts';
@@ -14,10 +16,22 @@ export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'> &
  */
 export function operationsFeature({ consul, guards, engine, assembled }: Core): OperationsFeature {
   const progressLog = createProgressLog();
+  function withStepHooks<T>(
+    action: Action,
+    { mandate: { app, operation } }: ActionOptions,
+    undoes: boolean,
+    work: () => Promise<T>,
+  ): Promise<T> {
+    const step = { app, operation, action, undoes };
+    const hooks = assembled().features.flatMap(({ aroundStep }) => aroundStep ?? []);
+    return hooks.reduce<() => Promise<T>>((inner, hook) => () => hook(step, inner), work)();
+  }
   const stepDeps: StepDeps = {
     actions: {
-      run: (...args) => assembled().actions.run(...args),
-      undo: (...args) => assembled().actions.undo(...args),
+      run: (action, options) =>
+        withStepHooks(action, options, false, () => assembled().actions.run(action, options)),
+      undo: (action, result, options) =>
+        withStepHooks(action, options, true, () => assembled().actions.undo(action, result, options)),
     },
     fences: guards.fences,
     faults: engine.faults,

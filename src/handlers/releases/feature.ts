@@ -1,6 +1,7 @@
 import { createTarStream } from '../../docker/archive.ts';
 import { type Compose, createCompose } from '../../docker/compose/compose.ts';
 import { listArchivedReleases } from '../../docker/release-cleanup.ts';
+import { composeWithRemovalHook } from '../../docker/removal-hook.ts';
 import { checkoutSteps } from '../../engine/actions/table.ts';
 import { listReleaseDirs } from '../../lib/release-dirs.ts';
 import type { Core, Feature } from '../feature.ts';
@@ -20,20 +21,23 @@ export interface ReleasesFeature extends Feature {
 
 /** Fetches releases from git or from other nodes, and lists the releases that an app retains. */
 export function releasesFeature(
-  { config, docker, peers, cluster }: Core,
+  { config, docker, peers, cluster, assembled }: Core,
   { files }: SecretsFeature,
   { tenants }: TenantsFeature,
   { pace }: VolumesFeature,
   { git }: PushFeature,
 ): ReleasesFeature {
   const { deployRoot, logger } = cluster;
-  const compose = createCompose({
+  const plainCompose = createCompose({
     dockerConfig: config.docker.config,
     socket: config.docker.socket,
     secrets: files,
     variables: files.variables,
     driver: config.driver.name,
     joinNetwork: tenants.join,
+  });
+  const compose = composeWithRemovalHook(plainCompose, async (target) => {
+    for (const feature of assembled().features) await feature.beforeContainerRemoval?.(target);
   });
   const releases: ReleaseDeps = {
     deployments: (app) => listReleaseDirs(deployRoot, app),

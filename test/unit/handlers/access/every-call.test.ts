@@ -27,7 +27,7 @@ const requestOf = (call: string, app: keyof typeof records) => {
 const viewerCalls = [
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
   ...['Events', 'Records', 'Doctor', 'RootCertificate', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
-  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite'],
+  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite', 'PreviousLogs'],
 ];
 const adminCalls = [
   'Users',
@@ -45,7 +45,11 @@ const allowedCalls: Record<string, readonly string[]> = {
   operator: calls.filter((call) => !adminCalls.includes(call)),
 };
 /** The calls that a tenant may make and that target no app. */
-const tenantGeneralCalls = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain'];
+const tenantGeneralCalls = [
+  ...['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain'],
+  // The handler compares the owner, because the app may have no record.
+  'PreviousLogs',
+];
 /** The calls that a tenant may make for their own apps. */
 const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
