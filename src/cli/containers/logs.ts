@@ -1,5 +1,3 @@
-import type { WriteStream } from 'node:tty';
-import { styleText } from 'node:util';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { LogsEvent__Output as LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../generated/covey/v1/LogsRequest.ts';
@@ -7,8 +5,10 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
-import { printJson, sanitizeText } from '../output.ts';
+import { printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
+import { logEventJson, logWriter } from './log-output.ts';
+import { type PreviousLogOptions, showPreviousLogs } from './previous-logs.ts';
 
 const help = `
 Each line starts with the name of its service. To preserve their order, lines
@@ -17,9 +17,16 @@ standard output. With \`--json\`, each line names its stream.
 
 On a terminal, covey removes control sequences. In a pipe, lines are unchanged.
 
+\`--previous\` shows the saved logs of the last good release whose containers
+were removed, and of the last failed one. \`--failed\`, \`--last-good\` and
+\`--release\` imply it. covey saves the last 1000 lines of each container, at most
+256 KiB. A node retains 5 such sets per app, at most 10 MiB, for 30 days.
+
 Examples:
   covey logs shop --service web --since 10m
-  covey logs shop --follow --tail 0`;
+  covey logs shop --follow --tail 0
+  covey logs shop --previous
+  covey logs shop --failed --tail 1000`;
 
 /** `covey logs`. With `--follow`, Ctrl-C is the normal way to stop it. */
 export function logsCommand(): Command {
@@ -44,10 +51,20 @@ export function logsCommand(): Command {
     )
     .option('-f, --follow', 'stream new lines until you press Ctrl-C')
     .option('-t, --timestamps', 'print the time before each line')
+    .addOption(savedLogOption('--previous', 'show the saved logs of the last release and of a failed one'))
+    .addOption(savedLogOption('--failed', 'show only the saved logs of the last failed release'))
+    .addOption(
+      savedLogOption('--last-good', 'show only the saved logs of the last good release').conflicts('failed'),
+    )
+    .addOption(
+      savedLogOption('--release <id>', 'show the saved logs of the release whose ID starts with this'),
+    )
     .addHelpText('after', help)
-    .action(async (typed: string, options: LogsRequest & { timestamps?: boolean }, command: Command) => {
-      const { follow, timestamps = false } = options;
+    .action(async (typed: string, options: LogsRequest & PreviousLogOptions, command: Command) => {
+      const { follow, timestamps = false, previous, failed, lastGood, release } = options;
       await withPeer(command, async (session) => {
+        if (previous || failed || lastGood || release !== undefined)
+          return showPreviousLogs(typed, options, session);
         const { connection, signal, json } = session;
         const app = await resolveAppName(typed, session, { prefix: 'any' });
         const show = json ? showJson : logWriter(process.stdout, timestamps);
@@ -64,36 +81,12 @@ export function logsCommand(): Command {
     });
 }
 
+const savedLogOption = (flags: string, description: string): Option =>
+  new Option(flags, description).conflicts('follow');
+
 function parseLineCount(text: string): number {
   if (/^\d{1,6}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a number of lines.');
 }
 
-/** Invalid UTF-8 is printed as replacement characters. */
-function showJson({ line, ...event }: LogsEvent): void {
-  printJson({ ...event, line: line.toString('utf8') });
-}
-
-/** Assigned to the services in the order in which they first appear. */
-const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue', 'red'] as const;
-
-/** Prefixes each line with its service, padded to the longest service name so far. */
-function logWriter(out: WriteStream, timestamps: boolean): (event: LogsEvent) => void {
-  const services: string[] = [];
-  let width = 0;
-  /** The container and stream whose last chunk was an unfinished line, or an empty string. */
-  let unfinishedSource = '';
-  return ({ service, container, stream, time, line, partial }) => {
-    if (!services.includes(service)) services.push(service);
-    width = Math.max(width, service.length);
-    const source = `${container} ${stream}`;
-    const colour = COLOURS[services.indexOf(service) % COLOURS.length] ?? 'cyan';
-    const prefix = `${styleText(colour, `${service.padEnd(width)} |`, { stream: out })} ${timestamps ? `${time} ` : ''}`;
-    // A chunk from another source ends the unfinished line. Its remainder starts a new line.
-    if (unfinishedSource !== '' && unfinishedSource !== source) out.write('\n');
-    if (unfinishedSource !== source) out.write(prefix);
-    out.write(out.isTTY ? sanitizeText(line.toString('utf8')) : line);
-    if (!partial) out.write('\n');
-    unfinishedSource = partial ? source : '';
-  };
-}
+const showJson = (event: LogsEvent): void => printJson(logEventJson(event));

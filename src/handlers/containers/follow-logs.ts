@@ -161,7 +161,7 @@ export interface LogRange {
  * Returns the range of lines that a request selects, with the defaults applied.
  * @throws CoveyError `invalid`
  */
-export function parseLogRange({ tail, since }: LogsRequest__Output): LogRange {
+export function parseLogRange({ tail, since }: Pick<LogsRequest__Output, 'tail' | 'since'>): LogRange {
   const lines = tail ?? (since === '' ? DEFAULT_TAIL_LINES : MAX_TAIL_LINES);
   if (lines < 0 || lines > MAX_TAIL_LINES) {
     throw new CoveyError('invalid', `\`--tail\` must be between 0 and ${MAX_TAIL_LINES}, but is ${lines}.`, {
@@ -172,7 +172,7 @@ export function parseLogRange({ tail, since }: LogsRequest__Output): LogRange {
 }
 
 export function toLogsEvent(
-  { name, service }: Container,
+  { name, service }: Pick<Container, 'name' | 'service'>,
   { stream, time, line, partial }: LogLine,
 ): LogsEvent & { time: string } {
   return { container: name, service, stream: stream === 'stdout' ? 'STDOUT' : 'STDERR', time, line, partial };

@@ -1,4 +1,4 @@
-import { type AccessRules, byName, ownApp, READERS, WRITERS } from '../../access/rules.ts';
+import { type AccessRules, byName, noApps, ownApp, READERS, WRITERS } from '../../access/rules.ts';
 
 export const CONTAINER_ACCESS_RULES: AccessRules = {
   Exec: {
@@ -7,4 +7,6 @@ export const CONTAINER_ACCESS_RULES: AccessRules = {
     tenant: { targetApps: ({ start }) => (start ? byName(start) : []) },
   },
   Logs: { does: 'read logs', staff: READERS, tenant: ownApp },
+  // An app has no record after a failed first deploy, so the handler compares the owner.
+  PreviousLogs: { does: 'read logs', staff: READERS, tenant: noApps },
 };
