@@ -132,3 +132,25 @@ test('rejects a --tail value that is not a number', async () => {
     stderr: expect.stringContaining("argument 'all' is invalid. Expected a number of lines."),
   });
 });
+
+test('saved logs name their release, in text and in JSON', async () => {
+  const part = { release: 'r2', commit: '8d41b07ff', failed: true, node: 'n1', savedAt: 1_000 };
+  const requests: object[] = [];
+  const served = await startFakePeer({
+    async *PreviousLogs(request) {
+      requests.push(request);
+      yield* [{ warning: 'n2 is down.' }, { part }, { line: event('web', 'crash') }];
+    },
+  });
+  const [text, json] = await Promise.all([
+    covey(['logs', 'shop', '--failed', ...peerArgs(served)]),
+    covey(['logs', 'shop', '--previous', '--failed', '--json', ...peerArgs(served)]),
+  ]);
+  expect(text.stdout.split('\n')).toEqual([
+    '==> release r2 (failed), commit 8d41b07, on n1 until 1970-01-01T00:00:01Z <==',
+    'web | crash',
+  ]);
+  expect(text.stderr).toBe('covey: n2 is down.');
+  expect(JSON.parse(json.stdout)).toMatchObject({ ...part, service: 'web', line: 'crash' });
+  expect(requests).toMatchObject([{ outcome: 'FAILED' }, { outcome: 'FAILED' }]);
+});

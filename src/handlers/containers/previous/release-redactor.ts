@@ -1,10 +1,10 @@
 import type { Compose } from '../../../docker/compose/compose.ts';
+import { tenantOfPinnedModel } from '../../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../../docker/compose/release-files.ts';
 import { requiredSecretFiles } from '../../../docker/compose/release-secrets.ts';
 import type { SecretFile } from '../../../docker/compose/secret-files.ts';
 import { createValueRedactor } from '../../../docker/compose/settings/redact.ts';
 import type { VariableStore } from '../../../docker/compose/settings/value-files.ts';
-import { tenantOfPinnedModel } from '../../../docker/compose/tenancy.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { pathExists, readIfExists } from '../../../lib/files.ts';
 
@@ -35,7 +35,7 @@ export async function loadReleaseRedactor(
     const content = await readIfExists(file.path);
     if (content !== undefined) return file.isVariable ? valueOfEnvFileLine(content) : content;
     try {
-      return (await variables.readSecret({ app, owner }, file.name, signal)).toString();
+      return (await variables.readSecret({ app, owner, version: undefined }, file.name, signal)).toString();
     } catch (thrown) {
       if (asCoveyError(thrown).code === 'not-found') return '';
       throw thrown;
