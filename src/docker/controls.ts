@@ -15,7 +15,7 @@ export interface ContainerControls {
   /** `retries` selects the policy `on-failure`, where 0 means no limit. */
   setRestartPolicy(
     id: string,
-    policy: 'no' | 'unless-stopped' | { retries: number },
+    policy: 'no' | 'always' | 'unless-stopped' | { retries: number },
     options?: DockerCallOptions,
   ): Promise<void>;
   /**

@@ -88,7 +88,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     backups,
     lifecycle,
     plansFeature(apps, up, volumes, backups, lifecycle),
-    renameFeature(core, operations, secrets, volumes),
+    renameFeature(core, operations, secrets, volumes, releases),
     sourceFeature(core, operations, secrets),
     filesFeature(core, backups),
     copyFeature(core, operations, releases, tenants),

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { projectOf } from '../../app/identity.ts';
 import { type NameChange, renamedVolume } from '../../app/rename.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
 import type { MountAccess } from '../../docker/mount-access.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
@@ -8,8 +9,9 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import { removeSavedVolume, snapshotIfOnlyCopy } from '../../volumes/unchanged.ts';
 import { snapshotsFromStep } from '../results.ts';
 import { removeContainers } from './containers.ts';
-import { defineNodeStep } from './kind.ts';
+import { defineNodeStep, serviceSubsetSchema } from './kind.ts';
 import { renameFields } from './rename-secrets.ts';
+import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
 import { assertVolumesUnused, type VolumeDeps } from './volume-undo.ts';
 
 const schema = z.object({
@@ -35,15 +37,23 @@ const schema = z.object({
   ),
   /** The app's containers whose fixed `container_name` the new containers need. */
   fixedNames: z.array(z.object({ id: z.string(), name: z.string() })),
+  /** The release under the current name, and its services that are not recorded as stopped. */
+  original: z.object({ folder: z.string(), only: serviceSubsetSchema }),
 });
 
 export type RenameVolumesAction = z.output<typeof schema>;
+
+interface RenameVolumesDeps extends VolumeDeps {
+  mountAccess: MountAccess;
+  compose: Pick<Compose, 'config'>;
+}
 
 const copierNameOf = (volume: string) => `covey-rename-${volume}`;
 
 /**
  * Copies a stopped app's volumes to their new names, and frees the container names that stay the
- * same. The original volumes are only read.
+ * same. The original volumes are only read. Docker no longer starts the original containers after a
+ * reboot, because they share host paths and volumes with fixed names with the new ones.
  *
  * Undo: removes the copies, after saving what the app has written to those in the store.
  */
@@ -51,7 +61,7 @@ export const renameVolumesStep = defineNodeStep({
   schema,
   fill: (action, { results }) =>
     action.snapshotStep ? { ...action, snapshots: snapshotsFromStep(results, action.snapshotStep) } : action,
-  run: async (deps: VolumeDeps & { mountAccess: MountAccess }, action, { signal, report }) => {
+  run: async (deps: RenameVolumesDeps, action, { signal, report }) => {
     const { engine, store, mountAccess } = deps;
     const { stored, snapshots, local, image } = action;
     const project = projectOf(action.to);
@@ -75,6 +85,7 @@ export const renameVolumesStep = defineNodeStep({
       await mountAccess.copyVolume(volume, copy, { name: copierNameOf(copy), image, labels, signal });
     }
     const containers = await engine.containers({ project: projectOf(action.from), signal });
+    for (const container of containers) await preventAutomaticStart(engine, container, signal);
     for (const { id, name } of action.fixedNames)
       if (containers.some((each) => each.id === id && each.name === name))
         await engine.renameContainer(id, `covey-replaced-${id.slice(0, 12)}`, { signal });
@@ -93,6 +104,9 @@ export const renameVolumesStep = defineNodeStep({
     for (const { id, name } of action.fixedNames)
       if (containers.some((each) => each.id === id && each.name !== name))
         await engine.renameContainer(id, name, { signal });
+    const { folder, only } = action.original;
+    const resuming = containers.filter(({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true));
+    await restoreRestartPolicies(deps, { folder, project: projectOf(action.from) }, resuming, signal);
     for (const copy of Object.values(action.local)) await mountAccess.removeCopiers(copierNameOf(copy));
     // The new name had no volumes before. The start may have created some that are not copies.
     const isNew = (volume: string) => volume.startsWith(`${project}_`);

@@ -20,21 +20,20 @@ const policiesSchema = z.object({
 });
 
 /** Returns a service's policy in the syntax of `restart`, such as `always` or `on-failure:3`. */
-export function declaredRestartPolicy(model: unknown, service: string): string {
+function declaredRestartPolicy(model: unknown, service: string): string {
   const { restart, deploy } = policiesSchema.safeParse(model).data?.services[service] ?? {};
   const { condition, max_attempts: attempts } = deploy?.restart_policy ?? {};
   // Compose prefers `deploy.restart_policy` if a service has both.
   if (!condition) return restart || 'no';
   if (condition === 'on-failure') return attempts ? `on-failure:${attempts}` : condition;
+  if (condition === 'any') return 'always';
   return condition === 'none' ? 'no' : condition;
 }
 
 /**
  * Keeps Docker from starting a stopped container when the daemon starts. Docker does that for the
  * policy `always`, and for `on-failure` if the container was killed or exited with an error.
- *
- * `always` becomes `unless-stopped` permanently, which behaves the same while the container runs.
- * `restoreRestartPolicies` brings `on-failure` back.
+ * `restoreRestartPolicies` reverses the change.
  */
 export async function preventAutomaticStart(
   engine: Pick<Engine, 'setRestartPolicy'>,
@@ -44,23 +43,26 @@ export async function preventAutomaticStart(
   if (restartable) await engine.setRestartPolicy(id, alwaysRestarted ? 'unless-stopped' : 'no', { signal });
 }
 
-/** Gives containers the `on-failure` policy that `preventAutomaticStart` has removed. */
+/** The pinned file conceals a policy that comes from a variable, so such a value does not match. */
+const PLAIN_POLICY = /^(no|always|unless-stopped|on-failure(:\d+)?)$/;
+
+/** Gives containers the policy that `preventAutomaticStart` has replaced. */
 export async function restoreRestartPolicies(
   { engine, compose }: { engine: Pick<Engine, 'setRestartPolicy'>; compose: Pick<Compose, 'config'> },
   { folder, project }: { folder: string; project: string },
   containers: readonly Container[],
   signal: AbortSignal,
 ): Promise<void> {
+  if (containers.length === 0) return;
   const pinned = await readPinnedModel(folder);
-  const candidates = containers.filter(
-    ({ restartable, service }) =>
-      !restartable && (!pinned || declaredRestartPolicy(pinned, service) !== 'no'),
-  );
-  if (candidates.length === 0) return;
-  // Loading the model is slow, but the pinned file conceals a policy that comes from a variable.
-  const model = await compose.config(folder, project, { signal });
-  for (const { id, service } of candidates) {
+  const isPlain = ({ service }: Container) => PLAIN_POLICY.test(declaredRestartPolicy(pinned, service));
+  // Loading the model is slow, and requests may be held.
+  const model =
+    pinned && containers.every(isPlain) ? pinned : await compose.config(folder, project, { signal });
+  for (const { id, service, restartable, alwaysRestarted } of containers) {
     const [name, retries = '0'] = declaredRestartPolicy(model, service).split(':');
-    if (name === 'on-failure') await engine.setRestartPolicy(id, { retries: Number(retries) }, { signal });
+    if (name === 'always' && alwaysRestarted) await engine.setRestartPolicy(id, 'always', { signal });
+    if (name === 'on-failure' && !restartable)
+      await engine.setRestartPolicy(id, { retries: Number(retries) }, { signal });
   }
 }

@@ -133,6 +133,7 @@ function addHandover(steps: PlanBuilder, input: RenameInput): string[] {
     fixedNames: survey.containers
       .filter(({ name }) => Object.values(next.ct).includes(name))
       .map(({ id, name }) => ({ id, name })),
+    original: { folder: deployment.folder, ...onlyRunningField(old) },
   });
   steps.add(
     master,

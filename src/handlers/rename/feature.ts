@@ -3,6 +3,7 @@ import { renameSteps } from '../../engine/actions/table.ts';
 import { createPushedRepositories } from '../../git/pushed-repositories.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
+import type { ReleasesFeature } from '../releases/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
 import { renameHandler } from './rename-handler.ts';
@@ -15,6 +16,7 @@ export function renameFeature(
   { withProgressLog }: OperationsFeature,
   { vault }: SecretsFeature,
   { isShared }: VolumesFeature,
+  { compose }: ReleasesFeature,
 ): Feature {
   return {
     rules: RENAME_ACCESS_RULES,
@@ -22,6 +24,7 @@ export function renameFeature(
     steps: [
       renameSteps.bind({
         engine: docker,
+        compose,
         store,
         registration: consul.registration,
         deployRoot: cluster.deployRoot,

@@ -24,6 +24,7 @@ const options = { signal, report: () => undefined, mandate: { app: 'shop', fence
 const stepDeps = () =>
   ({
     engine,
+    compose,
     store,
     mountAccess: createMountAccess(),
     pushed: createPushedRepositories(dir),
@@ -42,6 +43,7 @@ const copyAction = (to: string, fields: Partial<RenameVolumesAction>): RenameVol
   image: TINY_IMAGE,
   placeholders: [],
   fixedNames: [],
+  original: { folder: path.join(dir, 'old') },
   ...fields,
 });
 

@@ -119,4 +119,6 @@ it('a stop disables the policies with which Docker starts a container, and a sta
   expect(await states()).toEqual(['db created no:0', 'web exited unless-stopped:0']);
   await resumeStep.run(deps, { kind: 'resume', folder, project, only: ['db'] }, options);
   expect(await states()).toEqual(['db running on-failure:3', 'web exited unless-stopped:0']);
+  await resumeStep.run(deps, { kind: 'resume', folder, project, only: ['web'] }, options);
+  expect(await states()).toEqual(['db running on-failure:3', 'web running always:0']);
 }, 120_000);
