@@ -23,6 +23,7 @@ import {
 import { createCoordinator } from './coordinate.ts';
 import { isFromOlderBackup, loadLastKnown } from './known-record.ts';
 import { updateHistory } from './log.ts';
+import { deferRenameUndo } from './pending-rename.ts';
 
 interface Recovery {
   app: string;
@@ -106,6 +107,9 @@ export async function recoverOperation(
     const started = startedStepsOf(entry).filter(
       ({ step }) => isUndoneByCoordinator(step) || isAwaited(step.node),
     );
+    const skipped = startedStepsOf(entry)
+      .map(({ step }) => step)
+      .filter(({ node }) => !isAwaited(node) && !hasLeft(node));
     const { problems, remarks } = await undoSteps(started, options);
     for (const remark of remarks) logger.warn(remark);
     undoRemarks = remarks;
@@ -114,6 +118,7 @@ export async function recoverOperation(
       const hint = 'Bring these nodes back, or fix the cause on them. covey retries the undo automatically.';
       throw new CoveyError('unavailable', message, { hint });
     }
+    await deferRenameUndo({ kv: deps.kv, logger }, { app, lock, entry }, skipped);
   }
   // Update the history before deleting the journal. After a crash in between, the next recovery
   // writes the same entry.

@@ -1,7 +1,7 @@
 import { namedAppSource } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { renameSecretsStep } from '../../../../src/engine/actions/rename-secrets.ts';
-import { runAutomaticOperation } from '../../../../src/engine/operations/operation.ts';
+import { runAutomaticOperation, runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
@@ -193,9 +193,15 @@ export async function renameCluster(scenario: RenameScenario = {}) {
       return Array.fromAsync(renameHandler(deps)({ ...defaults, requestId: 'third', ...fields }, call));
     },
     /** Recovers the operation, as another peer does after the coordinator has died. */
-    async recover(): Promise<void> {
+    async recover(app = 'shop'): Promise<void> {
       coordinator.life.dead = false;
-      await runAutomaticOperation(deps, { app: 'shop', kind: 'recover', signal }, async () => undefined);
+      await runAutomaticOperation(deps, { app, kind: 'recover', signal }, async () => undefined);
+    },
+    /** Runs the recovery that precedes a manual failover, which does not wait for the master. */
+    async recoverWithoutMaster(): Promise<void> {
+      coordinator.life.dead = false;
+      const request = { app: 'shop', requestId: 'failover', by: 'alice', signal, emit: () => undefined };
+      await runOperation(deps, { ...request, kind: 'deploy', isMasterLost: true }, async () => undefined);
     },
   };
 }

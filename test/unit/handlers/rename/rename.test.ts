@@ -241,6 +241,29 @@ describe('recovery after the coordinator has died', () => {
   });
 });
 
+it('a master that is lost before the commit removes the new project when it returns after a failover', async () => {
+  const down: string[] = [];
+  const cluster = await renameCluster({ dies: 'begin:commit@n3', down });
+  const checkName = () => assertNoPendingRename(cluster.kv, { app: 'store', requestId: 'other', signal });
+  await expect(cluster.rename()).rejects.toThrow();
+  down.push('n1');
+  await cluster.recoverWithoutMaster();
+  expect(cluster.json('covey/journal/shop')).toBeNull();
+  await expect(checkName()).rejects.toMatchObject({ code: 'unavailable' });
+
+  down.pop();
+  const before = [...cluster.applied.keys()];
+  await cluster.recover('store');
+
+  // The undos of `stop`, `snapshot` and `register-old` would bring the app back on its former master.
+  expect(before.filter((id) => !cluster.applied.has(id))).toEqual([
+    ...['rename-secrets@n1', 'fetch@n1', 'rename-prepare@n1'],
+    ...['rename-volumes@n1', 'start@n1', 'register@n1'],
+  ]);
+  expect(cluster.keysOf('store')).toEqual(['covey/history/store']);
+  await expect(checkName()).resolves.toBeUndefined();
+});
+
 it('no new app can take the old name until every node has finished the rename', async () => {
   const cluster = await renameCluster();
   const checkName = () => assertNoPendingRename(cluster.kv, { app: 'sh-op', requestId: 'other', signal });
