@@ -73,11 +73,13 @@ export function withRelease(all: readonly PastRelease[], { leaving, arriving }: 
     ({ record }) => ![leaving?.record.deploy_id, arriving.record.deploy_id].includes(record.deploy_id),
   );
   const listed = all.find(({ record }) => record.deploy_id === leaving?.record.deploy_id);
-  // A release from the original handler has no commit to roll back to.
+  // A release from the original handler has no commit to roll back to. One that is replaced during
+  // an import has never run, and a rollback to it would restore incomplete data.
   const retainsLeaving =
     leaving?.record.deploy_id !== undefined &&
     leaving.record.deploy_id !== arriving.record.deploy_id &&
-    leaving.record.commit !== undefined;
+    leaving.record.commit !== undefined &&
+    !leaving.record.importing;
   let past = retainedReleases([
     ...others,
     ...(retainsLeaving ? [{ ...leaving, images: listed?.images ?? leaving.images }] : []),

@@ -1,6 +1,6 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { staysStoppedWarnings } from '../../app/stopped.ts';
+import { assertNotImporting, staysStoppedWarnings } from '../../app/stopped.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -26,6 +26,8 @@ export interface RestoreInput extends VolumePlanInput {
 export function planRestore(input: RestoreInput): Plan {
   const { existing, choices, live } = input;
   const { name, record } = existing;
+  // The import would start the app on the restored data if its final copy has already finished.
+  assertNotImporting(existing, 'replace the data of');
   const steps = createPlanBuilder(input.coordinator);
   const app = restartSteps(steps, input);
   app.stop();

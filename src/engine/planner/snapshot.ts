@@ -1,7 +1,7 @@
 import type { AppBackupSettings } from '../../app/definition/backup.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { deployDirectory, deploymentOf } from '../../app/record.ts';
-import { isAppStopped, isServiceStopped, onlyRunningField } from '../../app/stopped.ts';
+import { assertNotImporting, isAppStopped, isServiceStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -36,6 +36,8 @@ export function planSnapshot(
 ): Plan {
   const { existing, volumes, to, project } = input;
   const { name, record } = existing;
+  // A later restore or failover could choose a snapshot with only a part of the data.
+  assertNotImporting(existing, 'take a snapshot of');
   const isHookStopped = [input.around?.before, input.around?.after].some(
     (hook) => hook && isServiceStopped(record, hook.service),
   );

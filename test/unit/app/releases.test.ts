@@ -41,6 +41,11 @@ describe('the list of releases', () => {
     expect(snapshotsOfReleases(releases)).toEqual(['db@a']);
   });
 
+  it('omits a release that a resumed import has replaced, because its data was incomplete', () => {
+    const importing = { importing: { source: 'root@old:/srv/shop' } };
+    expect(ids(deployed(deployed([], 'a', importing), 'b', importing))).toEqual(['b']);
+  });
+
   it('starts with the release that ran before the list existed, unless that has no commit', () => {
     const firstList = (more: Partial<AppRecord>) =>
       withRelease([], {

@@ -110,6 +110,13 @@ describe('operations on the data', () => {
     expect(() => migrate({ ...STOPPED, owner: 'acme' }, {}, true)).toThrow('post_migrate.sh');
   });
 
+  it.each([
+    ['snapshot', () => planSnapshot({ ...base(IMPORTING), volumes: ['data'], stop: false })],
+    ['restore', () => planRestore({ ...base(IMPORTING), choices: [], now: 0 })],
+  ])('a %s of an app that is being imported is rejected', (_, planOf) => {
+    expect(planOf).toThrow('root@old');
+  });
+
   it('a migrate from or to an app that is being imported is rejected', () => {
     expect(() => migrate({}, IMPORTING)).toThrow('root@old');
     expect(() => migrate(IMPORTING, {})).toThrow('root@old');
