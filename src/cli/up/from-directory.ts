@@ -43,7 +43,7 @@ export async function upFromDirectory(
   await withPeer(command, async (session) => {
     const { connection, signal } = session;
     const history = flags.name === undefined ? await sourceHistoryOf(source.root, signal) : {};
-    const target = await findUpTarget(session, name, history);
+    const target = await findUpTarget(session, { name, isExplicit: flags.name !== undefined }, history);
     const stored = target.existing?.stored;
     const prompt = flags.yes ? undefined : terminalPrompt(signal);
     const owner = await findOwner(session, target);

@@ -42,7 +42,7 @@ export async function upFromRepository(command: Command, repo: string, flags: Up
   await withPeer(command, async (session) => {
     const { signal } = session;
     const history = flags.name === undefined ? { repo: normaliseRepo(repo), branch: flags.branch } : {};
-    const target = await findUpTarget(session, name, history);
+    const target = await findUpTarget(session, { name, isExplicit: flags.name !== undefined }, history);
     const stored = target.existing?.stored;
     const current = stored && currentRepository(target);
     const isSameRepo = current !== undefined && comparable(current.repo) === comparable(repo);

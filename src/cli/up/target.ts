@@ -48,18 +48,42 @@ export function candidateApps<Listed extends ListedApp>(
 
 const slug = (text: string): string => text.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 
+/** Returns the apps that `name` referred to before they were renamed, unless an app has it now. */
+function appsRenamedFrom<Listed extends ListedApp & Pick<App, 'formerNames'>>(
+  name: string,
+  apps: readonly Listed[],
+): Listed[] {
+  if (apps.some((app) => app.name === name)) return [];
+  return apps.filter((app) => {
+    const before = app.formerNames.map((formerName) => ({ ...app, name: formerName }));
+    return candidateApps(name, {}, before).length > 0;
+  });
+}
+
 /**
- * Returns the app to deploy. It never returns a new app if an app without settings may be meant,
- * because the new one would start without that app's data.
+ * Returns the app to deploy. It never returns a new app if a renamed app or an app without settings
+ * may be meant, because the new one would start without that app's data.
+ * @param isExplicit whether the user has passed the name with `--name`
  * @throws CoveyError `conflict`, or `invalid` if the name is not valid for a new app
  */
 export async function findUpTarget(
   session: CliSession,
-  name: string,
+  { name, isExplicit }: { name: string; isExplicit: boolean },
   history: SourceHistory,
 ): Promise<UpTarget> {
   const { connection, signal } = session;
-  const [app, ...others] = candidateApps(name, history, await listApps(session));
+  const apps = await listApps(session);
+  const [app, ...others] = candidateApps(name, history, apps);
+  const renamed = appsRenamedFrom(name, apps).map((each) => each.name);
+  if (renamed.length > 0 && !renamed.includes(app?.name ?? '')) {
+    const reason = `${name} has been renamed to ${renamed.join(', ')}.`;
+    if (!isExplicit)
+      throw new CoveyError('conflict', `${reason} A new app named ${name} would start without its data.`, {
+        hint: `To deploy the renamed app, pass \`--name ${renamed[0]}\`, or set \`name\` under \`x-covey\` in the compose file. For a separate app, pass \`--name ${name}\`.`,
+      });
+    if (app === undefined)
+      printNote(session, `${reason} This deploy creates a separate app without its data.`);
+  }
   if (app === undefined) {
     assertNewAppName(name);
     return { name };

@@ -81,6 +81,7 @@ function appRows(
     urls: siteUrls(record),
     services: Object.keys(record.ct).toSorted(),
     ...(record.protection?.length && { protections: describeProtection(record.protection) }),
+    ...(record.former_names?.length && { formerNames: record.former_names.map((each) => each.name) }),
     volumes: record.volumes,
     maintenance: inMaintenance.has(name),
     ...stopFieldsOf(record),

@@ -28,6 +28,7 @@ const app = {
   even: false,
   stopped: null,
   importing: '',
+  formerNames: [],
   source: '',
 };
 const origin = { repo: app.repo, branch: app.branch };

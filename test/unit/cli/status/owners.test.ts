@@ -25,6 +25,7 @@ const app = (overrides: Partial<App>): App => ({
   even: false,
   stopped: null,
   importing: '',
+  formerNames: [],
   source: '',
   unreplicated: [],
   services: [],

@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
-import { candidateApps, placementRequestOf } from '../../../../src/cli/up/target.ts';
+import { describe, expect, it } from 'vitest';
+import type { CliSession } from '../../../../src/cli/session.ts';
+import { candidateApps, findUpTarget, placementRequestOf } from '../../../../src/cli/up/target.ts';
 
 const pushed = (repo: string, branch: string) => ({
   name: `${repo}_${branch}.ddb14`,
@@ -34,4 +35,28 @@ it.each([
   [{ slave: false as const }, { master: 'n1', slave: '', noSlave: true }],
 ])('the flags %j take precedence over the nodes in x-covey', (flags, expected) => {
   expect(placementRequestOf(flags, { master: 'n1', slave: 'n2' })).toEqual(expected);
+});
+
+describe('after a rename', () => {
+  const store = { ...named, name: 'store', formerNames: ['shop_main.ddb14', 'market'] };
+  function findTarget(name: string, isExplicit: boolean, listed = [store]) {
+    const connection = { call: async () => ({ apps: listed, hasSettings: true }) };
+    return findUpTarget({ connection, json: true } as unknown as CliSession, { name, isExplicit }, {});
+  }
+
+  it.each(['market', 'shop'])('the former name %s creates no app without --name', async (name) => {
+    await expect(findTarget(name, false)).rejects.toMatchObject({
+      code: 'conflict',
+      hint: expect.stringContaining('--name store'),
+    });
+  });
+
+  it('--name creates a separate app with the former name', async () => {
+    expect(await findTarget('market', true)).toEqual({ name: 'market' });
+  });
+
+  it('an app that has the former name now is deployed without --name', async () => {
+    const market = { ...named, name: 'market', formerNames: [] };
+    expect((await findTarget('market', false, [store, market])).existing?.app).toBe(market);
+  });
 });
