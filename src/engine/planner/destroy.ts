@@ -1,6 +1,7 @@
 import { externalVolumes } from '../../app/claims.ts';
 import { clearScopeOf } from '../../app/plain-project.ts';
 import { deploymentOf } from '../../app/record.ts';
+import { onlyRunningField } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -31,7 +32,13 @@ export function planDestroy(input: DestroyInput): Plan {
   if (survey !== null) {
     const { images, running } = survey;
     const deployment = deploymentOf(input.root, name, project, record);
-    steps.add(record.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
+    steps.add(record.master, 'stop the containers', {
+      kind: 'stop',
+      ...deployment,
+      images,
+      running,
+      ...onlyRunningField(record),
+    });
     steps.add(record.master, 'deregister the Consul health checks', registerAction(name, undefined, record));
   }
   steps.commit("remove the app's record from Consul");

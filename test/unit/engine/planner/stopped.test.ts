@@ -3,6 +3,7 @@ import type { AppRecord } from '../../../../src/app/record.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../src/engine/planner/deploy-input.ts';
+import { planDestroy } from '../../../../src/engine/planner/destroy.ts';
 import { planMigrate } from '../../../../src/engine/planner/migrate.ts';
 import { planRestore } from '../../../../src/engine/planner/restore.ts';
 import { planSnapshot } from '../../../../src/engine/planner/snapshot.ts';
@@ -115,6 +116,10 @@ describe('operations on the data', () => {
     ['restore', () => planRestore({ ...base(IMPORTING), choices: [], now: 0 })],
   ])('a %s of an app that is being imported is rejected', (_, planOf) => {
     expect(planOf).toThrow('root@old');
+  });
+
+  it('the undo of a destroy does not start a stopped service', () => {
+    expect(actionOf(planDestroy(base(WORKER_STOPPED, true)), 'stop@n1')?.only).toEqual(['web']);
   });
 
   it('a migrate from or to an app that is being imported is rejected', () => {
