@@ -158,6 +158,8 @@ export const OPERATION_KINDS = [
   'destroy',
   'migrate',
   'rename',
+  'protect',
+  'unprotect',
   'rollback',
   'stop',
   'start',
