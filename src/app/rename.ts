@@ -43,6 +43,10 @@ export function renamedRecord(rename: NameChange, record: AppRecord): AppRecord 
   };
 }
 
+/** Whether two records of one app were committed without a rename between them. */
+export const isUnderSameName = (one: AppRecord, other: AppRecord): boolean =>
+  (one.former_names?.length ?? 0) === (other.former_names?.length ?? 0);
+
 /** Returns an earlier release with the names by which a rollback finds its images and snapshots. */
 export function renamedRelease(rename: NameChange, release: PastRelease): PastRelease {
   const { record, images, ended } = release;

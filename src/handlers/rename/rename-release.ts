@@ -67,7 +67,9 @@ export async function planRenamedRelease(
   const { signal } = operation;
   const { from, to } = rename;
   const old = existing.record;
-  const admitted = await admitRelease(deps, await inspectRelease(deps, await fetchRelease(deps, requested)));
+  // A compose file can interpolate its project's name, so the tenant policy is enforced again.
+  const fetched = { ...(await fetchRelease(deps, requested)), hasRun: false };
+  const admitted = await admitRelease(deps, await inspectRelease(deps, fetched));
   const { release } = admitted;
   const record = {
     ...admitted.record,

@@ -3,6 +3,7 @@ import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { nameInAddress } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
+import { isUnderSameName } from '../../../app/rename.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
@@ -67,13 +68,17 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
     },
     allowLocalCopy: course.isTakeover,
   });
-  // Variables can change what a compose file requests, so a commit is only admitted with its settings.
+  // Variables and the project's name can change what a compose file requests, so a commit is only
+  // admitted with its settings and under its name.
   const hasRun =
+    old !== undefined &&
     admittedCommits.includes(commit) &&
-    (course.isRollback ||
-      [old, ...releases.map(({ record }) => record)].some(
-        (record) => record?.commit === commit && isSameSettings(record.settings, deploy.settings),
-      ));
+    [old, ...releases.map(({ record }) => record)].some(
+      (record) =>
+        record.commit === commit &&
+        isUnderSameName(record, old) &&
+        (course.isRollback || isSameSettings(record.settings, deploy.settings)),
+    );
   return { ...deploy, masterMember, releases, owner, commit, hasRun };
 }
 

@@ -88,8 +88,8 @@ export interface FetchedDeploy extends RequestedDeploy {
   owner: AppOwner | undefined;
   commit: string;
   /**
-   * The commit has already run for this tenant with the same settings, so a policy violation is
-   * only a warning.
+   * The commit has already run for this tenant with the same settings and app name, so a policy
+   * violation is only a warning.
    */
   hasRun: boolean;
 }

@@ -59,6 +59,7 @@ function resultOf(action: Action, { volume = 'store_data' }: RenameScenario): un
   if (action.kind === 'inspect')
     return {
       commit: action.commit,
+      ...(action.owned && { takes: { cpus: 1, memory: 1024 } }),
       containers: { web: 'store-web-1' },
       volumes: [
         { short: 'data', full: volume, driver: 'ours', replicated: true, labels: {} },
