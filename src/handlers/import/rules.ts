@@ -5,13 +5,15 @@ export const IMPORT_ACCESS_RULES: AccessRules = {
   ImportImage: {
     does: 'import apps',
     staff: WRITERS,
-    // The app may not exist yet, so the limits are those of the upload that will create it.
     tenant: {
       targetApps: ({ start }) =>
         start ? [{ name: start.app, ...namedAppSource(start.app), mayBeNew: true }] : [],
+      // A new app has the limits of an upload, and an existing app those of its source.
       within: ({ start }, caller) => {
-        if (start)
-          assertWithinLimits({ repo: namedAppSource(start.app).repo, master: start.node, slave: '' }, caller);
+        if (!start) return;
+        const [app] = caller.found;
+        const repo = app ? (app.source ?? app.repo) : namedAppSource(start.app).repo;
+        assertWithinLimits({ repo, master: start.node, slave: '' }, caller);
       },
     },
   },
