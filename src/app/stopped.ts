@@ -102,7 +102,10 @@ export function assertNotImporting({ name, record }: NamedRecord, action: string
   throw new CoveyError(
     'refused',
     `Cannot ${action} ${name}: its import from ${record.importing.source} has not finished, so its data is incomplete.`,
-    { hint: `Run the same \`covey import\` again to finish it, or \`covey destroy ${name}\` to abandon it.` },
+    {
+      reason: 'import-unfinished',
+      hint: `Run the same \`covey import\` again to finish it, or \`covey destroy ${name}\` to abandon it.`,
+    },
   );
 }
 

@@ -149,7 +149,10 @@ export function serveImportCluster(cluster: FakeImportCluster) {
       yield { files: 1 };
     },
     async *Start({ app, finishImport }) {
-      if (!finishImport) throw new CoveyError('refused', `Cannot start ${app}: its import has not finished.`);
+      if (!finishImport)
+        throw new CoveyError('refused', `Cannot start ${app}: its import has not finished.`, {
+          reason: 'import-unfinished',
+        });
       yield { plan: { app, operation: 'start' } };
       if (cluster.failsToStart) throw new CoveyError('failed', 'Service web is unhealthy.');
       cluster.app = { name: app, importing: '' };

@@ -65,8 +65,7 @@ async function probe({ connection, signal }: CliSession, app: string): Promise<S
     for await (const { outcome } of connection.stream(clusterMethods.Start, { app, wait: true }, { signal }))
       if (outcome) return 'started';
   } catch (thrown) {
-    const { code, message } = asCoveyError(thrown);
-    if (code !== 'refused' || !/\bimport/.test(message)) throw thrown;
+    if (asCoveyError(thrown).reason !== 'import-unfinished') throw thrown;
   }
   const outcome = await read();
   if (outcome === undefined)
