@@ -30,7 +30,8 @@ type DataStart = z.output<typeof startSchema>;
 const IDLE_TIMEOUT_MS = 30 * 60_000;
 
 /**
- * Handles `ImportData` by relaying it to the app's master.
+ * Handles `ImportData` by relaying it to the app's master. Only a failure gets a history entry here,
+ * because `Start` writes the one for the finished import.
  * @param receiveHere this node's `ReceiveData`. Calling it directly halves the CPU time of a transfer.
  */
 export function importDataHandler(
@@ -49,19 +50,23 @@ export function importDataHandler(
       yield { input: 'start', start };
       for (let next = await requests.next(signal); next; next = await requests.next(signal)) yield next;
     }
-    const summary = `${start.final ? 'final copy' : 'copy'} of volume ${start.volume}`;
-    const call = { app: start.app, operation: 'import', by: caller.name, begun, summary };
     try {
       const { master } = existing.record;
       yield* master === deps.node
         ? receiveHere(relayed(), { signal, caller })
         : deps.peer(master).ReceiveData(relayed(), { signal });
     } catch (error) {
-      await recordAppCall(deps, { ...call, error });
+      const summary = `${start.final ? 'final copy' : 'copy'} of volume ${start.volume}`;
+      await recordAppCall(deps, {
+        app: start.app,
+        operation: 'import',
+        by: caller.name,
+        begun,
+        summary,
+        error,
+      });
       throw error;
     }
-    // This is not awaited, because the app is down until the response has finished.
-    if (start.final) void recordAppCall(deps, call);
   };
 }
 

@@ -4,6 +4,7 @@ import { receivesRequests } from '../../cluster/services.ts';
 import type { KnownServiceImages } from '../../engine/actions/health.ts';
 import type { NodeSurvey } from '../../engine/actions/survey.ts';
 import type { EngineContext } from '../../engine/context.ts';
+import { recordAppCall } from '../../engine/operations/call-history.ts';
 import type { RecordChange } from '../../engine/operations/change.ts';
 import { planStart } from '../../engine/planner/lifecycle.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
@@ -16,6 +17,7 @@ import { runLifecycleOperation, servicesAreText } from './operation.ts';
 /** Handles `Start`, which starts services and removes their recorded stop once they are healthy. */
 export function startHandler(deps: EngineContext): StreamHandler<StartRequest, Progress> {
   return (request, call) => {
+    const begun = Date.now();
     const { finishImport } = request;
     if (finishImport && request.services.length > 0)
       throw new CoveyError('invalid', '`finish_import` cannot be used together with `services`.', {
@@ -36,6 +38,10 @@ export function startHandler(deps: EngineContext): StreamHandler<StartRequest, P
       const next = isRecorded ? recordAfterStart(record, request.services) : undefined;
       const plan = planStart({ ...input, services }, { next, known: knownServices(record, services) });
       await operation.execute(plan, existing, changeTo(next), record.deploy_id ?? '');
+      if (!record.importing || operation.dryRun) return;
+      const { source, rehearsal } = record.importing;
+      const summary = `${rehearsal ? 'rehearsal ' : ''}from ${source}`;
+      await recordAppCall(deps, { app: existing.name, operation: 'import', by: locked.by, begun, summary });
     });
   };
 }

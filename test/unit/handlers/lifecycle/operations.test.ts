@@ -224,6 +224,19 @@ describe('Start', () => {
     expect(record()).toMatchObject({ stopped: null, importing: null });
   });
 
+  it('adds a finished import to the history, but not a planned one', async () => {
+    const { run, history } = cluster(IMPORTING, { running: {} });
+    await run('start', { finishImport: true, planOnly: true });
+    expect(history()).toEqual([]);
+    await run('start', { finishImport: true });
+    expect(history().toSorted()).toEqual(['import done', 'start done']);
+  });
+
+  it('states the reason if it is refused because of an import', async () => {
+    const { run } = cluster(IMPORTING, { running: {} });
+    await expect(run('start')).rejects.toMatchObject({ code: 'refused', reason: 'import-unfinished' });
+  });
+
   it('leaves the app stopped and importing if it does not become healthy', async () => {
     const { run, record, undone, history } = cluster(IMPORTING, { running: {}, failsAt: 'health@n1' });
     await expect(run('start', { finishImport: true })).rejects.toThrow('exited with status 1');
