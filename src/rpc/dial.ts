@@ -2,6 +2,7 @@ import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, Client, credentials } from '@grpc/grpc-js';
 import { CoveyError } from '../lib/errors.ts';
+import { CLIENT_WINDOW_BYTES } from './flow-control.ts';
 import { certificateIdentity, type TlsKeys, tlsOptionsOf } from './tls.ts';
 
 /** A peer's address. Its certificate must have the name `name`, or else be valid for `host`. */
@@ -68,6 +69,7 @@ export function dialPeer(target: PeerTarget, tls: TlsKeys | undefined, times: Di
     'grpc.keepalive_timeout_ms': times.keepaliveTimeout,
     'grpc.keepalive_permit_without_calls': 1,
     'grpc.max_receive_message_length': MAX_RESPONSE_BYTES,
+    'grpc-node.flow_control_window': CLIENT_WINDOW_BYTES,
     // A stuck connection must not be shared with the channel that replaces this one.
     'grpc.use_local_subchannel_pool': 1,
     // Peers connect directly, so ignore proxies from the environment and DNS TXT records.

@@ -2,6 +2,7 @@ import { constants, type Http2Server, type ServerHttp2Session, type ServerHttp2S
 import type { TLSSocket } from 'node:tls';
 import { type Metadata, type Server, type StatusObject, status } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { growWindowWithThroughput } from './flow-control.ts';
 import type { Admission, AuthenticateCaller, Caller } from './handler.ts';
 import type { WarnAboutClient } from './listener.ts';
 import { toGrpcStatus } from './status.ts';
@@ -49,6 +50,8 @@ interface ClientState {
   caller: Caller | undefined;
   /** The last valid token on this connection. */
   token?: string;
+  /** Whether a call on this connection has passed authentication. */
+  isAdmitted?: boolean;
   rejectedCalls: number;
 }
 
@@ -132,6 +135,8 @@ export function installAuthGate(
       client.token = token;
       unauthenticated.untrack(session);
     }
+    if (!client.isAdmitted) growWindowWithThroughput(session);
+    client.isAdmitted = true;
     const id = String(++count);
     headers[CALL_ID_HEADER] = id;
     admitted.set(id, admit(stream, caller, plaintext ? undefined : credentials));
