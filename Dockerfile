@@ -30,6 +30,8 @@ COPY --from=package /covey/package ./
 # trigger a full garbage collection. With a single malloc arena, the memory is released no matter
 # which thread frees it. See docs/design/benchmarks.md.
 ENV MALLOC_ARENA_MAX=1
+# Makes the CLI reject commands that would mistake this image's files for the user's.
+ENV IN_COVEY_IMAGE=1
 # Fill the compile cache at build time instead of at every start. Exit status 78 means that the
 # modules were loaded and the settings file is missing.
 ENV NODE_COMPILE_CACHE=/app/.compiled

@@ -78,3 +78,8 @@ export function loadToolEnvironment(
 export function isPlainTerminal(env: Record<string, string | undefined> = process.env): boolean {
   return !env.TERM || env.TERM === 'dumb';
 }
+
+/** Returns true in a container of the peer's image, whose files are not the user's. */
+export function isInPeerImage(env: Record<string, string | undefined> = process.env): boolean {
+  return env.IN_COVEY_IMAGE === '1';
+}

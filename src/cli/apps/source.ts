@@ -4,6 +4,7 @@ import { redactUrl } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withFullAppName } from '../call-and-print.ts';
+import { assertSeesLocalFiles } from '../local-files.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
@@ -117,6 +118,7 @@ async function changeToDirectory(
 ): Promise<void> {
   if (flags.branch !== undefined)
     command.error('error: `--branch` requires a repository URL; a directory is deployed as it is');
+  assertSeesLocalFiles('source APP DIRECTORY');
   let name = app;
   await withPeer(command, async (session) => {
     ({ name } = await findDeployedApp(app, session));

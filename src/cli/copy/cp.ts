@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
 import { CoveyError } from '../../lib/errors.ts';
+import { assertSeesLocalFiles } from '../local-files.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { withPeer } from '../session.ts';
 import { downloadFiles } from './download.ts';
@@ -41,6 +42,7 @@ export function cpCommand(): Command {
     .action(
       async (from: string, to: string, options: UploadOptions & { quiet?: boolean }, command: Command) => {
         const { direction, local, remote: typed } = parseCopyArguments(from, to);
+        assertSeesLocalFiles('cp');
         if (direction === 'download') assertDownloadOptions(options);
         await withPeer(command, async (session) => {
           const app = await resolveAppName(typed.app, session, {

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { assertSeesLocalFiles } from '../local-files.ts';
 import { collectRepeatedOption } from '../options.ts';
 import { addSettingsFlags } from '../up/flags.ts';
 import type { ImportFlags } from './flags.ts';
@@ -40,6 +41,7 @@ export function importCommand(): Command {
     .addHelpText('after', help)
     .action(async (location: string, flags: ImportFlags) => {
       if (flags.pause && !flags.rehearse) command.error('error: `--pause` requires `--rehearse`');
+      assertSeesLocalFiles('import');
       // Imported on demand: the app validator is as large as the rest of the CLI.
       const { runImport } = await import('./run-import.ts');
       await runImport(command, location, flags);

@@ -67,6 +67,12 @@ it('a tenant copies in both directions, and the printed command restores the rep
   expect(await laptop.covey('.', 'history', APP)).toMatch(/\bcp\b/);
 });
 
+it("copies from and to the node's own files with the covey command of a node", async () => {
+  const script = `cd "$(mktemp -d)"; trap 'rm -r "$PWD"' EXIT; echo from-node > note
+    covey cp note ${APP}:/uploads >&2; covey --json cp ${APP}:/uploads/note "$PWD/back" >&2; cat back`;
+  expect(await must('node3', 'sh', '-ec', script)).toBe('from-node\n');
+});
+
 it('rejects another tenant, a copy over the quota, and replacing a file without a snapshot', async () => {
   expect(await runAs(STRANGER, 'cp', `${APP}:/uploads`, 'foreign')).toMatchObject({ exitCode: 66 });
   expect(await runAs(STRANGER, 'cp', 'theme', `${APP}:/uploads`)).toMatchObject({ exitCode: 66 });
