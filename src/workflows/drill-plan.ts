@@ -1,6 +1,7 @@
+import { findProtectionRule } from '../app/protection.ts';
 import type { DrillTarget } from '../drill/connections/client.ts';
 import type { DrillFailure, DrillSummary } from '../drill/report.ts';
-import { type DrillSite, selectDrillSites } from '../drill/sites.ts';
+import { type DrillSite, drillSiteUrl, selectDrillSites } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError } from '../lib/errors.ts';
@@ -113,7 +114,8 @@ function validateTarget(to: string, { name, master }: AppSummary, nodes: readonl
 
 /**
  * Returns the sites that a drill sends requests to.
- * @throws CoveyError `refused` if the app has no such site, is stopped or is in maintenance
+ * @throws CoveyError `refused` if the app has no such site, if one of them is protected, or if the
+ * app is stopped or in maintenance
  */
 export function drillSitesOf(app: App, path: string | undefined): DrillSite[] {
   const sites = selectDrillSites(app.urls, path);
@@ -127,9 +129,20 @@ export function drillSitesOf(app: App, path: string | undefined): DrillSite[] {
       hint: `Run \`covey start ${app.name}\` first.`,
     });
   }
+  for (const site of sites) assertPublicSite(app, site);
   if (!app.maintenance) return sites;
   throw new CoveyError('refused', `${app.name} is in maintenance.`, {
     hint: `Run \`covey maintenance off ${app.name}\` first.`,
+  });
+}
+
+/** A drill sends no credentials, so it would take covey's own rejection for the app's response. */
+function assertPublicSite({ name, protections = [] }: App, site: DrillSite): void {
+  const [path = ''] = site.path.split('?');
+  if (findProtectionRule(protections, site.host, path) === undefined) return;
+  const message = `Cannot run a drill on ${drillSiteUrl(site)}: the site is protected, so the requests would not reach ${name}.`;
+  throw new CoveyError('refused', message, {
+    hint: `Choose a public path with \`covey drill ${name} --path PATH\`, or make the site public with \`covey domain unprotect ${name}\`.`,
   });
 }
 
