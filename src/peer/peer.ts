@@ -91,7 +91,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     renameFeature(core, operations, secrets, volumes, releases),
     sourceFeature(core, operations, secrets),
     filesFeature(core, backups),
-    copyFeature(core, operations, releases, tenants),
+    copyFeature(core, operations, releases, tenants, volumes),
     certificates,
     tenants,
     importFeature(core),

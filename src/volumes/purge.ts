@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { formatDuration } from '../lib/durations.ts';
 import type { Logger } from '../lib/logger.ts';
 import { logStateLoss, openStateFile } from '../lib/state-file.ts';
+import { selectExpiredLabeledSnapshots } from './labeled-retention.ts';
 import type { ReplicationStates } from './replicas.ts';
 import { selectExpiredSnapshots } from './retention.ts';
 import { type SetRetention, selectExpiredSetMembers } from './set-retention.ts';
@@ -55,14 +56,11 @@ export interface Purger {
     options: { signal: AbortSignal; removed: (name: string) => void },
   ): Promise<PurgeResult>;
   /**
-   * Removes the unused parts of initial copies that are two weeks old. Otherwise the same as
-   * `purge`.
+   * Removes the expired parts of initial copies and `before-copy` snapshots, of one volume or of all.
+   * Otherwise the same as `purge`.
    */
-  sweepParts(options: { signal: AbortSignal; removed: (name: string) => void }): Promise<void>;
+  sweep(options: { volume?: string; signal: AbortSignal; removed: (name: string) => void }): Promise<void>;
 }
-
-/** Counted from the start of the copy, which may take days or wait for a node that is down. */
-const PART_MAX_AGE_MS = 14 * 24 * 3_600_000;
 
 export function createPurger(deps: {
   store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>;
@@ -117,18 +115,16 @@ export function createPurger(deps: {
       });
       return outcome ?? { done: false, held: null };
     },
-    sweepParts: async ({ signal, removed }) => {
-      const all = await store.snapshots(undefined, { parts: true });
-      const old = all.filter(
-        ({ kind, at }) => kind === 'part' && (at ?? 0) / 1000 < Date.now() - PART_MAX_AGE_MS,
-      );
-      for (const { name, volume } of old) {
-        await guard.purge(volume, async () => {
-          signal.throwIfAborted();
-          const volumeSnapshots = all.filter((each) => each.volume === volume);
-          if (checkClock(volume, volumeSnapshots) !== null) return;
-          if (!pins.isPinned(name) && (await store.removeSnapshot(name, { signal }))) removed(name);
-        });
+    sweep: async ({ volume: only, signal, removed }) => {
+      const all = await store.snapshots(only, { parts: true });
+      for (const [volume, snapshots] of Map.groupBy(all, (each) => each.volume)) {
+        for (const name of selectExpiredLabeledSnapshots(snapshots, Date.now())) {
+          await guard.purge(volume, async () => {
+            signal.throwIfAborted();
+            if (checkClock(volume, snapshots) !== null) return;
+            if (!pins.isPinned(name) && (await store.removeSnapshot(name, { signal }))) removed(name);
+          });
+        }
       }
     },
   };

@@ -27,6 +27,9 @@ export const BEFORE_RESTORE_LABEL = 'before-restore';
 
 export const BEFORE_MIGRATE_LABEL = 'before-migrate';
 
+/** Labels a volume before `covey cp` replaced files. No other safety snapshots expire. */
+export const BEFORE_COPY_LABEL = 'before-copy';
+
 /** Labels the data that a volume had when Docker removed it or another node's data replaced it. */
 export const REMOVED_LABEL = 'removed';
 

@@ -2,6 +2,7 @@ import type { Core, Feature } from '../feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
 import type { ReleasesFeature } from '../releases/feature.ts';
 import type { TenantsFeature } from '../tenants/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
 import { createCopyLock } from './app-lock.ts';
 import { createContainerArchives } from './container-archives.ts';
 import { nodeCopyOutHandler } from './download.ts';
@@ -16,6 +17,7 @@ export function copyFeature(
   { turns }: OperationsFeature,
   { compose }: ReleasesFeature,
   { freeQuota }: TenantsFeature,
+  { purger }: VolumesFeature,
 ): Feature {
   const { node, kv, deployRoot, logger } = cluster;
   const staging = createStagingArea(store.root, node);
@@ -27,7 +29,7 @@ export function copyFeature(
     handlers: {
       Cluster: { CopyIn: copyInHandler(cluster), CopyOut: copyOutHandler(cluster) },
       Peer: {
-        NodeCopyIn: nodeCopyInHandler({ ...deps, mounts, withLock, freeQuota }),
+        NodeCopyIn: nodeCopyInHandler({ ...deps, mounts, withLock, freeQuota, purger }),
         NodeCopyOut: nodeCopyOutHandler(deps),
       },
     },

@@ -14,6 +14,7 @@ import { stageTree } from '../../lib/file-copy/staging.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { Purger } from '../../volumes/purge.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { WithCopyLock } from './app-lock.ts';
 import { parseUploadRequest, splitFirstMessage, type UploadRequest } from './requests.ts';
@@ -25,6 +26,7 @@ import { writeToVolume } from './write-volume.ts';
 
 export interface UploadDeps extends ServiceFileDeps {
   store: Pick<VolumeStore, 'volumePath' | 'snapshot' | 'flush'>;
+  purger: Pick<Purger, 'sweep'>;
   staging: StagingArea;
   mounts: Pick<MountGuard, 'refusal'>;
   withLock: WithCopyLock;
@@ -124,12 +126,25 @@ async function receiveUpload(deps: UploadDeps, upload: Upload): Promise<CopyResu
         { ...target, volume },
         { signal: lockSignal, onSnapshot },
       );
+      if (replaced > 0) await removeExpiredSnapshots(deps, volume, lockSignal);
     }
     // After a failover, this node's data is no longer the app's.
     lockSignal.throwIfAborted();
     const { files, bytes } = tree;
     const path = byteStringToText(target.path);
     return { path, files, bytes, replaced, skipped: filter.skipped(), volume: volume ?? '' };
+  });
+}
+
+/** A failure does not fail the copy, because the daily sweep removes the same snapshots. */
+async function removeExpiredSnapshots(
+  { purger, logger }: UploadDeps,
+  volume: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const removed = (snapshot: string) => logger.info({ snapshot }, 'Removed an expired snapshot');
+  await purger.sweep({ volume, signal, removed }).catch((err: unknown) => {
+    logger.warn({ err, volume }, 'Cannot remove the expired snapshots of earlier copies');
   });
 }
 

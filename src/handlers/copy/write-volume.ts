@@ -4,10 +4,9 @@ import { installTree } from '../../lib/file-copy/install.ts';
 import { countReplacedFiles, placeEntries } from '../../lib/file-copy/placement.ts';
 import type { StagedTree } from '../../lib/file-copy/staging.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { BEFORE_COPY_LABEL } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { type UploadTarget, withinOneMount } from './upload-target.ts';
-
-const BEFORE_COPY_LABEL = 'before-copy';
 
 /**
  * Writes an upload into a replicated volume, after a safety snapshot if it replaces files. Returns

@@ -2,7 +2,7 @@ import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { createPurger, findClockProblem, openPurgeTimes } from '../../volumes/purge.ts';
+import { createPurger, findClockProblem, openPurgeTimes, type Purger } from '../../volumes/purge.ts';
 import { openReplicationStates, type ReplicationStates } from '../../volumes/replicas.ts';
 import type { VolumeSnapshot } from '../../volumes/store.ts';
 import { snapshotIfChanged } from '../../volumes/unchanged.ts';
@@ -35,6 +35,7 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
     replicas: ReplicationStates;
     checkClock: VolumesFeature['checkClock'];
   };
+  purger: Pick<Purger, 'sweep'>;
   /** Set when the replication state of a volume changes. */
   replicationChanges: Watched<void>;
 }
@@ -80,6 +81,7 @@ export async function volumesFeature({
       checkClock: (volume, snapshots) =>
         checkClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
     },
+    purger,
     replicationChanges,
     rules: VOLUME_ACCESS_RULES,
     handlers: {

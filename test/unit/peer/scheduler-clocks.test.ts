@@ -56,7 +56,7 @@ it.each<[string, CreateJobKind, number]>([
         node: 'node1',
         times: await openPurgeTimes(directory, logger),
         kv: { get: unexpectedCall },
-        purger: { purge: unexpectedCall, sweepParts: unexpectedCall },
+        purger: { purge: unexpectedCall, sweep: unexpectedCall },
         logger,
       }),
     DAY,

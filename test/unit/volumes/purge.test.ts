@@ -91,7 +91,7 @@ describe('purge', () => {
 
   it('removes neither snapshots nor parts while the clock is suspect, and reports that it is not done', async () => {
     const { removed, world: fake, purger, purge } = setUp({ parts: [`${datedDaysAgo(15)}@+part-257-3`] });
-    const sweep = () => purger.sweepParts({ signal, removed: (name) => removed.push(name) });
+    const sweep = () => purger.sweep({ signal, removed: (name) => removed.push(name) });
     fake.checkClock = 'its clock is 366 d ahead of node2';
     expect(await purge()).toEqual({ done: false, held: fake.checkClock });
     await sweep();
@@ -135,10 +135,28 @@ describe('purge', () => {
     const { removed, guard, purger } = setUp({ parts, pinned: parts.slice(4) });
     const transfer = Promise.withResolvers<void>();
     const running = guard.transfer('busy', () => transfer.promise);
-    await purger.sweepParts({ signal, removed: (name) => removed.push(name) });
+    await purger.sweep({ signal, removed: (name) => removed.push(name) });
     expect(removed).toEqual(parts.slice(1, 3));
     transfer.resolve();
     await running;
+  });
+
+  it('retains the five newest before-copy snapshots and the first of each day, for two weeks', async () => {
+    const today = Math.floor(Date.now() / DAY_MS) * DAY_MS;
+    const labeled = (volume: string, days: number, minute: number, label = 'before-copy') =>
+      formatSnapshotName(volume, (today - days * DAY_MS + minute * 60_000) * 1000, label);
+    const expired = [labeled('db', 15, 0), labeled('db', 13, 1), labeled('db', 1, 1), labeled('web', 15, 0)];
+    const retained = [
+      labeled('db', 400, 0, 'before-restore'),
+      labeled('db', 13, 0),
+      ...[0, 2, 3, 4, 5, 6].map((minute) => labeled('db', 1, minute)),
+      ...[0, 1].map((minute) => labeled('web', 2, minute)),
+    ];
+    const { removed, purger } = setUp({ parts: [...retained, ...expired] });
+    for (const _ of ['first run', 'second run']) {
+      await purger.sweep({ signal, removed: (name) => removed.push(name) });
+      expect(removed).toEqual(expired);
+    }
   });
 
   it('stops when the signal aborts', async () => {

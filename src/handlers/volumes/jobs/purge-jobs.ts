@@ -15,7 +15,7 @@ export interface PurgeJobDeps {
   node: string;
   times: PurgeTimes;
   kv: Pick<Kv, 'get'>;
-  purger: Pick<Purger, 'purge' | 'sweepParts'>;
+  purger: Pick<Purger, 'purge' | 'sweep'>;
   logger: Logger;
   /** The interval between two purges of a volume, in milliseconds. Tests override it. */
   every?: number;
@@ -94,12 +94,12 @@ export function purgeJobs({
   async function sweep(signal: AbortSignal): Promise<'done'> {
     const snapshots: string[] = [];
     try {
-      await purger.sweepParts({ signal, removed: (name) => snapshots.push(name) });
+      await purger.sweep({ signal, removed: (name) => snapshots.push(name) });
       sweepAt = Date.now() + dailyEvery;
       return 'done';
     } finally {
       if (snapshots.length > 0)
-        logger.info({ snapshots }, 'Removed leftover parts of initial volume transfers');
+        logger.info({ snapshots }, 'Removed expired transfer parts and before-copy snapshots');
     }
   }
 

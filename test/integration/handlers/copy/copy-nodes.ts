@@ -55,6 +55,7 @@ export async function startCopyCluster(overrides: Partial<UploadDeps> = {}) {
       compose: { config: async () => MODEL },
       archives: createContainerArchives('/var/run/docker.sock'),
       staging: createStagingArea(store.root, node),
+      purger: { sweep: async () => undefined },
       mounts: { refusal: () => undefined },
       withLock: ({ signal }, work) => work(signal),
       freeQuota: async () => undefined,

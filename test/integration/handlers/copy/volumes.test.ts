@@ -60,7 +60,10 @@ describe('a replicated volume of a service without containers', () => {
   });
 
   test('a replaced file is in the snapshot and retains its owner, unless an option sets one', async () => {
-    const { local, volume, upload } = await startCopyCluster();
+    const swept: unknown[] = [];
+    const { local, volume, upload } = await startCopyCluster({
+      purger: { sweep: async (options) => void swept.push(options.volume) },
+    });
     await writeFiles(volume, { a: 'old', other: 'stays' });
     await chown(`${volume}/a`, 70, 71);
     await writeFiles(local, { a: 'new' });
@@ -74,6 +77,7 @@ describe('a replicated volume of a service without containers', () => {
     expect(await stat(`${volume}/b`)).toMatchObject({ uid: 501, gid: 20 });
     await upload('a', '/data/c', { chown: '5:6' });
     expect(await stat(`${volume}/c`)).toMatchObject({ uid: 5, gid: 6 });
+    expect(swept).toEqual(['shop_data']);
   });
 
   test('links never lead outside the destination, on either side', async () => {

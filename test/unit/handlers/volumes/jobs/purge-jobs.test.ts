@@ -87,7 +87,7 @@ async function setUp(due: Record<string, number>, { apps = [shop()], every = DAY
         purged.push(order);
         return world.purge(order, options);
       },
-      sweepParts: async ({ removed }) => {
+      sweep: async ({ removed }) => {
         world.swept += 1;
         removed('db@2026-01-01T00:00:00.000000@+part-257');
       },

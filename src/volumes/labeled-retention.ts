@@ -1,0 +1,31 @@
+import { BEFORE_COPY_LABEL, bySnapshotDate, type SnapshotName } from './snapshot-name.ts';
+
+const DAY_MS = 24 * 3_600_000;
+
+/** A part's date is the start of its initial copy, which may take days or wait for a node. */
+const MAX_AGE_MS = 14 * DAY_MS;
+
+const RECENT_COPY_COUNT = 5;
+
+/**
+ * Returns the labeled snapshots of one volume that have expired. Parts and `before-copy` snapshots
+ * expire after two weeks. Until then, the five newest `before-copy` snapshots are retained, and the
+ * first of each UTC day, so that a script that copies many files one by one can still be undone.
+ * @param now in unix milliseconds
+ */
+export function selectExpiredLabeledSnapshots(snapshots: readonly SnapshotName[], now: number): string[] {
+  const timeOf = ({ at }: SnapshotName) => (at ?? 0) / 1000;
+  const isOld = (snapshot: SnapshotName) => timeOf(snapshot) < now - MAX_AGE_MS;
+  const copies = snapshots
+    .filter(({ kind, mark }) => kind === 'aside' && mark === BEFORE_COPY_LABEL)
+    .toSorted(bySnapshotDate);
+  const days = Map.groupBy(copies, (each) => Math.floor(timeOf(each) / DAY_MS));
+  const retained = new Set([
+    ...copies.slice(-RECENT_COPY_COUNT),
+    ...[...days.values()].map(([first]) => first),
+  ]);
+  return [
+    ...snapshots.filter((each) => each.kind === 'part' && isOld(each)),
+    ...copies.filter((each) => isOld(each) || !retained.has(each)),
+  ].map(({ name }) => name);
+}
