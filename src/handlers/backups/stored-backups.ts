@@ -8,15 +8,24 @@ import { renamesInTags } from './rename-tags.ts';
 import type { Repository, Restic } from './restic/restic.ts';
 import { type BackupStoreSettings, clusterTag } from './store/store.ts';
 
+interface RenameOptions {
+  /**
+   * Omits unreadable renames instead of failing. Some backups may then be assigned to the wrong app,
+   * so the result must not be used to list, restore or expire backups.
+   */
+  skipUnreadable?: boolean;
+}
+
 /** Returns the backups of all apps, oldest first, and the renames by which they were assigned. */
 export async function listStoredBackups(
   { kv, restic }: { kv: Pick<Kv, 'list'>; restic: Pick<Restic, 'list'> },
   { settings, repository }: { settings: BackupStoreSettings; repository: Repository },
   signal: AbortSignal,
+  options: RenameOptions = {},
 ): Promise<{ backups: AppBackup[]; renames: AppRename[] }> {
   const tag = clusterTag(settings);
   const snapshots = await restic.list(repository, signal, tag);
-  const recorded = await loadRenames(kv, signal);
+  const recorded = await loadRenames(kv, signal, options);
   return {
     backups: appBackupsOf(snapshots, settings, recorded),
     renames: [...recorded, ...renamesInTags(snapshots, tag)],
@@ -28,15 +37,29 @@ export async function listStoredBackups(
  * @throws CoveyError `invalid` if one is unreadable, because its backups could otherwise be restored
  * or expired for the app that has reused the name
  */
-export async function loadRenames(kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<AppRename[]> {
+export async function loadRenames(
+  kv: Pick<Kv, 'list'>,
+  signal: AbortSignal,
+  { skipUnreadable = false }: RenameOptions = {},
+): Promise<AppRename[]> {
   const options = { signal, consistent: true };
   // The records are read first, because a destroy moves the renames from there to the other keys.
   const records = await kv.list(APP_PREFIX, options);
   const retained = await kv.list(FORMER_NAMES_PREFIX, options);
+  const read = (parse: () => AppRename[]): AppRename[] => {
+    try {
+      return parse();
+    } catch (thrown) {
+      if (skipUnreadable) return []; // the retention that follows each backup reports the key
+      throw thrown;
+    }
+  };
   return [
-    ...records.flatMap((entry) => renamesOf(entry.key.slice(APP_PREFIX.length), formerNamesIn(entry))),
+    ...records.flatMap((entry) =>
+      read(() => renamesOf(entry.key.slice(APP_PREFIX.length), formerNamesIn(entry))),
+    ),
     ...retained.flatMap(({ key, value }) =>
-      parseKeyValue(key, value, z.array(appRenameSchema), hintFor(key)),
+      read(() => parseKeyValue(key, value, z.array(appRenameSchema), hintFor(key))),
     ),
   ];
 }

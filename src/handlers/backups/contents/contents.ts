@@ -267,7 +267,10 @@ export function createBackupContents(deps: {
             ...names.map((volume) => join('volumes', volume)),
             ...(hasRelease ? [join('release', basename(release))] : []),
           ];
-          const { backups, renames } = await listStoredBackups(deps, { settings, repository }, signal);
+          // The parent only speeds up the scan, and the app's own renames are in its readable record.
+          const { backups, renames } = await listStoredBackups(deps, { settings, repository }, signal, {
+            skipUnreadable: true,
+          });
           const parent = backups.findLast((backup) => backup.app === app && backup.node === node)?.id;
           const version = record.settings?.variables?.version;
           const variableTags = version === undefined ? [] : [`${VARIABLES_TAG_PREFIX}${version}`];

@@ -136,3 +136,15 @@ it('keeps the backups of a renamed app apart from those of the app that reuses i
   await cluster.lose();
   expect(await owners()).toEqual([APP, 'old', APP]);
 });
+
+it('backs up an app while the former names of another app are unreadable, but lists no backups', async () => {
+  const { kv, deps, contents } = cluster;
+  await cluster.set();
+  kv.write('app/broken', '{"former_names": 5}');
+  const snapshots = [await snapshotOnSlave(VOLUME, 'row')];
+  const saved = await contents.get('n2')?.save({ app: APP, snapshots, at: Date.now() }, options);
+  expect(JSON.stringify(saved)).toMatch(/Expired backups were not removed: .*app\/broken/);
+  await expect(deps.backups.list('', signal)).rejects.toMatchObject({ code: 'invalid' });
+  kv.entries.delete('app/broken');
+  expect(await deps.backups.list('', signal)).toMatchObject([{ app: APP }]);
+});

@@ -5,6 +5,7 @@ import { renamesInTags, renameTagsOf } from '../../../../src/handlers/backups/re
 import { describeRestoredApp } from '../../../../src/handlers/backups/restored-app.ts';
 import { createBackupRetention } from '../../../../src/handlers/backups/store/retention.ts';
 import { clusterTag } from '../../../../src/handlers/backups/store/store.ts';
+import { loadRenames } from '../../../../src/handlers/backups/stored-backups.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
@@ -31,6 +32,20 @@ it("reads an app's renames back from its tags, but not from another cluster's", 
   expect(tags.join()).not.toContain(',');
   expect(renamesInTags([{ tags: ['ours', ...tags] }], 'ours')).toEqual(odd);
   expect(renamesInTags([{ tags: ['theirs', ...tags] }], 'ours')).toEqual([]);
+});
+
+it.each([
+  ['app/broken', '{"former_names": 5}'],
+  ['app/broken', '{"former_names": ['],
+  ['covey/former-names/gone@1', '[{}]'],
+])('skips the unreadable renames in %s = %s only on request', async (key, value) => {
+  const kv = fakeKv();
+  kv.write('app/new', JSON.stringify({ former_names: [{ name: 'old', until: 10 }] }));
+  kv.write(key, value);
+  await expect(loadRenames(kv, signal)).rejects.toThrow(key);
+  expect(await loadRenames(kv, signal, { skipUnreadable: true })).toEqual([
+    { from: 'old', to: 'new', at: 10 },
+  ]);
 });
 
 describe('retention after a name was reused', () => {
