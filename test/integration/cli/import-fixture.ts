@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { execa } from 'execa';
+import { aptInstall } from '../../../lab/host/apt.ts';
 import type { UpRequest__Output as UpRequest } from '../../../src/generated/covey/v1/UpRequest.ts';
 import { createRequestReader } from '../../../src/handlers/import/request-stream.ts';
 import { receiveWithRsync } from '../../../src/handlers/import/rsync-receiver.ts';
@@ -46,6 +47,7 @@ const MOUNTS = { './data': 'db:/data', files: 'db:/files', 'web:/state': 'web:/s
 /** Starts a compose project and an SSH server. Commands over SSH see only the project's containers. */
 export async function startOldHost() {
   const { dockerConfig } = await dockerTools();
+  await aptInstall(['openssh-server', 'rsync']);
   const root = await realpath(await mkdtemp(join(tmpdir(), 'covey-old-host-')));
   const project = basename(root).toLowerCase();
   const directory = join(root, "it's here", 'shop');

@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { aptInstall } from '../../../../lab/host/apt.ts';
 import { createDataCopier } from '../../../../src/cli/import/copy/data-copier.ts';
 import { readRemoteDirectory } from '../../../../src/cli/import/copy/remote-directory.ts';
 import { runInVolumeSandbox } from '../../../../src/handlers/import/sandbox.ts';
@@ -26,6 +27,7 @@ async function differences(from = source, to = target): Promise<string> {
   return (await runCommand('rsync', args)).stdout;
 }
 
+beforeAll(() => aptInstall(['rsync']));
 beforeEach(async ({ task }) => {
   peer = await startImportPeer({ isRelayed: !task.name.includes('called directly') });
   source = join(peer.root, 'old, "host"');

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { expect, test, vi } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
+import { ensureImages } from '../../../../lab/host/images.ts';
+import { images } from '../../../../lab/settings.ts';
 import { projectOf } from '../../../../src/app/identity.ts';
 import { forwardSocket } from '../../../../src/cli/containers/forward-socket.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
@@ -21,8 +23,9 @@ import { fakeKv } from '../../../support/fake-kv.ts';
 import { app, cleanup, fakeMembers, startNodes, useNodes } from '../containers/app-nodes.ts';
 
 useNodes();
+beforeAll(() => ensureImages(() => undefined, undefined, images.node), 600_000);
 
-const NODE_IMAGE = 'node:24-trixie-slim';
+const NODE_IMAGE = images.node;
 const PORTS = { echo: 7001, loopbackEcho: 7002, closesFirst: 7003, unused: 7004 };
 
 /** The echo servers send `bye` only after the client has closed its sending side. */
