@@ -23,7 +23,7 @@ export const nodePorts: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** The ports that clients connect to. */
-const PUBLIC_PORTS = [80, 443];
+export const PUBLIC_PORTS = [80, 443];
 
 /** Consul's HTTPS and gRPC API ports, which it opens depending on its version and settings. */
 const OPTIONAL_CONSUL_PORTS = [8501, 8502];

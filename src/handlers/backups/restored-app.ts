@@ -15,6 +15,7 @@ import type { AppSettings } from '../../app/settings/settings.ts';
 import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
 import { redactUrl } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { PUBLIC_PORTS } from '../../lib/node-ports.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { type AppBackup, savedNameOf } from './backup.ts';
@@ -114,10 +115,13 @@ function withoutTakenAddresses(
   const chosen = settings.domains.filter(({ optional }) => !optional || backup.app === app);
   const taken = chosen.filter((domain) => originalExists || usedAddresses.includes(domainAddress(domain)));
   const ports = proxiedPortsIn(Object.keys(record.haproxy)).filter((port) => usedPorts.includes(port));
+  const domains = chosen.filter((domain) => !taken.includes(domain));
+  // A service may publish the proxy's own ports only if the app has a domain.
+  const losesAllDomains = settings.domains.length > 0 && domains.length === 0 && defaultHost === undefined;
   const remaining = {
     ...settings,
-    domains: chosen.filter((domain) => !taken.includes(domain)),
-    unpublished: [...new Set([...settings.unpublished, ...ports])],
+    domains,
+    unpublished: [...new Set([...settings.unpublished, ...ports, ...(losesAllDomains ? PUBLIC_PORTS : [])])],
   };
   return {
     settings: defaultHost === undefined ? remaining : withDefaultDomain(remaining, defaultHost),

@@ -125,6 +125,8 @@ volumes:
     await cli('restore', 'replica', '--from', 'renamed', '--from-backup', '--yes');
     expect(await inApp('replica', 'cat /data/notes; echo "$PASSWORD"')).toBe('backed up\nsecret\n');
     expect(await record('replica')).toMatchObject({ master: 'node2', domains: [] });
+    await cli('domain', 'add', 'replica', 'replica.lab');
+    expect(await record('replica')).toMatchObject({ domains: ['replica.lab'] });
   });
 
   it('restores the last state of a destroyed app from another node', async () => {

@@ -119,6 +119,17 @@ describe('an app that is created from the backup of another app', () => {
     });
   });
 
+  it("closes the proxy's ports if it is left without a domain", () => {
+    const { settings } = describeRestoredApp({
+      app: 'copy',
+      backup: { app: 'shop' },
+      record: withSettings,
+      records: { readable: [{ name: 'shop', record: withSettings, index: 1 }], unreadable: [] },
+      defaultHost: undefined,
+    });
+    expect(settings).toMatchObject({ domains: [], unpublished: [2222, 80, 443] });
+  });
+
   it('gets the repository and branch only if no app is identified by them', () => {
     expect(create(deployed, false).identity).toMatchObject({ name: 'copy', repoUrl: REPO, branch: 'master' });
     expect(() => create(deployed, true)).toThrow('only one app can be');
