@@ -101,8 +101,9 @@ describe('a tenant', () => {
 
   it("reads their failed first deploy without its secrets, and not another owner's logs", async () => {
     const up = await asTenant('up', '--domain', 'crashing.agency.lab', '--master', 'node1', '--yes');
-    expect(up.exitCode).not.toBe(0);
-    expect((await asTenant('logs', 'crashing', '--previous')).stdout).toContain(`rejected \${PASSWORD}`);
+    expect(up.all).toContain('--previous --failed');
+    const logs = await asTenant('logs', 'crashing', '--previous');
+    expect(logs.stdout, `${up.all}\n${logs.stderr}`).toContain(`rejected \${PASSWORD}`);
     expect(await asTenant('logs', app.name, '--previous')).toMatchObject({ exitCode: 66, stdout: '' });
   });
 });
