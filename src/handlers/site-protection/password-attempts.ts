@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { asCoveyError } from '../../lib/errors.ts';
-import { createLoginAttemptLimiter } from '../web-ui/login-attempts.ts';
+import { createLoginAttemptLimiter } from '../../ui/login-attempts.ts';
 import { matchesSitePassword } from './passwords.ts';
 
 /** Above this number of cached results, the oldest one is dropped. */

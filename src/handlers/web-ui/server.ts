@@ -9,6 +9,7 @@ import { connectToPeer, type PeerConnection } from '../../rpc/connection.ts';
 import type { Admission } from '../../rpc/handler.ts';
 import { createThrottledWarn } from '../../rpc/listener.ts';
 import { createUnauthenticatedTracker, UNAUTHENTICATED_LIMITS } from '../../rpc/unauthenticated.ts';
+import { clientAddressOf, createLoginAttemptLimiter } from '../../ui/login-attempts.ts';
 import {
   createUiRequestHandler,
   type PublicUiHandlers,
@@ -18,7 +19,6 @@ import {
 import { createUiSession, type UiSession } from '../../ui/session.ts';
 import { WEBHOOK_PATH_PREFIX } from '../follow/follow.ts';
 import type { HandleGitWebhook } from '../follow/git-webhooks.ts';
-import { clientAddressOf, createLoginAttemptLimiter } from './login-attempts.ts';
 
 const ASSETS_DIR = new URL('../../../dist/web/', import.meta.url);
 

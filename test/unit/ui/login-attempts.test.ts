@@ -1,9 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { expect, it } from 'vitest';
-import {
-  clientAddressOf,
-  createLoginAttemptLimiter,
-} from '../../../../src/handlers/web-ui/login-attempts.ts';
+import { clientAddressOf, createLoginAttemptLimiter } from '../../../src/ui/login-attempts.ts';
 
 it('allows ten invalid tokens a minute from each address', () => {
   let now = 0;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** The number of invalid tokens that one address may send within the window. */
 const [MAX_ATTEMPTS, WINDOW_MS] = [10, 60_000];

@@ -63,7 +63,7 @@ export function sourceCommand(): Command {
         command.error('error: the URL, `--branch` and `--path` must not be empty');
       if (given.length === 0) return await withPeer(command, (session) => showSource(app, session));
       // Imported on demand: the app validator is as large as the rest of the CLI.
-      if (url !== undefined && !(await (await import('../up/from-repository.ts')).isRepositoryUrl(url)))
+      if (url !== undefined && !(await (await import('./from-repository.ts')).isRepositoryUrl(url)))
         return await changeToDirectory(command, { app, directory: url }, flags);
       await changeSource(command, { app, repo: url ?? '' }, flags);
     });
@@ -129,6 +129,6 @@ async function changeToDirectory(
         hint: `Run \`covey adopt ${name}\` first, which converts the app with its data.`,
       });
   });
-  const { upFromDirectory } = await import('../up/from-directory.ts');
+  const { upFromDirectory } = await import('./from-directory.ts');
   await upFromDirectory(command, directory, { ...flags, name });
 }
