@@ -52,7 +52,7 @@ const layers = {
     'cluster',
     'proxy',
   ],
-  workflows: ['generated', 'drill'],
+  workflows: ['generated', 'app', 'drill'],
   ui: ['generated', 'rpc', 'workflows'],
 };
 // The features may import all of the above, and the peer may also import the features.
