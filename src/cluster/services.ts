@@ -34,7 +34,7 @@ export interface LocalServiceState {
  * Returns whether a container has exited with status 0 and is not meant to run again, like a
  * one-shot migration. Docker marks it as unhealthy if it has a healthcheck.
  */
-export const isContainerCompleted = ({ state, down, stopped }: ContainerStatus): boolean =>
+const isContainerCompleted = ({ state, down, stopped }: ContainerStatus): boolean =>
   state === 'exited' && down !== true && stopped !== true;
 
 /**

@@ -7,7 +7,7 @@ import { abortableUntilStarted, type RunDockerRequest } from './docker-call.ts';
 import { createExecSession, type ExecOptions, type ExecSession } from './exec.ts';
 
 /** The command of a one-off container. An empty value selects the service's default. */
-export interface OneOffCommand extends Pick<ExecOptions, 'argv' | 'tty' | 'environment' | 'user'> {
+interface OneOffCommand extends Pick<ExecOptions, 'argv' | 'tty' | 'environment' | 'user'> {
   /** A single empty string removes the entrypoint. */
   entrypoint: readonly string[];
   workdir: string;

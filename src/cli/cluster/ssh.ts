@@ -28,7 +28,7 @@ interface CallOptions {
 }
 
 /** The exit status with which `ssh` reports its own failure, as opposed to the command's. */
-export const SSH_FAILED = 255;
+const SSH_FAILED = 255;
 const COMMAND_TIMEOUT_MS = 60 * 60_000;
 
 const TARGET = /^(?:ssh:\/\/)?(?:[A-Za-z0-9_][\w.-]*@)?[A-Za-z0-9_][\w.-]*(?::\d+)?$/;

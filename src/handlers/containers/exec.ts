@@ -98,7 +98,7 @@ const startSchema = z.object({
   node: z.string(),
 });
 
-export type ExecStart = z.output<typeof startSchema>;
+type ExecStart = z.output<typeof startSchema>;
 
 /**
  * Reads and validates the first message, which specifies the command.

@@ -7,7 +7,7 @@ import type { StepTurns } from '../../engine/guards/turns.ts';
 import { recoverOperation } from '../../engine/operations/recover.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 
-export interface CopyLockRequest {
+interface CopyLockRequest {
   app: string;
   by: string;
   /** Cancels only the wait for the lock. Once files are being written, finishing is safer. */

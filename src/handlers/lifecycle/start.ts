@@ -51,7 +51,7 @@ export function startHandler(deps: EngineContext): StreamHandler<StartRequest, P
  * recreate its container without holding requests, and a finished task runs again only if it is
  * named or the whole app is down.
  */
-export function servicesToStart(
+function servicesToStart(
   record: AppRecord,
   { containers, running }: Pick<NodeSurvey, 'containers' | 'running'>,
   requested: readonly string[],

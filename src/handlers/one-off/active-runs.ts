@@ -28,7 +28,7 @@ interface Run {
   admitted?: ExistingRecord;
 }
 
-export interface RegisteredRun extends AsyncDisposable {
+interface RegisteredRun extends AsyncDisposable {
   container: TemporaryContainer;
   /** @throws CoveyError `refused` if the app's tenant has too many runs on this node */
   admit(existing: ExistingRecord): void;

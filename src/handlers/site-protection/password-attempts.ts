@@ -9,7 +9,7 @@ const MAX_CACHED_RESULTS = 1_000;
 /** The attempts at one site that may wait for their hash. Further ones are rejected. */
 const MAX_WAITING_PER_SITE = 8;
 
-export type PasswordVerdict = 'correct' | 'wrong' | 'limited';
+type PasswordVerdict = 'correct' | 'wrong' | 'limited';
 
 /** Checks a password that a client at `address` has sent against a site's hash. */
 export type CheckSitePassword = (password: string, hash: string, address: string) => Promise<PasswordVerdict>;

@@ -6,7 +6,7 @@ import { createRootReader, type HostReader, startContainerReader } from './host-
 import { checkCopyTools } from './host-tools.ts';
 import { type CopiedPath, type CopyVolume, createVolumeCopy } from './volume-copy.ts';
 
-export interface CopyProgress {
+interface CopyProgress {
   /** The bytes that the old host has sent in this round. */
   bytes: number;
   /** The size of the changed files that were found so far. Only their differences are sent. */
@@ -21,7 +21,7 @@ interface CopyRoundOptions {
   signal: AbortSignal;
 }
 
-export interface CopyRoundResult {
+interface CopyRoundResult {
   bytes: number;
   /** The number of files that were copied or compared. */
   files: number;

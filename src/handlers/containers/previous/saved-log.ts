@@ -53,7 +53,7 @@ export const savedLogSchema = z.object({
 export type SavedLog = z.output<typeof savedLogSchema>;
 
 /** Returns the last lines whose stored form fits into `maxBytes`. */
-export function lastLinesWithin(lines: readonly SavedLine[], maxBytes: number): SavedLine[] {
+function lastLinesWithin(lines: readonly SavedLine[], maxBytes: number): SavedLine[] {
   let bytes = 0;
   const lastDropped = lines.findLastIndex((line) => {
     bytes += Buffer.byteLength(JSON.stringify(line)) + 1;

@@ -14,7 +14,7 @@ import {
 } from './saved-log.ts';
 
 /** A saved log with its ID, which is the same on all nodes that took part in the operation. */
-export type StoredLog = SavedLog & { id: string };
+type StoredLog = SavedLog & { id: string };
 
 /** The saved logs on this node: one file `APP/ID.json` for each, which only root can read. */
 export interface SavedLogStore {
