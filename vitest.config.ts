@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { findIsolatedUnitTests } from './test/isolated-units.ts';
 import { SlowestFirst } from './test/slowest-first.ts';
 
 /**
@@ -53,6 +54,7 @@ const LONG = [
   'handlers/tenants/tenant',
   'handlers/backups/create-backup',
   'handlers/backups/cluster-backup',
+  'handlers/backups/other-names',
   'handlers/backups/restore-architecture',
   'handlers/backups/verification/verify',
   'handlers/backups/store/upkeep',
@@ -86,6 +88,7 @@ const LONG = [
   'proxy/hold-checks',
   'proxy/hold-drain',
   'proxy/hold-ports',
+  'proxy/hold-rename',
   'proxy/hold-slow',
   'proxy/hold-streams',
   'proxy/ipv6',
@@ -102,6 +105,8 @@ const LONG = [
   'volumes/transfer-parts',
 ].map((name) => `test/integration/${name}.test.ts`);
 
+const ISOLATED_UNITS = findIsolatedUnitTests();
+
 export default defineConfig(({ mode }) => ({
   test: {
     sequence: { sequencer: SlowestFirst },
@@ -110,10 +115,13 @@ export default defineConfig(({ mode }) => ({
         test: {
           name: 'unit',
           include: ['test/unit/**/*.test.ts'],
+          exclude: ISOLATED_UNITS,
+          isolate: false,
           testTimeout: 30_000,
           maxWorkers: 2, // On two cores, vitest would default to one worker.
         },
       },
+      { test: { name: 'unit-isolated', include: ISOLATED_UNITS, testTimeout: 30_000, maxWorkers: 2 } },
       {
         test: {
           name: 'integration',

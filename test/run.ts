@@ -82,7 +82,8 @@ async function runSuite(name: string, filters: readonly string[]): Promise<[numb
       '--reporter=json',
       `--outputFile.json=${file}`,
     ];
-    const status = await run('vitest', ['run', '--project', name, ...reporters, ...filters]);
+    // The pattern also selects `unit-isolated`.
+    const status = await run('vitest', ['run', '--project', `${name}*`, ...reporters, ...filters]);
     const found = reportSchema.parse(JSON.parse(await readFile(file, 'utf8')));
     const { numPassedTests: passed, numTotalTests: total } = found;
     for (const { name: path, message, assertionResults } of found.testResults) {
@@ -121,7 +122,12 @@ async function testsOfShard(shard: Shard): Promise<Map<string, string[]>> {
   const listed = z
     .array(z.object({ file: z.string(), projectName: z.string() }))
     .parse(JSON.parse(await output(['vitest', 'list', '--filesOnly', '--json'])));
-  const suites = new Map(listed.map(({ file, projectName }) => [relative(process.cwd(), file), projectName]));
+  const suites = new Map(
+    listed.map(({ file, projectName }) => [
+      relative(process.cwd(), file),
+      projectName.replace(/-isolated$/, ''),
+    ]),
+  );
   const { files, seconds } = filesOfShard(expectedDurations([...suites.keys()]), shard);
   print(
     `shard ${shard.number}/${shard.count}: ${files.length} files, about ${Math.ceil(seconds / 60)} minutes`,

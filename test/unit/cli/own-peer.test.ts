@@ -23,7 +23,7 @@ vi.mock('../../../src/rpc/connection.ts', () => ({
 async function run(...args: string[]): Promise<void> {
   const state = await mkdtemp(join(tmpdir(), 'covey-own-peer-'));
   onTestFinished(() => rm(state, { recursive: true }));
-  await writeFile(join(state, 'routes.json'), '{"members": [{"name": "node2", "address": "10.0.0.2"}]}');
+  await writeFile(join(state, 'routes.json'), '{"members": [{"name": "node2", "address": "127.0.0.2"}]}');
   vi.stubEnv('COVEY_STATE', state);
   vi.stubEnv('COVEY_PEERS', undefined);
   vi.stubEnv('HOME', undefined);

@@ -58,7 +58,7 @@ describe('the Plan call', () => {
     await expect(ask({})).rejects.toMatchObject({
       code: 'invalid',
       message: 'The request does not specify an operation to plan.',
-      hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate`, `rollback` or `up`.',
+      hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate`, `rollback`, `up`, `stop`, `start` or `restart`.',
     });
     expect(asked).toEqual([]);
   });
