@@ -84,11 +84,12 @@ describe('a tenant', () => {
     await laptop.write('crashing', {
       'compose.yaml': `services:
   web:
-    image: ${BASE}
+    build: .
     ports: ["80:8000"]
     env_file: .env
     command: ['sh', '-c', 'echo "rejected $$PASSWORD"; exit 1']
 `,
+      Dockerfile: `FROM ${BASE}\n`,
       '.env': 'PASSWORD=very-secret-value\n',
     });
   });
