@@ -18,11 +18,12 @@ afterAll(() => Promise.all(servers.map((server) => server.stop())));
 const server = (number: number) => servers[number - 1] as TestConsul;
 const signal = new AbortController().signal;
 
-/** Returns the voting servers, as one server sees them. */
+/** Returns the voting servers. `status/peers` would also list those that do not vote yet. */
 async function votersOf({ client }: TestConsul): Promise<string[]> {
   // The call fails while there is no leader.
-  const response = await client.call((o) => client.raw.status.peers(o as never)).catch(() => undefined);
-  return (response?.body as string[] | undefined) ?? [];
+  const body = await client.getJson('/operator/raft/configuration', { signal }).catch(() => undefined);
+  const { Servers: listed = [] } = (body ?? {}) as { Servers?: { Node: string; Voter: boolean }[] };
+  return listed.filter(({ Voter }) => Voter).map(({ Node }) => Node);
 }
 
 const stateAt = async (at: TestConsul, node: string): Promise<Member['state'] | undefined> =>
