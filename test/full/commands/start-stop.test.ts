@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
 import {
   composeFile,
@@ -114,6 +115,48 @@ describe('covey stop', () => {
     expect(await runningServices('node2')).toEqual(['web', 'worker']);
     for (const node of NODES) expect((await get(node, '/notes')).body).toBe('text=kept\n');
     expect(await cli('history', app.name)).toMatch(/\bstop\b/);
+  });
+});
+
+describe('a stopped app whose master loses power', () => {
+  async function bootNode2(): Promise<void> {
+    await lab.start('node2');
+    await eventually(
+      () => covey('node2', 'health'),
+      ({ exitCode }) => exitCode === 0,
+      180_000,
+    );
+  }
+
+  beforeAll(async () => {
+    await setMode('good');
+    await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
+    await cli('stop', app.name);
+  });
+  afterAll(bootNode2);
+
+  it('stays stopped after the boot, and a one-off command still gets its secrets', async () => {
+    await lab.kill('node2');
+    await bootNode2();
+    await settlesAs('stopped');
+    expect(await runningServices('node2')).toEqual([]);
+    expect(await cli('run', app.name, 'worker', '--', 'sh', '-c', 'echo "$MODE"')).toBe('good\n');
+  });
+
+  it('stays stopped after a failover, and then starts from the replica', async () => {
+    await lab.kill('node2');
+    await eventually(
+      () => cli('nodes'),
+      (output) => /^node2 .*failed/m.test(output),
+      120_000,
+    );
+    expect(await cli('move', app.name, '--to', 'node1', '--from-replica', '--yes')).toContain(
+      'stays stopped',
+    );
+    expect(await runningServices('node1')).toEqual([]);
+    expect((await get('node3', '/release')).status).toBe(503);
+    await cli('start', app.name);
+    expect((await get('node3', '/notes')).body).toBe('text=kept\n');
   });
 });
 
