@@ -68,6 +68,7 @@ async function run(
       yield select(source, target);
     },
     Rollback: stream,
+    Rename: stream,
     Restart: stream,
     Start: stream,
     Stop: stream,
