@@ -252,10 +252,15 @@ export function translateConsulError(
   }
   if (status === 403 || /permission denied|acl not found/i.test(reason)) {
     // A server checks tokens against its own copy, which after a start is what it had on disk.
-    const hint = /acl not found/i.test(reason)
+    const isUnknownToken = /acl not found/i.test(reason);
+    const hint = isUnknownToken
       ? 'If the Consul server has just started, try again in a few seconds. Otherwise, check the ACL token in the peer settings.'
       : 'Check the ACL token in the peer settings.';
-    return new CoveyError('denied', withReason('denied the request'), { cause, hint });
+    return new CoveyError('denied', withReason('denied the request'), {
+      cause,
+      hint,
+      reason: isUnknownToken ? 'unknown-consul-token' : undefined,
+    });
   }
   if (/no cluster leader|no known consul servers|not the leader|leadership lost/i.test(reason)) {
     const hint =

@@ -68,7 +68,9 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
     // The other peer threw a CoveyError, so pass on its message unchanged.
     return new CoveyError(code, thrown.details, { ...options, reason });
   }
-  const fallback = CODE_BY_GRPC_STATUS[thrown.code] ?? 'internal';
+  // grpc-js reports a connection that closes during a call as INTERNAL, for example if a peer dies.
+  const isInterrupted = thrown.details.includes('Call ended without gRPC status');
+  const fallback = isInterrupted ? 'unavailable' : (CODE_BY_GRPC_STATUS[thrown.code] ?? 'internal');
   const options =
     thrown.code === status.UNIMPLEMENTED
       ? {

@@ -144,9 +144,11 @@ async function processEvent(
     } catch (thrown) {
       // A peer that is stopping or has lost the claim leaves the event to the others.
       if (call.signal.aborted) throw thrown;
-      const { code, message } = asCoveyError(thrown);
+      const { code, message, reason } = asCoveyError(thrown);
       logger.error({ event: record.id, tries }, `The ${request.name} event failed: ${message}`);
-      if (!TRANSIENT_CODES.has(code) || (hasStopped && code === 'timeout') || tries === MAX_ATTEMPTS)
+      // A Consul server that has just started rejects tokens until it has caught up.
+      const isTransient = TRANSIENT_CODES.has(code) || reason === 'unknown-consul-token';
+      if (!isTransient || (hasStopped && code === 'timeout') || tries === MAX_ATTEMPTS)
         return claims.finish(record.id, 'failed', signal, { code, message });
       await sleepOrThrow(retryDelayMs, call.signal);
     }

@@ -72,6 +72,13 @@ describe('translateConsulError', () => {
     );
   });
 
+  it.each([
+    ['ACL not found', 'unknown-consul-token'],
+    ['Permission denied', undefined],
+  ])('gives "%s" the reason %s', (text, reason) => {
+    expect(translateConsulError(responseError(403, text), '127.0.0.1:8500', 10_000).reason).toBe(reason);
+  });
+
   it('reports "ACL not found" as unavailable if the call had no token', () => {
     const thrown = responseError(403, 'ACL not found');
     expect(translateConsulError(thrown, '127.0.0.1:8500', 10_000, false)).toMatchObject({

@@ -88,6 +88,12 @@ describe('a transport error', () => {
     });
   });
 
+  test('is `unavailable` if the peer dies during the call', () => {
+    const details = 'Received RST_STREAM with code 0 (Call ended without gRPC status)';
+    const error = received({ code: status.INTERNAL, details, metadata: new Metadata() });
+    expect(fromServiceError(error, 'node2').code).toBe('unavailable');
+  });
+
   test('is reported without the text that grpc-js adds', () => {
     const details =
       'No connection established. Last error: Error: connect ECONNREFUSED 10.0.0.1:7700. Resolution note: ';

@@ -150,6 +150,18 @@ describe('an invalid or failing event', () => {
     await began(1);
   });
 
+  it('is retried if a Consul server that has just started does not know the token yet', async () => {
+    const { fire, began, end, settled, calls } = startBridge();
+    const event = deploy('https://h/shop');
+    fire(event);
+    await began(1);
+    end(event.id, new CoveyError('denied', 'ACL not found', { reason: 'unknown-consul-token' }));
+    await began(2);
+    end(event.id);
+    await settled(event.id, 'done');
+    expect(calls).toHaveLength(2);
+  });
+
   it('is retried after a transient error, for up to 15 attempts', async () => {
     const { fire, began, end, settled, calls } = startBridge();
     const [lucky, unlucky] = [deploy('https://h/lucky'), deploy('https://h/unlucky')];
