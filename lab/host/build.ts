@@ -76,6 +76,7 @@ const REGISTRY_PROBE_TIMEOUT_MS = 20_000;
 export function createPuller(): (tag: string, signal?: AbortSignal) => Promise<boolean> {
   let isRegistryReachable: Promise<boolean> | undefined;
   const probe = async (tag: string): Promise<boolean> => {
+    // A probe that times out means that the registry is unreachable.
     const result = await capture(['docker', 'manifest', 'inspect', tag], {
       timeout: REGISTRY_PROBE_TIMEOUT_MS,
     }).catch(() => undefined);
