@@ -14,6 +14,7 @@ const layers = {
   access: ['generated'],
   render: [],
   app: ['access', 'render'],
+  placement: ['generated', 'access', 'app'],
   gossip: [],
   observed: ['gossip'],
   drill: [],
@@ -29,6 +30,7 @@ const layers = {
     'access',
     'render',
     'app',
+    'placement',
     'gossip',
     'observed',
     'rpc',
@@ -52,7 +54,7 @@ const layers = {
     'cluster',
     'proxy',
   ],
-  workflows: ['generated', 'app', 'drill'],
+  workflows: ['generated', 'app', 'placement', 'drill'],
   ui: ['generated', 'rpc', 'workflows'],
 };
 // The features may import all of the above, and the peer may also import the features.

@@ -3,6 +3,11 @@ import { type Identity, namedAppSource } from '../../app/identity.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
+import {
+  assertSettingsSupported,
+  nodeCandidates,
+  reportedNodes,
+} from '../../cluster/placement/cluster-nodes.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
@@ -13,6 +18,7 @@ import { commonRequestFields } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
 import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
@@ -21,8 +27,6 @@ import type { SecretsFeature } from '../secrets/feature.ts';
 import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { defaultHostFor } from './base-domain.ts';
-import { chooseNodes } from './choose-nodes.ts';
-import { assertSettingsSupported, nodeCandidates, reportedNodes } from './cluster-nodes.ts';
 import { domainDnsWarnings, type ResolveHost } from './domain-dns.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import { requestedRelease } from './requested-settings.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { chooseNodes, type NodeCandidate } from '../../../../src/handlers/up/choose-nodes.ts';
-import { GIB } from '../../../../src/lib/bytes.ts';
+import { GIB } from '../../../src/lib/bytes.ts';
+import { chooseNodes, type NodeCandidate } from '../../../src/placement/choose-nodes.ts';
 
 type Differences = Record<string, Partial<NodeCandidate>>;
 

@@ -1,8 +1,8 @@
-import { formatSize } from '../../access/sizes.ts';
-import type { AppRecord } from '../../app/record.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import type { Problem } from '../../lib/problem.ts';
-import { createWarning } from '../../lib/warnings.ts';
+import { formatSize } from '../access/sizes.ts';
+import type { AppRecord } from '../app/record.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 
 /** covey does not choose a node whose volume store has less free space. */
 const MIN_FREE_DISK_BYTES = 256 * 1024 ** 2;

@@ -1,15 +1,15 @@
 import type { Tenant } from '../../access/people.ts';
-import type { Memory } from '../../cluster/memory.ts';
+import type { Member } from '../../consul/members.ts';
+import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import type { NodeCandidate } from '../../placement/choose-nodes.ts';
+import type { Memory } from '../memory.ts';
 import {
   assertSupportedByAllNodes,
   type PeerReports,
   type ReportedPeer,
   reportedPeers,
-} from '../../cluster/node-support.ts';
-import type { AppRecords } from '../../cluster/records.ts';
-import type { Member } from '../../consul/members.ts';
-import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { NodeCandidate } from './choose-nodes.ts';
+} from '../node-support.ts';
+import type { AppRecords } from '../records.ts';
 
 export interface ReportedNode extends ReportedPeer {
   status: NodeStatus | undefined;
