@@ -10,6 +10,7 @@ import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside-resources.ts';
 import { previewSchema } from './preview.ts';
 import { protectionRuleSchema } from './protection.ts';
+import { protectionGoalSchema } from './protection-goal.ts';
 import { appSettingsSchema } from './settings/settings.ts';
 
 /** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
@@ -32,6 +33,10 @@ export const recordSchema = z.looseObject({
   slave: text.nullish().transform((slave) => slave || null),
   /** True after a takeover left the app without a slave, until a deploy names or declines one. */
   slave_lost: z.boolean().nullish(),
+  /** The ID of the last request that changed only the slave or the protection goal. */
+  replica_request_id: text.nullish(),
+  /** Set by `covey up` and `covey failover`. Read it with `protectionGoalOf`. */
+  protection_goal: protectionGoalSchema.nullish(),
   ip: text.default(''),
   /** Missing in old records, whose directory is `/deploy/<name>@<deploy_date>`. */
   deploy_id: text.optional(),
@@ -53,7 +58,7 @@ export const recordSchema = z.looseObject({
     .transform((value) => value ?? []),
   /** The schedules of volumes that have schedule labels. All other volumes use the defaults. */
   schedules: z.array(scheduleSchema).nullish(),
-  /** The automatic failover settings. Absent or null if the app has no automatic failover. */
+  /** The compose file's `x-covey.takeover`. `automaticFailoverOf` returns the settings in effect. */
   takeover: takeoverSchema.nullish(),
   /** The cron jobs, which run on the master. Absent or null if there are none. */
   cron: z.array(cronSchema).nullish(),

@@ -1,3 +1,4 @@
+import { automaticFailoverOf } from '../app/protection-goal.ts';
 import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
 import type { Engine } from '../docker/engine.ts';
@@ -66,8 +67,8 @@ export async function startLease(deps: {
 
 /** Returns this master's apps that have automatic failover and a slave to fail over to. */
 export function leasedAppsOf(node: string, view: ClusterView | undefined): string[] | undefined {
-  const isCovered = ({ record: { master, slave, takeover } }: RecordedApp) =>
-    master === node && slave !== null && takeover;
+  const isCovered = ({ record }: RecordedApp) =>
+    record.master === node && record.slave !== null && automaticFailoverOf(record);
   return (
     view &&
     recordedAppsIn(view)

@@ -6,7 +6,7 @@ import { refineWith } from './refine.ts';
 /** A master that is cut off from the cluster has stopped the app within this time. */
 export const MIN_FAILOVER_DELAY_MS = 10_000;
 
-const DEFAULT_AFTER = '10s';
+export const DEFAULT_FAILOVER_DELAY = '10s';
 
 /** `x-covey.takeover` from the compose file, as stored in the record. */
 export const takeoverSchema = z.looseObject({
@@ -32,7 +32,7 @@ export function failoverLimits(record: {
 export const takeoverExtension = z.strictObject({
   after: z
     .string()
-    .default(DEFAULT_AFTER)
+    .default(DEFAULT_FAILOVER_DELAY)
     .superRefine(refineWith(parseDelay))
     .describe('How long the master must be unreachable before the slave takes over.'),
   'max-age': z

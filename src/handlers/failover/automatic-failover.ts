@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
+import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import type { Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
@@ -68,7 +69,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
   const probing = new Set<string>();
 
   function checkMasters(): void {
-    const apps = recordedAppsIn(memory.view()).filter(({ record }) => record.takeover);
+    const apps = recordedAppsIn(memory.view()).filter(({ record }) => automaticFailoverOf(record));
     for (const master of new Set(apps.map(({ record }) => record.master))) {
       recordSignsOfLife(deps, master);
       void probeMaster(master);

@@ -1,4 +1,5 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
+import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -31,7 +32,7 @@ export function failoverSituationOf(
   now: number,
 ): FailoverSituation | undefined {
   const { master, slave } = record;
-  const limits = failoverLimits(record);
+  const limits = failoverLimits({ takeover: automaticFailoverOf(record) });
   if (limits === undefined || slave === null) return undefined;
   const lease = memory.lease(master);
   return {
@@ -87,7 +88,7 @@ function replicaAgeOf(
 
 /** Returns a notice for everything that would prevent a configured automatic failover. */
 function failoverNotices(memory: Memory, records: readonly ExistingRecord[], now: number): Problem[] {
-  const automatic = records.filter(({ record }) => record.takeover);
+  const automatic = records.filter(({ record }) => automaticFailoverOf(record));
   const perApp = automatic.flatMap(({ name: app, record }) => {
     const { master, slave } = record;
     if (slave === null)

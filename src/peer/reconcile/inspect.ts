@@ -3,6 +3,7 @@ import { volumeWritersOn } from '../../app/claims.ts';
 import { composeSchema, volumeNames } from '../../app/definition/compose.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, lockKey } from '../../app/keys.ts';
+import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { type AppRecord, assertNoVolumeLost, deployDirectory, parseRecord } from '../../app/record.ts';
 import { appIn, type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -177,7 +178,8 @@ async function hasPendingUndo(
   try {
     const entry = (await readJournal(kv, app, signal))?.entry;
     if (entry === undefined || entry.committed) return false;
-    if (record.takeover && nodesThatStartedApp(entry).some((other) => other !== node)) return true;
+    if (automaticFailoverOf(record) && nodesThatStartedApp(entry).some((other) => other !== node))
+      return true;
     return startedStepsOf(entry).some(({ step }) => step.node === node);
   } catch (thrown) {
     // No undo runs while Consul is unavailable, or from a journal that cannot be parsed.

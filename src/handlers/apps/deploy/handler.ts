@@ -1,6 +1,7 @@
 import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity, nameInAddress } from '../../../app/identity.ts';
 import { describePreview } from '../../../app/preview.ts';
+import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import {
   type AppRecords,
@@ -213,7 +214,7 @@ export async function failOverAutomatically(
     deployRelease(deps, operation, ({ records, live }) => {
       const existing = findApp(records, app);
       const { record } = existing;
-      if (record.master !== fence.holder || record.slave !== node || !record.takeover)
+      if (record.master !== fence.holder || record.slave !== node || !automaticFailoverOf(record))
         throw new CoveyError(
           'refused',
           `The automatic failover of ${app} from ${fence.holder} to ${node} no longer applies, because the app's record has changed.`,

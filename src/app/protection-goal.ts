@@ -1,0 +1,87 @@
+import { z } from 'zod';
+import { MINUTE_MS } from '../lib/durations.ts';
+import { replicationIntervalMs, type VolumeSchedule } from './definition/schedules.ts';
+import { DEFAULT_FAILOVER_DELAY, type Takeover, takeoverSchema } from './definition/takeover.ts';
+
+/**
+ * The protection against the loss of a node that covey maintains for an app. It belongs to the app
+ * and not to a release, so deploys, rollbacks, moves and renames carry it over.
+ */
+export const protectionGoalSchema = z.looseObject({
+  /** covey creates a new replica whenever the app has no slave, or its slave stays down. */
+  replica: z.boolean(),
+  /** The app fails over automatically. False also overrides `x-covey.takeover`. */
+  failover: z.boolean(),
+  /** The cluster is too small for a failover, so the app runs without a lease. */
+  suspended: z.boolean().optional(),
+  /** These two take precedence over `x-covey.takeover`. */
+  after: takeoverSchema.shape.after.optional(),
+  max_age: takeoverSchema.shape.max_age.optional(),
+});
+
+export type StoredProtectionGoal = z.output<typeof protectionGoalSchema>;
+
+/** The fields of a record that determine its protection. */
+interface ProtectionFields {
+  slave: string | null;
+  slave_lost?: boolean | null | undefined;
+  volumes: readonly string[];
+  schedules?: readonly VolumeSchedule[] | null | undefined;
+  takeover?: Takeover | null | undefined;
+  importing?: object | null | undefined;
+  protection_goal?: StoredProtectionGoal | null | undefined;
+}
+
+/** Why automatic failover is requested but not in effect. None of these is a fault. */
+export type FailoverSuspension = 'small-cluster' | 'slave-declined' | 'replication-off' | 'importing';
+
+/** The protection that an app was given, whether or not it has that protection now. */
+export interface ProtectionGoal {
+  /** `maintained`: covey replaces a lost slave. `manual`: an operator has to. */
+  replica: 'maintained' | 'manual' | 'none';
+  failover: 'automatic' | 'manual';
+  /** Set if `failover` is `manual` although the goal asks for automatic failover. */
+  suspension?: FailoverSuspension;
+}
+
+export function protectionGoalOf(record: ProtectionFields): ProtectionGoal {
+  const { protection_goal: goal, slave, slave_lost: isSlaveLost, takeover } = record;
+  const unmaintained = slave !== null || isSlaveLost ? 'manual' : 'none';
+  const replica = goal?.replica ? 'maintained' : unmaintained;
+  if (!(goal?.failover ?? takeover)) return { replica, failover: 'manual' };
+  // A compose file's `x-covey.takeover` applies unconditionally.
+  const suspension = takeover ? undefined : suspensionOf(record, replica);
+  return suspension ? { replica, failover: 'manual', suspension } : { replica, failover: 'automatic' };
+}
+
+/** A lease can stop an app, so an app that could not fail over anyway runs without one. */
+function suspensionOf(
+  record: ProtectionFields,
+  replica: ProtectionGoal['replica'],
+): FailoverSuspension | undefined {
+  if (replica === 'none') return 'slave-declined';
+  if (record.protection_goal?.suspended) return 'small-cluster';
+  if (intervalsOf(record).includes(0)) return 'replication-off';
+  return record.importing ? 'importing' : undefined;
+}
+
+const intervalsOf = ({ volumes, schedules }: ProtectionFields): number[] =>
+  volumes.map((volume) => replicationIntervalMs({ slave: 'any', schedules }, volume));
+
+/** By default, a replica may be this many replication intervals old, but at least `minutes`. */
+const DEFAULT_MAX_AGE = { intervals: 3, minutes: 15 };
+
+/** Returns the settings of the automatic failover that is in effect, or undefined if none is. */
+export function automaticFailoverOf(record: ProtectionFields): Takeover | undefined {
+  if (protectionGoalOf(record).failover !== 'automatic') return undefined;
+  const { protection_goal: goal, takeover } = record;
+  return {
+    after: goal?.after ?? takeover?.after ?? DEFAULT_FAILOVER_DELAY,
+    max_age: goal?.max_age ?? takeover?.max_age ?? defaultMaxAge(record),
+  };
+}
+
+function defaultMaxAge(record: ProtectionFields): string {
+  const minutes = intervalsOf(record).map((ms) => Math.ceil((DEFAULT_MAX_AGE.intervals * ms) / MINUTE_MS));
+  return `${Math.max(DEFAULT_MAX_AGE.minutes, ...minutes)}m`;
+}
