@@ -37,6 +37,9 @@ export const CRON_PREFIX = 'covey/cron/';
 /** Each node's lease on its apps with automatic failover, by node name. */
 export const LEASE_PREFIX = 'covey/lease/';
 
+/** The cordoned nodes, by node name. See `Cordon`. */
+export const CORDON_PREFIX = 'covey/cordons/';
+
 /** The request hold during an app's cutover, by app name. */
 export const HOLD_PREFIX = 'covey/hold/';
 

@@ -70,3 +70,13 @@ export function assertSupportedByAllNodes(
       },
     );
 }
+
+/**
+ * Checks that every node can apply settings. An older peer that coordinated a deploy or a failover
+ * would start the app without its volumes and variables.
+ * @throws CoveyError `refused`, naming the nodes
+ */
+export function assertSettingsSupported(nodes: readonly ReportedPeer[], records: AppRecords): void {
+  const meanwhile = 'Until then, use `covey deploy` or `covey push`.';
+  assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
+}

@@ -1,6 +1,13 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { APP_PREFIX, HOLD_PREFIX, LAST_KNOWN_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX } from '../app/keys.ts';
+import {
+  APP_PREFIX,
+  CORDON_PREFIX,
+  HOLD_PREFIX,
+  LAST_KNOWN_PREFIX,
+  MAINTENANCE_PREFIX,
+  SWARM_PREFIX,
+} from '../app/keys.ts';
 import { maintenanceStateOf } from '../app/maintenance.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import type { ConsulMembers } from '../consul/members.ts';
@@ -26,6 +33,7 @@ const cachedSourcesSchema = z.object({
   members: z.array(z.object({ name: z.string(), address: z.string() })),
   swarm: entriesSchema.optional(),
   holds: entriesSchema.optional(),
+  cordons: entriesSchema.optional(),
 });
 
 export function openSourcesCache(directory: string, logger: Pick<Logger, 'error'>): SourcesCache {
@@ -54,8 +62,8 @@ export function openSourcesCache(directory: string, logger: Pick<Logger, 'error'
 }
 
 /**
- * Watches the records, last known records, maintenance keys, swarm keys, holds and members until
- * the signal aborts. Calls `onChange` with all of them once each has been read, and then after
+ * Watches the records, last known records, maintenance keys, swarm keys, holds, cordons and members
+ * until the signal aborts. Calls `onChange` with all of them once each has been read, and then after
  * every change. While Consul is unreachable, the last values stay in effect.
  */
 export async function watchSources(
@@ -65,9 +73,9 @@ export async function watchSources(
 ): Promise<void> {
   const latest: Partial<ViewSources> = {};
   const update = (part: Partial<ViewSources>) => {
-    const { apps, maintenance, mark, members, swarm, holds, known } = Object.assign(latest, part);
-    if (apps && maintenance && members && swarm && holds && known)
-      onChange({ apps, maintenance, mark, members, swarm, holds, known });
+    const { apps, maintenance, mark, members, swarm, holds, known, cordons } = Object.assign(latest, part);
+    if (apps && maintenance && members && swarm && holds && known && cordons)
+      onChange({ apps, maintenance, mark, members, swarm, holds, known, cordons });
   };
   const callbacks = {
     onError: (thrown: unknown) =>
@@ -97,6 +105,7 @@ export async function watchSources(
     watchPrefix(SWARM_PREFIX, (swarm) => ({ swarm })),
     watchPrefix(HOLD_PREFIX, (holds) => ({ holds })),
     watchPrefix(LAST_KNOWN_PREFIX, (known) => ({ known })),
+    watchPrefix(CORDON_PREFIX, (cordons) => ({ cordons })),
     watchMembers(),
   ]);
 }

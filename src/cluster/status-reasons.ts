@@ -58,6 +58,7 @@ export const STATUS_REASONS = {
   'backup-prune-failing': error('backup'),
   'verification-failed': error('backup'),
   'verification-late': error('backup'),
+  'node-cordoned': notice('node'),
   'maintenance-restored': notice('maintenance'),
   'import-unfinished': notice('import'),
   'diverged-data': notice('snapshot'),

@@ -1,13 +1,14 @@
 import { isIP } from 'node:net';
 import { snapshottedVolumes } from '../app/definition/schedules.ts';
 import { type Hold, parseHold } from '../app/hold.ts';
-import { APP_PREFIX, HOLD_PREFIX, MAINTENANCE_PREFIX } from '../app/keys.ts';
+import { APP_PREFIX, CORDON_PREFIX, HOLD_PREFIX, MAINTENANCE_PREFIX } from '../app/keys.ts';
 import { type MaintenanceState, restoredMaintenanceApps } from '../app/maintenance.ts';
 import { type AppRecord, parseRecord } from '../app/record.ts';
 import { parseSwarm, type SwarmKey, swarmKeyOf } from '../app/swarm.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import type { Member } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { type Cordon, parseCordon } from '../placement/cordon.ts';
 import { isHaproxyIdentifier } from '../render/haproxy/line.ts';
 
 /** An app with either its record or the reason why the record is unreadable. */
@@ -110,6 +111,8 @@ export interface ClusterView {
   replicas?: ReadonlyMap<string, Readonly<Record<string, number>>>;
   /** The holds by app name. Absent if there are none. */
   holds?: ReadonlyMap<string, ViewedHold>;
+  /** The cordons by node name. Absent if there are none. */
+  cordons?: ReadonlyMap<string, Cordon>;
   /** The apps whose record in Consul differs from the one in `apps`. Absent if there are none. */
   disputes?: readonly RecordConflict[];
   /** The apps whose maintenance state (on or off) Consul had lost. Absent if there are none. */
@@ -122,6 +125,7 @@ export interface ViewSources extends MaintenanceState {
   members: readonly Pick<Member, 'name' | 'address'>[];
   /** Absent in a cache that an older version wrote, which means that there are no swarm keys. */
   swarm?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
+  cordons?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
   holds?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
   /**
    * The `covey/known/` entries, from which the gate determines the authoritative `apps`. Not
@@ -152,6 +156,11 @@ export function viewOf(sources: ViewSources, read = readApp, readKey = readSwarm
       return key === undefined ? [] : [readKey(key, value, modifyIndex)];
     }),
     holds: new Map((sources.holds ?? []).flatMap(readHold)),
+    ...(sources.cordons?.length && {
+      cordons: new Map(
+        sources.cordons.map(({ key, value }) => [key.slice(CORDON_PREFIX.length), parseCordon(value)]),
+      ),
+    }),
     ...(sources.disputes?.length && { disputes: sources.disputes }),
     ...(restoredMaintenance.length > 0 && { kept: restoredMaintenance }),
   };

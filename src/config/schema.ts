@@ -48,11 +48,13 @@ export const configSchema = settingsGroup({
   address: addressSetting().optional(),
   /** Network interface whose first address is used if `address` is not set. */
   interface: textSetting('the name of a network interface').optional(),
-  /**
-   * If `true`, `covey up` never chooses this node as a master or a slave. A command can still name
-   * it.
-   */
+  /** If `true`, the node only votes in Consul. It receives no apps, replicas or services. */
   witness: flagSetting().default(false),
+  /**
+   * Name of the group of nodes that can fail together, such as a rack or a data center. covey places
+   * an app's master and slave in different zones if possible.
+   */
+  zone: nameSetting().optional(),
   listen: settingsGroup({
     /** Address on which the gRPC API listens. Default: all addresses. */
     host: addressSetting().optional(),

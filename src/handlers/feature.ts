@@ -65,6 +65,8 @@ export interface Feature {
   /** Checks that also run once a minute, and whose findings appear in `covey status`. */
   periodicChecks?: readonly Check[];
   problems?: ProblemSource;
+  /** Returns sentences for `covey status --if-lost` on how clients would stop going to the node. */
+  trafficIfLost?: (loss: { node: string; keepsMajority: boolean }) => string[];
   /** Is notified when an operation that this node coordinates starts or ends. */
   observer?: OperationObserver;
   /** The prefix of the feature's Consul keys `PREFIX + APP`, which are deleted with the app. */

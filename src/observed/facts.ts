@@ -30,6 +30,8 @@ const peerFact = z.object({
   architecture: z.string().optional(),
   /** The node's `witness` setting. */
   witness: z.boolean().optional(),
+  /** The node's `zone` setting. */
+  zone: z.string().optional(),
 });
 
 /** The node watches the records, and its proxies serve them up to this generation. */
@@ -104,6 +106,16 @@ const certificateFact = z.object({ app: z.string(), host: z.string(), expiresAt:
 /** A tenant's disk usage on the node. */
 const tenantFact = z.object({ tenant: z.string(), diskBytes: z.number(), imageBytes: z.number() });
 
+/** The memory and the replicated data of an app whose master is the node. */
+const sizeFact = z.object({ app: z.string(), memoryBytes: z.number(), dataBytes: z.number() });
+
+/**
+ * A volume that did not differ from a snapshot at the time in the `compared` fact. That time is a
+ * separate fact, so that an idle node sends one entry per comparison, and not one per volume.
+ */
+const unchangedFact = z.object({ volume: z.string(), snapshot: z.string() });
+const comparedFact = z.object({ at: z.number() });
+
 const loadFact = z.object({
   load: z.number(),
   cpus: z.number(),
@@ -130,6 +142,9 @@ export const factSchemas = {
   finding: findingFact,
   certificate: certificateFact,
   tenant: tenantFact,
+  size: sizeFact,
+  unchanged: unchangedFact,
+  compared: comparedFact,
   reach: reachFact,
 } as const;
 

@@ -20,6 +20,9 @@ function parseFacts({ entries }: NodeState) {
     findings: all('finding'),
     faultyCertificates: all('certificate'),
     tenants: all('tenant'),
+    sizes: all('size'),
+    unchanged: all('unchanged'),
+    compared: all('compared')[0],
     reach: all('reach'),
   };
 }

@@ -81,6 +81,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     logger,
     changed: watched.memory,
     witness: config.witness,
+    zone: config.zone,
     counter: counters.gossip,
     onClock: watched.clock.set,
   });

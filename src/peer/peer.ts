@@ -20,6 +20,7 @@ import { metricsFeature } from '../handlers/metrics/feature.ts';
 import { nodesFeature } from '../handlers/nodes/feature.ts';
 import { oneOffFeature } from '../handlers/one-off/feature.ts';
 import { operationsFeature } from '../handlers/operations/feature.ts';
+import { placementFeature } from '../handlers/placement/feature.ts';
 import { plansFeature } from '../handlers/plans/feature.ts';
 import { portForwardFeature } from '../handlers/port-forward/feature.ts';
 import { previewsFeature } from '../handlers/previews/feature.ts';
@@ -106,6 +107,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     secrets,
     recordsFeature(core),
     nodesFeature(core, volumes, tenants, doctor),
+    placementFeature(core),
     doctor,
     status,
     await eventsFeature(core, status),

@@ -3,24 +3,7 @@ import type { AppRecord } from '../app/record.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-
-/** covey does not choose a node whose volume store has less free space. */
-const MIN_FREE_DISK_BYTES = 256 * 1024 ** 2;
-
-/** A member of the cluster, as far as it matters for placing an app. */
-export interface NodeCandidate {
-  name: string;
-  /** Why covey must not choose the node, such as "is a witness". Undefined if it may. */
-  exclusion: string | undefined;
-  /** One of the node's periodic checks reports an error. */
-  isUnhealthy: boolean;
-  architecture: string | undefined;
-  freeMemoryBytes: number;
-  freeDiskBytes: number;
-  /** The number of apps that the node runs, and that it stores replicas of. */
-  masters: number;
-  slaves: number;
-}
+import { type AppNeeds, MIN_FREE_DISK_BYTES, NO_NEEDS, type NodeCandidate } from './candidates.ts';
 
 /** The nodes that a request names. An empty string leaves the choice to covey. */
 export interface RequestedNodes {
@@ -47,12 +30,13 @@ export function chooseNodes(
   request: RequestedNodes,
   current: Pick<AppRecord, 'master' | 'slave' | 'slave_lost'> | undefined,
   nodes: readonly NodeCandidate[],
+  needs: AppNeeds = NO_NEEDS,
 ): ChosenNodes {
   if (request.noSlave && request.slave)
     throw new CoveyError('invalid', '`--slave` and `--no-slave` cannot be used together.', {
       hint: 'Remove one of them.',
     });
-  const master = request.master || current?.master || chooseMaster(request, nodes);
+  const master = request.master || current?.master || chooseFirstMaster(request, nodes, needs);
   if (request.slave === master)
     throw new CoveyError('invalid', `${master} cannot be both the master and the slave.`, {
       hint: 'Specify two different nodes with `--master` and `--slave`.',
@@ -64,44 +48,119 @@ export function chooseNodes(
     const isCompatible = haveSameArchitecture(nodes, master, current.slave);
     if (master === current.master || isCompatible) return withSlave(current.slave);
   } else if (current && !current.slave_lost) return withSlave('');
-  const [slave] = slaveCandidates(master, nodes).toSorted(byRank(slaveRank));
-  if (slave) return withSlave(slave.name);
-  return { master, slave: '', warnings: [noReplicaWarning(request.app, master, nodes)] };
+  const { node, reason } = chooseSlave(master, nodes, needs);
+  if (node !== undefined) return withSlave(node);
+  return { master, slave: '', warnings: [noReplicaWarning(request.app, master, reason)] };
 }
 
-function chooseMaster({ app, slave, noSlave }: RequestedNodes, nodes: readonly NodeCandidate[]): string {
-  const obstacleOf = (node: NodeCandidate) => (slave ? pairObstacle(node, slave, nodes) : nodeObstacle(node));
-  const rank = (node: NodeCandidate) => {
-    const lacksSlave = !slave && !noSlave && slaveCandidates(node.name, nodes).length === 0;
-    return [Number(node.isUnhealthy), Number(lacksSlave), ...masterRank(node)];
-  };
-  const [best] = nodes.filter((node) => obstacleOf(node) === undefined).toSorted(byRank(rank));
-  if (best) return best.name;
-  const reasons = nodes.map((node) => `${node.name} ${obstacleOf(node)}`).join('; ');
-  throw new CoveyError('refused', `No node can run ${app}: ${reasons}.`, {
-    hint: `covey chooses among the reachable nodes with at least ${formatSize(MIN_FREE_DISK_BYTES)} free in the volume store. Free some space, add a node, or name one with \`--master NODE\`.`,
+/** A chosen node, or a clause that states why each node is unsuitable. */
+export type NodeChoice = { node: string; reason?: undefined } | { node?: undefined; reason: string };
+
+/**
+ * Chooses the node for a new replica. It must have the disk space. Among such nodes, one that is
+ * healthy comes first, then one with the memory for a failover, and then one in another zone.
+ */
+export function chooseSlave(master: string, nodes: readonly NodeCandidate[], needs: AppNeeds): NodeChoice {
+  const pairing = pairingWith(master, nodes);
+  return chooseBest(
+    nodes.filter(({ name }) => name !== master),
+    (node) => replicaObstacle(node, needs) ?? pairing.obstacle(node),
+    (node) => {
+      const failoverBytes = (node.standbyMemoryBytes?.get(master) ?? 0) + needs.memoryBytes;
+      const isShortOfMemory = failoverBytes > node.freeMemoryBytes;
+      return [Number(node.isUnhealthy), Number(isShortOfMemory), pairing.rank(node), ...slaveRank(node)];
+    },
+  );
+}
+
+/**
+ * Chooses the node that runs an app. It must have the memory and the disk space.
+ * @param slave the app's slave, if that is already decided
+ * @param needsSlave a slave is chosen next, so a node that can have one is preferred
+ */
+export function chooseMaster(
+  { slave, needsSlave }: { slave: string; needsSlave: boolean },
+  nodes: readonly NodeCandidate[],
+  needs: AppNeeds,
+): NodeChoice {
+  const pairing = pairingWith(slave, nodes);
+  return chooseBest(
+    nodes,
+    (node) => masterObstacle(node, needs) ?? pairing.obstacle(node),
+    (node) => {
+      const hasNoSlave = needsSlave && chooseSlave(node.name, nodes, needs).node === undefined;
+      return [Number(node.isUnhealthy), Number(hasNoSlave), pairing.rank(node), ...masterRank(node)];
+    },
+  );
+}
+
+function chooseFirstMaster(
+  { app, slave, noSlave }: RequestedNodes,
+  nodes: readonly NodeCandidate[],
+  needs: AppNeeds,
+): string {
+  const { node, reason } = chooseMaster({ slave, needsSlave: !slave && !noSlave }, nodes, needs);
+  if (node !== undefined) return node;
+  throw new CoveyError('refused', `No node can run ${app}: ${reason}.`, {
+    hint: `covey chooses among the reachable nodes that are not cordoned and have at least ${formatSize(MIN_FREE_DISK_BYTES)} free in the volume store. Free some space, add or uncordon a node, or name one with \`--master NODE\`.`,
   });
 }
 
-/** Returns why covey does not choose the node, or undefined if it may. */
-function nodeObstacle({ exclusion, freeDiskBytes }: NodeCandidate): string | undefined {
-  if (exclusion !== undefined || freeDiskBytes >= MIN_FREE_DISK_BYTES) return exclusion;
-  return `has only ${freeDiskBytes < 1024 ? `${freeDiskBytes} bytes` : formatSize(freeDiskBytes)} of free disk space`;
-}
-
-/** Returns why covey does not choose the node as the partner of `other`, or undefined if it may. */
-function pairObstacle(
-  node: NodeCandidate,
-  other: string,
+function chooseBest(
   nodes: readonly NodeCandidate[],
-): string | undefined {
-  if (node.name === other) return "is the app's other node";
-  const isCompatible = haveSameArchitecture(nodes, node.name, other);
-  return nodeObstacle(node) ?? (isCompatible ? undefined : `has another CPU architecture than ${other}`);
+  obstacleOf: (node: NodeCandidate) => string | undefined,
+  rankOf: (node: NodeCandidate) => number[],
+): NodeChoice {
+  const [best] = nodes
+    .filter((node) => obstacleOf(node) === undefined)
+    .map((node) => ({ name: node.name, rank: rankOf(node) }))
+    .toSorted(byRank);
+  if (best) return { node: best.name };
+  const reasons = nodes.map((node) => `${node.name} ${obstacleOf(node)}`).join('; ');
+  return { reason: reasons || 'the cluster has no other node' };
 }
 
-const slaveCandidates = (master: string, nodes: readonly NodeCandidate[]): NodeCandidate[] =>
-  nodes.filter((node) => pairObstacle(node, master, nodes) === undefined);
+const sizeText = (bytes: number): string =>
+  bytes < 1024 ? `${Math.max(0, bytes)} bytes` : formatSize(bytes);
+
+/** Returns why covey does not store the app's data on the node, or undefined if it may. */
+function replicaObstacle(
+  { name, exclusion, cordon, freeDiskBytes }: NodeCandidate,
+  { dataBytes, owner, allowedNodes }: AppNeeds,
+): string | undefined {
+  if (allowedNodes.length > 0 && !allowedNodes.includes(name))
+    return `is not among the nodes that ${owner} may use`;
+  if (exclusion !== undefined) return exclusion;
+  if (cordon) return `is ${cordon}`;
+  if (freeDiskBytes >= dataBytes + MIN_FREE_DISK_BYTES) return undefined;
+  const data = dataBytes > 0 ? ` for ${sizeText(dataBytes)} of data` : '';
+  return `has only ${sizeText(freeDiskBytes)} of free disk space${data}`;
+}
+
+/** Returns why covey does not run the app on the node, or undefined if it may. */
+export function masterObstacle(node: NodeCandidate, needs: AppNeeds): string | undefined {
+  const obstacle = replicaObstacle(node, needs);
+  if (obstacle !== undefined || needs.memoryBytes <= Math.max(0, node.freeMemoryBytes)) return obstacle;
+  return `has only ${sizeText(node.freeMemoryBytes)} of free memory for an app that uses ${sizeText(needs.memoryBytes)}`;
+}
+
+/** Returns the rules for the node that shares an app with `other`. An empty name imposes none. */
+function pairingWith(other: string, nodes: readonly NodeCandidate[]) {
+  const { architecture, zone } = nodes.find(({ name }) => name === other) ?? {};
+  return {
+    obstacle: (node: NodeCandidate): string | undefined => {
+      if (node.name === other) return "is the app's other node";
+      const differs = architecture && node.architecture && architecture !== node.architecture;
+      return differs ? `has another CPU architecture than ${other}` : undefined;
+    },
+    /** A node without a zone may be in any zone, so it ranks between the other two cases. */
+    rank: (node: NodeCandidate): number => {
+      if (!zone) return 0;
+      if (!node.zone) return 1;
+      return node.zone === zone ? 2 : 0;
+    },
+  };
+}
 
 /** An unknown architecture matches any other. The deploy checks it again. */
 function haveSameArchitecture(nodes: readonly NodeCandidate[], ...names: string[]): boolean {
@@ -125,24 +184,21 @@ function masterRank({ freeMemoryBytes, freeDiskBytes, masters, slaves }: NodeCan
 function slaveRank(node: NodeCandidate): number[] {
   const apps = node.masters + node.slaves;
   const share = node.freeDiskBytes / (apps + 1);
-  return [Number(node.isUnhealthy), -magnitude(share), apps, -magnitude(node.freeMemoryBytes)];
+  return [-magnitude(share), apps, -magnitude(node.freeMemoryBytes)];
 }
 
-/** Compares the ranks number by number, and then the names. */
-const byRank =
-  (rankOf: (node: NodeCandidate) => number[]) =>
-  (one: NodeCandidate, other: NodeCandidate): number => {
-    const otherRank = rankOf(other);
-    const differences = rankOf(one).map((value, at) => value - (otherRank[at] ?? 0));
-    return differences.find((difference) => difference !== 0) ?? (one.name < other.name ? -1 : 1);
-  };
+type RankedNode = { name: string; rank: number[] };
 
-function noReplicaWarning(app: string, master: string, nodes: readonly NodeCandidate[]): Problem {
-  const others = nodes.filter(({ name }) => name !== master);
-  const reasons = others.map((node) => `${node.name} ${pairObstacle(node, master, nodes)}`).join('; ');
+/** Compares the ranks number by number, and then the names. */
+function byRank(one: RankedNode, other: RankedNode): number {
+  const differences = one.rank.map((value, at) => value - (other.rank[at] ?? 0));
+  return differences.find((difference) => difference !== 0) ?? (one.name < other.name ? -1 : 1);
+}
+
+function noReplicaWarning(app: string, master: string, reason: string): Problem {
   return createWarning('no-replica-node', {
     node: master,
-    message: `${app} has no replica, so its data is only on ${master}: ${reasons || 'the cluster has no other node'}.`,
+    message: `${app} has no replica, so its data is only on ${master}: ${reason}.`,
     fix: 'When another node is available, add the replica with `covey up --slave NODE`.',
   });
 }

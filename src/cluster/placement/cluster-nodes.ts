@@ -1,70 +1,93 @@
 import type { Tenant } from '../../access/people.ts';
+import { balancedServicesOn } from '../../app/definition/balanced.ts';
+import type { NamedRecord } from '../../app/record.ts';
 import type { Member } from '../../consul/members.ts';
+import type { AppSize__Output as AppSize } from '../../generated/covey/v1/AppSize.ts';
+import type { Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { NodeCandidate } from '../../placement/choose-nodes.ts';
-import type { Memory } from '../memory.ts';
-import {
-  assertSupportedByAllNodes,
-  type PeerReports,
-  type ReportedPeer,
-  reportedPeers,
-} from '../node-support.ts';
-import type { AppRecords } from '../records.ts';
+import { type AppNeeds, candidatesOf, type NodeCandidate } from '../../placement/candidates.ts';
+import { chooseSlave, type NodeChoice } from '../../placement/choose-nodes.ts';
 
-export interface ReportedNode extends ReportedPeer {
-  status: NodeStatus | undefined;
-}
-
-/** Returns the members that have not left the cluster. */
-export function reportedNodes(
-  { memory, gossip }: { memory: Pick<Memory, 'nodes'>; gossip: PeerReports },
-  members: readonly Member[],
-): ReportedNode[] {
-  const statuses = memory.nodes();
-  return reportedPeers(gossip, members).map((node) => ({
-    ...node,
-    status: statuses.find(({ name }) => name === node.member.name),
-  }));
+/** One reading of the cluster: Consul's members, `Memory.nodes()` and the readable records. */
+export interface PlacementState {
+  members: readonly Member[];
+  nodes: readonly NodeStatus[];
+  apps: readonly NamedRecord[];
 }
 
 /**
- * Checks that every node can apply settings. An older peer that coordinated a deploy or a failover
- * would start the app without its volumes and variables.
- * @throws CoveyError `refused`, naming the nodes
+ * Returns the measured sizes by app name. The last report of a lost master applies until the new
+ * master has measured the app.
  */
-export function assertSettingsSupported(nodes: readonly ReportedNode[], records: AppRecords): void {
-  const meanwhile = 'Until then, use `covey deploy` or `covey push`.';
-  assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
+export function appSizes(nodes: readonly NodeStatus[]): Map<string, AppSize> {
+  const reports = nodes
+    .toSorted((a, b) => Number(a.reachable) - Number(b.reachable))
+    .flatMap(({ sizes = [] }) => sizes);
+  return new Map(
+    reports.map(({ app = '', memoryBytes = 0, dataBytes = 0 }) => [
+      app,
+      { app, memoryBytes: Number(memoryBytes), dataBytes: Number(dataBytes) },
+    ]),
+  );
 }
 
-/** Describes the nodes for `chooseNodes`. */
-export function nodeCandidates(
-  nodes: readonly ReportedNode[],
-  records: AppRecords,
-  owner: Tenant | undefined,
-): NodeCandidate[] {
-  const allowed = owner?.limits.nodes ?? [];
-  const count = (role: 'master' | 'slave', name: string) =>
-    records.readable.filter(({ record }) => record[role] === name).length;
-  return nodes.map((node) => {
-    const { member, status, peer } = node;
-    const { name } = member;
-    const isAllowed = allowed.length === 0 || allowed.includes(name);
+export function appNeeds(size: AppSize | undefined, owner: Tenant | undefined): AppNeeds {
+  const { memoryBytes = 0, dataBytes = 0 } = size ?? {};
+  return { memoryBytes, dataBytes, owner: owner?.name ?? '', allowedNodes: owner?.limits.nodes ?? [] };
+}
+
+/** Returns the rows of the `Nodes` call. */
+export function nodeRows({ members, nodes, apps }: PlacementState): Node[] {
+  const sizes = appSizes(nodes);
+  return members.map(({ name, address, state, server }) => {
+    const status = nodes.find((each) => each.name === name) ?? {};
+    const replicated = apps.filter(({ record }) => record.slave === name);
+    const arrived = new Set(status.volumes?.flatMap(({ volume, newest }) => (newest ? [volume] : [])));
+    const incoming = replicated.filter(({ record }) => !record.volumes.some((each) => arrived.has(each)));
     return {
       name,
-      exclusion: isAllowed ? exclusionOf(node) : `is not among the nodes that ${owner?.name} may use`,
-      isUnhealthy: (status?.findings ?? []).some(({ state, app }) => state === 'error' && !app),
-      architecture: peer?.architecture,
-      freeMemoryBytes: Number(status?.load?.memoryAvailableBytes ?? 0),
-      freeDiskBytes: Number(status?.load?.storeFreeBytes ?? 0),
-      masters: count('master', name),
-      slaves: count('slave', name),
+      address,
+      state,
+      version: status.version ?? '',
+      commit: status.commit ?? '',
+      masters: apps.filter(({ record }) => record.master === name).length,
+      slaves: replicated.length,
+      servicesOf: apps.filter(({ record }) => balancedServicesOn(name, record).length > 0).length,
+      silent: status.reachable !== true,
+      load: status.load ?? null,
+      witness: status.witness === true,
+      voter: server && state !== 'left',
+      zone: status.zone ?? '',
+      cordon: status.cordon ?? '',
+      architecture: status.architecture ?? '',
+      unhealthy: (status.findings ?? []).some((finding) => finding.state === 'error' && !finding.app),
+      incomingBytes: incoming.reduce((sum, app) => sum + (sizes.get(app.name)?.dataBytes ?? 0), 0),
     };
   });
 }
 
-function exclusionOf({ member, status, peer }: ReportedNode): string | undefined {
-  if (peer?.witness) return 'is a witness';
-  if (member.state !== 'alive' || !status?.reachable) return 'is down or unreachable';
-  return status.load ? undefined : 'has not reported its free space yet';
+/** Describes the nodes for the functions of src/placement. */
+export function nodeCandidates(state: PlacementState): NodeCandidate[] {
+  const sizes = appSizes(state.nodes);
+  const apps = state.apps.map(({ name, record: { master, slave } }) => ({
+    master,
+    slave: slave ?? '',
+    memoryBytes: sizes.get(name)?.memoryBytes ?? 0,
+  }));
+  return candidatesOf(nodeRows(state), apps);
+}
+
+/**
+ * Chooses a node other than the current slave for a new replica of an app. The disk space of
+ * replicas that are recorded but not copied yet is treated as used.
+ */
+export function chooseNewSlave(
+  state: PlacementState,
+  { name, record }: NamedRecord,
+  owner: Tenant | undefined,
+): NodeChoice {
+  const nodes = nodeCandidates(state).map((node) =>
+    node.name === record.slave ? { ...node, exclusion: node.exclusion ?? 'is the current slave' } : node,
+  );
+  return chooseSlave(record.master, nodes, appNeeds(appSizes(state.nodes).get(name), owner));
 }

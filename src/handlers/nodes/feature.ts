@@ -47,7 +47,7 @@ export function nodesFeature(
     rules: NODE_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Nodes: nodesHandler({ memory, gossip }),
+        Nodes: nodesHandler({ memory }),
         Leave: leaveHandler({ ...cluster, membership }),
         RemoveNode: removeNodeHandler({ ...cluster, membership }),
       },

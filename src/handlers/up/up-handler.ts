@@ -3,11 +3,8 @@ import { type Identity, namedAppSource } from '../../app/identity.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
-import {
-  assertSettingsSupported,
-  nodeCandidates,
-  reportedNodes,
-} from '../../cluster/placement/cluster-nodes.ts';
+import { assertSettingsSupported, reportedPeers } from '../../cluster/node-support.ts';
+import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
@@ -108,8 +105,7 @@ async function resolveUp(
   const identity = identityOf(app, records, tenant);
 
   const members = await deps.members();
-  const nodes = reportedNodes(deps, members);
-  assertSettingsSupported(nodes, records);
+  assertSettingsSupported(reportedPeers(deps.gossip, members), records);
   if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)
@@ -117,7 +113,10 @@ async function resolveUp(
   const owner = await loadAppOwner(deps, existing, tenant, signal);
   // Adopting changes only how the app is described. A missing slave is added by a later request.
   const current = existing && { ...existing.record, ...(request.adopt && { slave_lost: false }) };
-  const { master, slave, warnings } = chooseNodes(request, current, nodeCandidates(nodes, records, owner));
+  const nodes = deps.memory.nodes();
+  const candidates = nodeCandidates({ members, nodes, apps: records.readable });
+  const needs = appNeeds(existing && appSizes(nodes).get(app), owner);
+  const { master, slave, warnings } = chooseNodes(request, current, candidates, needs);
 
   const defaultHost = existing ? undefined : await defaultHostFor(deps.kv, { app, owner, records }, signal);
   return {

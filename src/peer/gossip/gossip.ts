@@ -63,6 +63,7 @@ export function createNodeGossip(deps: {
   changed: Pick<Watched<void>, 'set'>;
   /** The node's `witness` setting. */
   witness?: boolean;
+  zone?: string | undefined;
   counter?: GossipCounter;
   /** Called when the comparison with the other nodes' clocks has a different result. */
   onClock?: () => void;
@@ -76,6 +77,7 @@ export function createNodeGossip(deps: {
     capabilities: [APP_SETTINGS_CAPABILITY],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),
+    ...(deps.zone && { zone: deps.zone }),
   };
   const random = Math.random;
   const replica = createGossipReplica({

@@ -4,6 +4,7 @@ import { withExitReason } from '../../cluster/services.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import type { LeaseObserver } from '../../lease/observer.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
@@ -65,10 +66,21 @@ export function createClusterMemory(deps: {
     };
   }
 
+  function volumesOf(name: string, { volumes, unchanged, compared }: PublishedFacts): VolumeStatus[] {
+    const snapshots = new Map(unchanged.map(({ volume, snapshot }) => [volume, snapshot]));
+    const unchangedAt = compared ? gossip.toLocalTime(name, `${name} compared`, compared.at) : 0;
+    return volumes.map((each) => {
+      const unchangedSince = snapshots.get(each.volume);
+      return { ...withLocalTimes(name, each), ...(unchangedSince && { unchangedSince, unchangedAt }) };
+    });
+  }
+
   function statusOf(member: Pick<Member, 'name' | 'state'>): NodeStatus {
     const { name } = member;
     const facts = factsOf(name);
     const error = errorOf(member);
+    const { witness, zone, architecture } = facts?.peer ?? {};
+    const cordon = deps.view()?.cordons?.get(name);
     return {
       name,
       reachable: error === '',
@@ -80,12 +92,17 @@ export function createClusterMemory(deps: {
         withExitReason(each, recordOf(deps.view(), each.app)),
       ),
       quarantines: facts?.quarantines ?? [],
-      volumes: (facts?.volumes ?? []).map((volume) => withLocalTimes(name, volume)),
+      volumes: facts ? volumesOf(name, facts) : [],
       lacking: facts?.lacking ?? [],
       findings: (facts?.findings ?? []).map((finding) => ({ node: name, ...finding })),
       tenants: (facts?.tenants ?? []).map((disk) => ({ node: name, ...disk })),
       load: facts?.load ?? null,
       reach: facts?.reach ?? [],
+      ...(witness && { witness }),
+      ...(zone && { zone }),
+      ...(architecture && { architecture }),
+      ...(cordon && { cordon }),
+      ...(facts?.sizes.length && { sizes: facts.sizes }),
     };
   }
 

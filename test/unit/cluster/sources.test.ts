@@ -92,6 +92,8 @@ describe('watchSources', () => {
     const swarm = createFeed<{ index: number; entries: KvEntry[] }>();
     const holds = createFeed<{ index: number; entries: KvEntry[] }>();
     const known = createFeed<{ index: number; entries: KvEntry[] }>();
+    const cordons = createFeed<{ index: number; entries: KvEntry[] }>();
+    cordons.put({ index: 1, entries: [] });
     const members = createFeed<Member[]>();
     const sources = new Map([
       ['app/', apps],
@@ -99,6 +101,7 @@ describe('watchSources', () => {
       ['swarm/', swarm],
       ['covey/hold/', holds],
       ['covey/known/', known],
+      ['covey/cordons/', cordons],
     ]);
     const kv: Pick<Kv, 'watch'> = {
       watch: (prefix, signal) => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { GIB } from '../../../src/lib/bytes.ts';
-import { chooseNodes, type NodeCandidate } from '../../../src/placement/choose-nodes.ts';
+import type { NodeCandidate } from '../../../src/placement/candidates.ts';
+import { chooseNodes } from '../../../src/placement/choose-nodes.ts';
 
 type Differences = Record<string, Partial<NodeCandidate>>;
 
