@@ -11,6 +11,18 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
  && docker compose version && docker-compose version \
  # Only tenant builds use buildx. As a plugin, it would change `docker build` in update.sh.
  && mv /usr/libexec/docker/cli-plugins/docker-buildx /usr/local/bin/ && docker-buildx version
+# For DNS records (knsupdate, Lexicon), DNS-01 certificates (lego) and the floating IP (ip, arping).
+# Debian 13 has Lexicon's dependencies, but not Lexicon.
+RUN apt-get update && apt-get install -y --no-install-recommends \
+      iproute2 iputils-arping knot-dnsutils lego python3-boto3 python3-bs4 python3-cryptography python3-dnspython \
+      python3-pip python3-pyotp python3-requests python3-requests-unixsocket python3-tldextract python3-yaml \
+ && echo 'dns-lexicon==3.25.2 --hash=sha256:0592a30d8d721226668b34b736d7af1332d5c5fccf138626964d644c2b17b9be' \
+      | pip install --quiet --no-cache-dir --no-deps --break-system-packages --root-user-action=ignore -r /dev/stdin \
+ && apt-get purge -y --auto-remove python3-pip && rm -rf /var/lib/apt/lists/* \
+ # The descriptions of the other AWS services use 100 MB.
+ && find /usr/lib/python3/dist-packages/botocore/data -mindepth 1 -maxdepth 1 -type d ! -name route53 ! -name sts \
+      -exec rm -r {} + \
+ && lexicon --version
 WORKDIR /app
 ENV PATH=/app/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NODE_ENV=production
 

@@ -29,7 +29,8 @@ services:
         cat /etc/covey/consul/token > /tmp/token 2> /dev/null
         cksum < /etc/covey/consul/node.json > /tmp/settings
         rm -f /consul/data/server_metadata.json
-        exec consul agent -server -ui -client=127.0.0.1 -data-dir=/consul/data \
+        echo '{ "server": true }' > /tmp/default.json
+        exec consul agent -config-file=/tmp/default.json -ui -client=127.0.0.1 -data-dir=/consul/data \
           -config-dir=/etc/covey/consul -config-dir=/etc/covey/consul/cluster
     environment: { CONSUL_HTTP_TOKEN_FILE: /tmp/token }
     volumes:
@@ -94,8 +95,8 @@ services:
     network_mode: host
     stop_grace_period: 30s
     depends_on: [consul]
-    # Required for BTRFS snapshots, send and receive.
-    cap_add: [SYS_ADMIN]
+    # SYS_ADMIN is for BTRFS snapshots, send and receive. NET_ADMIN is for the floating IP.
+    cap_add: [SYS_ADMIN, NET_ADMIN]
     security_opt: ["apparmor:unconfined"]
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock
@@ -121,6 +122,9 @@ services:
       # Same path as on the host, because the apps' compose files bind-mount files from it.
       - /deploy:/deploy
       - /srv:/srv
+      # The peer saves and resets Consul's data when it changes the agent's role or recovers the
+      # cluster.
+      - consul:/consul/data
       # Caddy's certificates, at the same path as in Caddy. The peer copies them when an app moves.
       - caddy-data:/data
 
