@@ -97,6 +97,7 @@ const LONG = [
   'proxy/protection',
   'proxy/relay',
   'proxy/replicas',
+  'proxy/shipped-caddy',
   'proxy/stream-names',
   'proxy/wildcards',
   'ui/actions',

@@ -1,12 +1,16 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinCaddyfiles } from '../../render/caddyfile/app.ts';
-import { caddyfileProblems, caddyfileViolations } from '../../render/caddyfile/problems.ts';
+import {
+  caddyfileMissingModules,
+  caddyfileProblems,
+  caddyfileViolations,
+} from '../../render/caddyfile/problems.ts';
 import { haproxyViolations, mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
 import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import { withOwnContainers } from '../replace-upstreams.ts';
 import { isReachedByPort } from './balanced.ts';
-import { type ComposeConfig, containerNameFault, joinsNetwork } from './compose.ts';
+import { type ComposeConfig, composeSchema, containerNameFault, joinsNetwork } from './compose.ts';
 import { ROUTES_KEY, type RouteVariable, routesOf, servicesByAlias } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
 
@@ -61,6 +65,17 @@ export function readProxyRoutes(input: RouteInput): ReleaseRoutes {
   routes.haproxy = collectFaults(routes.problems, all, () => mergeHaproxy(parts, { isOld })) ?? {};
   if (isOld) routes.tolerated.push(...haproxyViolations(routes.haproxy));
   return routes;
+}
+
+/** Returns the problems of a compose model's CADDYFILEs on nodes that run covey's own Caddy. */
+export function missingCaddyModulesOf(config: unknown): string[] {
+  const { data: model } = composeSchema.safeParse(config);
+  if (model === undefined) return []; // `validateRelease` reports an invalid model
+  return Object.keys(model.services).flatMap((name) =>
+    routesOf(model, name, 'CADDYFILE')
+      .flatMap(caddyfileMissingModules)
+      .map((fault) => `service ${name}: ${fault}`),
+  );
 }
 
 /** Returns the result of `work`. If it fails with `invalid`, adds its faults to `problems`. */

@@ -1,4 +1,5 @@
 import { basename, resolve } from 'node:path';
+import { missingCaddyModulesOf } from '../../app/definition/proxy-routes.ts';
 import { identify, projectOf } from '../../app/identity.ts';
 import { declaredSettingKeys } from '../../app/settings/extension.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
@@ -18,6 +19,7 @@ export interface CheckOptions extends CheckAsOptions, SettingsFlags {
   repo?: string;
   branch?: string;
   driver: string;
+  customCaddy?: boolean;
   up?: boolean;
   yes?: boolean;
 }
@@ -59,7 +61,7 @@ async function checkForUp(
   const app = { name: name ?? 'app', driver: options.driver, owner: options.as, limits };
   const analysis = await analyzeDirectory(source, app, signal);
   const { result, config } = analysis;
-  problems.push(...result.problems);
+  problems.push(...result.problems, ...caddyModuleProblems(config, options));
   // The model determines which paths are uploaded.
   if (config !== undefined) {
     const paths = await uploadPathsOf(source.root, analysis, []);
@@ -82,11 +84,16 @@ async function checkForDeploy(
       : await collectProblem(problems, async () => identify(repo, branch));
   const project = identity?.project ?? (projectOf(basename(dir).toLowerCase()) || 'app');
   const ignored = await ignoredComposeInputs(dir, signal);
-  const { result } = await checkProject(
+  const { result, config } = await checkProject(
     { dir, project, driver, ignored, signal },
     { name: identity?.name, limits: options.as && limitsFromCheckOptions(options) },
   );
-  return { ...result, problems: [...problems, ...result.problems] };
+  return { ...result, problems: [...problems, ...result.problems, ...caddyModuleProblems(config, options)] };
+}
+
+function caddyModuleProblems(config: unknown, { customCaddy }: CheckOptions): string[] {
+  const advice = 'If your nodes run a Caddy build that includes it, pass `--custom-caddy`.';
+  return customCaddy ? [] : missingCaddyModulesOf(config).map((problem) => `${problem} ${advice}`);
 }
 
 /** The problems with ports 80 and 443 and with variables, which `covey up` does not have. */

@@ -36,6 +36,7 @@ export function checkCommand(): Command {
     .option('--repo <url>', 'also validate the app name for this repository URL; requires `--branch`')
     .option('--branch <name>', 'use this branch or tag for the app name; requires `--repo`')
     .option('--driver <name>', 'treat volumes with this driver as replicated', defaultDriver)
+    .option('--custom-caddy', "accept the allowed plugins that covey's own Caddy does not include")
     .option('--show-caddyfile', 'print each CADDYFILE in Caddy 2 syntax');
   return addCheckAsOptions(command)
     .addHelpText('after', help)

@@ -1,11 +1,11 @@
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { readCaddyfile } from './app.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
 import { parseCaddyfile } from './parser.ts';
 import { checkCaddyfileRules } from './rules.ts';
 import { type CaddyfileSyntax, detectCaddyfileSyntax } from './syntax.ts';
 import { convertCaddy1File } from './v1/convert.ts';
-import { validateCaddyfile } from './validate.ts';
+import { findMissingCaddyModules, validateCaddyfile } from './validate.ts';
 
 /** Limits the report to a readable length, and guarantees that the search ends. */
 const MAX_PROBLEMS = 50;
@@ -51,11 +51,20 @@ export function caddyfileProblems(text: string): string[] {
  * @param nodes the addresses of the cluster's nodes, whose own ports are not valid upstreams
  */
 export function caddyfileViolations(text: string, nodes: readonly string[] = []): string[] {
+  return faultsOfValidFile(text, (file) => validateCaddyfile(file, nodes));
+}
+
+/**
+ * Like `caddyfileViolations`, for the directives and modules that covey's own Caddy does not
+ * include. A deploy leaves this check to the node's Caddy, which may be a custom build.
+ */
+export function caddyfileMissingModules(text: string): string[] {
+  return faultsOfValidFile(text, findMissingCaddyModules);
+}
+
+function faultsOfValidFile(text: string, find: (file: Caddyfile) => CoveyError[]): string[] {
   if (caddyfileProblems(text).length > 0) return [];
-  return [...new Set(validateCaddyfile(readCaddyfile(text), nodes).map(formatProblem))].slice(
-    0,
-    MAX_PROBLEMS,
-  );
+  return [...new Set(find(readCaddyfile(text)).map(formatProblem))].slice(0, MAX_PROBLEMS);
 }
 
 function formatProblem(thrown: unknown): string {

@@ -1,9 +1,11 @@
+import { diffChars } from 'diff';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { type CaddyRule, type CaddyRuleTable, caddyAllowlist } from './allowlist.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
 import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
 import { checkNoEnvPlaceholder } from './name-checks.ts';
 import { printCaddyWord } from './printer.ts';
+import { missingFromShippedCaddy } from './shipped.ts';
 import { withoutSnippets } from './snippets.ts';
 import { type CaddyValidationContext, createCaddyValidationContext } from './validation-context.ts';
 
@@ -12,6 +14,8 @@ interface Validation {
   readonly context: CaddyValidationContext;
   /** The errors found so far, in file order. */
   readonly faults: CoveyError[];
+  /** The allowed lines that only a custom Caddy build accepts. */
+  readonly notShipped: CoveyError[];
 }
 
 /**
@@ -28,17 +32,31 @@ export function validateCaddyfile(
   nodes: readonly string[],
   isAllowedHost?: CaddyValidationContext['isAllowedHost'],
 ): CoveyError[] {
+  return validateSites(file, nodes, isAllowedHost).faults;
+}
+
+/** Returns an error for each allowed directive or module that covey's own Caddy does not include. */
+export function findMissingCaddyModules(file: Caddyfile): CoveyError[] {
+  return validateSites(file, [], undefined).notShipped;
+}
+
+function validateSites(
+  file: Caddyfile,
+  nodes: readonly string[],
+  isAllowedHost: CaddyValidationContext['isAllowedHost'],
+): Validation {
   const { sites } = withoutSnippets(file);
   const validation: Validation = {
     context: { ...createCaddyValidationContext({ sites }, nodes), isAllowedHost },
     faults: [],
+    notShipped: [],
   };
   for (const { addresses, directives } of sites) {
     const start = addresses[0]?.position ?? { line: 1, column: 1 };
     const lines = directives.map((item) => withPositions(item, start));
     validateLines(lines, 'site', validation);
   }
-  return validation.faults;
+  return validation;
 }
 
 /** Gives generated words, such as those of the Caddy 1 conversion, the position of their source. */
@@ -78,7 +96,7 @@ function validateLine(line: Directive, table: CaddyRuleTable, validation: Valida
   const { name, block } = line;
   const rule = ruleOf(table, name.text);
   if (rule === undefined) {
-    const hint = 'See docs/reference/proxy-rules.md for the allowed configuration.';
+    const hint = unknownNameHint(name.text, table);
     throw caddyfileError(name.position, `"${name.text}" is unknown or not allowed here`, hint);
   }
   if (rule.instead !== undefined)
@@ -87,12 +105,25 @@ function validateLine(line: Directive, table: CaddyRuleTable, validation: Valida
       `"${name.text}" is not allowed because it could access resources outside the app`,
       rule.instead,
     );
+  validation.notShipped.push(...missingFromShippedCaddy(line, table));
   const rest = rule === MATCHER ? matcherOf(line) : argumentsAsLine(line);
   if (rule.line && rest) validateLine(rest, rule.line, validation);
   else if (rule.block) validateLines(block ?? [], rule.block, validation);
   else if (block?.length) throw caddyfileError(name.position, `"${name.text}" does not accept a block`);
   rule.args?.(line, validation.context);
   if (table !== 'site' && table !== 'variables' && !rule.takesAll) validateTrailing(rest, table, validation);
+}
+
+/** The number of added and removed characters up to which a name is treated as a typo. */
+const MAX_TYPO_EDITS = 2;
+
+function unknownNameHint(unknown: string, table: CaddyRuleTable): string {
+  const similar = Object.keys(caddyAllowlist[table])
+    .filter((name) => ruleOf(table, name)?.instead === undefined)
+    .filter((name) => diffChars(unknown.toLowerCase(), name, { maxEditLength: MAX_TYPO_EDITS }))
+    .map((name) => `\`${name}\``);
+  const reference = 'See docs/reference/proxy-rules.md for the allowed configuration.';
+  return similar.length === 0 ? reference : `Did you mean ${similar.join(' or ')}? ${reference}`;
 }
 
 /** Returns the arguments as a directive of their own. */
@@ -108,7 +139,9 @@ function argumentsAsLine({ args, block }: Directive): Directive | undefined {
  */
 function validateTrailing(line: Directive | undefined, table: CaddyRuleTable, validation: Validation): void {
   if (line === undefined) return;
-  if (Object.hasOwn(caddyAllowlist[table], line.name.text)) validateLine(line, table, validation);
+  // The word may also be an ordinary argument, so it is not reported as a missing module.
+  if (Object.hasOwn(caddyAllowlist[table], line.name.text))
+    validateLine(line, table, { ...validation, notShipped: [] });
   else validateTrailing(argumentsAsLine(line), table, validation);
 }
 

@@ -72,6 +72,20 @@ networks:
 `,
 };
 
+test.each([[[]], [['--up']]])(
+  'with %j, rejects a Caddy plugin unless --custom-caddy is set',
+  async (flags) => {
+    const compose = validApp['compose.yaml'].replace('proxy / ', 'encode br\n      reverse_proxy ');
+    const dir = await createApp(`plugin${flags.length}`, { ...validApp, 'compose.yaml': compose });
+    const rejected = await check([dir, '--json', ...flags]);
+    expect(rejected.exitCode).toBe(1);
+    expect(JSON.parse(rejected.stdout).problems).toEqual([
+      expect.stringMatching(/^service web: CADDYFILE line 2, column 12: .* the encoder "br".*--custom-caddy/),
+    ]);
+    expect(await check([dir, '--custom-caddy', ...flags])).toMatchObject({ exitCode: 0 });
+  },
+);
+
 test('accepts the GitLab runner example, but rejects it for a tenant', async () => {
   const runner = fileURLToPath(new URL('../../../examples/gitlab/runner', import.meta.url));
   const { stdout, stderr, exitCode } = await check([runner]);

@@ -2,7 +2,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
 import { expect, it } from 'vitest';
-import { caddyfileProblems, caddyfileViolations } from '../../../../src/render/caddyfile/problems.ts';
+import {
+  caddyfileMissingModules,
+  caddyfileProblems,
+  caddyfileViolations,
+} from '../../../../src/render/caddyfile/problems.ts';
 import { ordinarySites } from '../../../support/ordinary-sites.ts';
 
 const corpus = join(import.meta.dirname, '../../../integration/proxy/v1-corpus/cases');
@@ -32,7 +36,7 @@ const caddy1Files = readdirSync(corpus).flatMap((file) =>
 );
 
 it.each(caddy1Files)('accepts the Caddy 1 file $title', ({ text }) => {
-  expect(caddyfileViolations(text)).toEqual([]);
+  expect([...caddyfileViolations(text), ...caddyfileMissingModules(text)]).toEqual([]);
 });
 
 /** Plugin directives, for operators who use a custom Caddy build. */
