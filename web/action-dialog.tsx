@@ -249,7 +249,11 @@ export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
         )}
         {(action.kind === 'deploy' || action.kind === 'move') && (
           <>
-            {nodeField('master', t('Master: runs the app'), app?.master ?? '')}
+            {nodeField(
+              'master',
+              t('Master: runs the app'),
+              action.kind === 'move' && action.isLost ? action.app.master : '',
+            )}
             {nodeField('slave', t('Slave: stores a replica for failover'), fields.master)}
           </>
         )}

@@ -94,7 +94,8 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
         command: ['deploy', app.repo, app.branch, '--same-commit'],
       };
     case 'move':
-      if (!master || master === app.master || master === slave) return undefined;
+      if (!master || master === slave) return undefined;
+      if (master === app.master && (action.isLost || slave === app.slave)) return undefined;
       if (action.isLost)
         return {
           method: 'Deploy',
@@ -103,7 +104,13 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
         };
       return {
         method: 'Deploy',
-        request: { ...origin, master, slave, sameCommit: true },
+        request: {
+          ...origin,
+          master,
+          slave,
+          sameCommit: true,
+          ...(app.slave && !slave && { noSlave: true }),
+        },
         command: [
           ...['move', app.name, '--to', master, '--same-commit'],
           ...(slave ? ['--slave', slave] : ['--no-slave']),

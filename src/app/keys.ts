@@ -101,6 +101,12 @@ export const BACKUP_UPKEEP_LOCK = 'lock/backup-upkeep';
  */
 export const BACKUP_VERIFICATION_LOCK = 'lock/backup-proof';
 
+/** The slots that limit the automatic rebuilds of replicas in the cluster, by number. */
+export const REBUILD_LOCK_PREFIX = 'lock/replica-rebuild/';
+
+/** Held while a future slave receives an app, so that it does not remove the release as a leftover. */
+export const replicaCopyLockKey = (app: string, node: string): string => `lock/replica-copy/${node}/${app}`;
+
 export const lockKey = (app: string): string => `lock/app/${app}`;
 
 /**

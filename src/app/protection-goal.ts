@@ -1,7 +1,15 @@
 import { z } from 'zod';
 import { MINUTE_MS } from '../lib/durations.ts';
-import { replicationIntervalMs, type VolumeSchedule } from './definition/schedules.ts';
-import { DEFAULT_FAILOVER_DELAY, type Takeover, takeoverSchema } from './definition/takeover.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Balanced } from './definition/balanced.ts';
+import { perNodeBtrfsVolumes, replicationIntervalMs, type VolumeSchedule } from './definition/schedules.ts';
+import {
+  DEFAULT_FAILOVER_DELAY,
+  failoverLimits,
+  type Takeover,
+  takeoverSchema,
+} from './definition/takeover.ts';
+import { type OutsideResources, unreplicatedLocations } from './outside-resources.ts';
 
 /**
  * The protection against the loss of a node that covey maintains for an app. It belongs to the app
@@ -28,6 +36,10 @@ interface ProtectionFields {
   volumes: readonly string[];
   schedules?: readonly VolumeSchedule[] | null | undefined;
   takeover?: Takeover | null | undefined;
+  settings?: object | null | undefined;
+  outside?: OutsideResources | null | undefined;
+  unnamed?: readonly string[] | null | undefined;
+  balanced?: Balanced | null | undefined;
   importing?: object | null | undefined;
   protection_goal?: StoredProtectionGoal | null | undefined;
 }
@@ -84,4 +96,88 @@ export function automaticFailoverOf(record: ProtectionFields): Takeover | undefi
 function defaultMaxAge(record: ProtectionFields): string {
   const minutes = intervalsOf(record).map((ms) => Math.ceil((DEFAULT_MAX_AGE.intervals * ms) / MINUTE_MS));
   return `${Math.max(DEFAULT_MAX_AGE.minutes, ...minutes)}m`;
+}
+
+/** With fewer Consul servers, losing one leaves no majority. A witness is a server too. */
+const MIN_SERVERS_FOR_FAILOVER = 3;
+
+/** A failed server still belongs to the cluster, so that an outage never turns failover off. */
+export const isTooSmallForFailover = (members: readonly { server: boolean; state: string }[]): boolean =>
+  members.filter(({ server, state }) => server && state !== 'left').length < MIN_SERVERS_FOR_FAILOVER;
+
+/**
+ * Returns an app's goal after a request has chosen its slave. Declining the slave ends the
+ * maintenance of the replica, and naming one afterwards resumes it.
+ */
+export function goalAfterSlaveChoice(
+  record: ProtectionFields,
+  { slave, noSlave }: { slave: string; noSlave: boolean },
+): StoredProtectionGoal | undefined {
+  const { protection_goal: goal } = record;
+  if (!goal) return undefined;
+  if (noSlave) return { ...goal, replica: false };
+  return slave && protectionGoalOf(record).replica === 'none' ? { ...goal, replica: true } : goal;
+}
+
+/** The changes that a user has requested. Each is empty to keep the current value. */
+export interface GoalChanges {
+  /** `on` or `off`. */
+  failover: string;
+  /** `on` or `off`. Turning failover on implies `on`. */
+  rebuild?: string;
+  after?: string;
+  maxAge?: string;
+}
+
+/** @throws CoveyError `invalid` */
+export function changeProtectionGoal(
+  { protection_goal: goal, takeover }: Pick<ProtectionFields, 'protection_goal' | 'takeover'>,
+  { failover, rebuild, after, maxAge }: GoalChanges,
+  isClusterTooSmall: boolean,
+): StoredProtectionGoal {
+  const isFailoverOn = parseSwitch('failover', failover);
+  const changed = protectionGoalSchema.safeParse({
+    ...goal,
+    replica: parseSwitch('rebuild', rebuild) ?? Boolean(isFailoverOn || goal?.replica),
+    failover: isFailoverOn ?? goal?.failover ?? Boolean(takeover),
+    suspended: isClusterTooSmall,
+    ...(after && { after }),
+    ...(maxAge && { max_age: maxAge }),
+  });
+  if (changed.success) return changed.data;
+  throw new CoveyError('invalid', changed.error.issues.map(({ message }) => message).join(' '), {
+    hint: 'Use values such as `--after 30s` and `--max-age 15m`.',
+  });
+}
+
+function parseSwitch(field: string, value: string | undefined): boolean | undefined {
+  if (!value) return undefined;
+  if (value === 'on' || value === 'off') return value === 'on';
+  throw new CoveyError('invalid', `The field \`${field}\` must be "on", "off" or empty.`);
+}
+
+/** Returns the locations of the data that exists only on the master, even if the app has a slave. */
+export function unreplicatedDataOf(record: ProtectionFields): string[] {
+  const { outside, unnamed } = record;
+  const perNode = perNodeBtrfsVolumes(record);
+  const locations = outside ? unreplicatedLocations(outside) : [];
+  return [...locations.filter((each) => !perNode.includes(each)), ...(unnamed ?? [])];
+}
+
+/** Returns the fields of the API's `FailoverSettings`. */
+export function describeFailover(record: ProtectionFields) {
+  const { replica, failover, suspension = '' } = protectionGoalOf(record);
+  const limits = failoverLimits({ takeover: automaticFailoverOf(record) });
+  const intervals = intervalsOf(record).filter((ms) => ms > 0);
+  // The volumes of an app with settings are replicated together, at their shortest interval.
+  const interval = record.settings ? Math.min(...intervals) : Math.max(...intervals);
+  return {
+    automatic: failover === 'automatic',
+    suspension,
+    rebuild: replica === 'maintained',
+    afterMs: limits?.after ?? 0,
+    maxAgeMs: limits?.maxAge ?? 0,
+    intervalMs: intervals.length === 0 ? 0 : interval,
+    unreplicated: unreplicatedDataOf(record),
+  };
 }

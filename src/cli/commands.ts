@@ -41,6 +41,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     stop: async () => (await import('./lifecycle/commands.ts')).stopCommand(),
     start: async () => (await import('./lifecycle/commands.ts')).startCommand(),
     restart: async () => (await import('./lifecycle/commands.ts')).restartCommand(),
+    failover: async () => (await import('./apps/failover.ts')).failoverCommand(),
     maintenance: async () => (await import('./apps/maintenance.ts')).maintenanceCommand(),
     migrate: async () => (await import('./apps/migrate.ts')).migrateCommand(),
     destroy: async () => (await import('./apps/destroy.ts')).destroyCommand(),

@@ -171,3 +171,9 @@ export async function loadCachedPeers(stateDir: string): Promise<PeerTarget[]> {
     return []; // the caller reports the real cause: the local peer is unreachable
   }
 }
+
+/** Converts a pair of flags such as `--x` and `--no-x` to the API's "on", "off" or empty. */
+export function switchOf(flag: boolean | undefined): string {
+  if (flag === undefined) return '';
+  return flag ? 'on' : 'off';
+}

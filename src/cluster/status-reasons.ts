@@ -23,6 +23,7 @@ export const STATUS_REASONS = {
   'check-failed': error('finding'),
   'cron-job-failed': error('finding'),
   'update-failed': error('finding'),
+  'replica-rebuild-failed': error('finding'),
   'bind-address-missing': error('finding'),
   'check-warning': notice('finding'),
   'service-name-ambiguous': notice('finding'),

@@ -200,6 +200,15 @@ export const configSchema = settingsGroup({
      */
     processes: countSetting(5_000).default(200),
   }).prefault({}),
+  replicas: settingsGroup({
+    /**
+     * How long the slave of one of this node's apps must be down before covey creates a new replica
+     * on another node. With `off`, only an app without a slave gets a new replica.
+     */
+    rebuildAfter: durationOrOffSetting().prefault('45s'),
+    /** Number of replicas that the cluster rebuilds at a time. Use the same value on all nodes. */
+    concurrency: countSetting(50).default(3),
+  }).prefault({}),
   transfer: settingsGroup({
     /**
      * Bandwidth limit in bytes per second for all transfers to other nodes together, such as

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { appChecksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { AppSummary } from '../app/settings/summary.ts';
+import type { FailoverSettings } from '../generated/covey/v1/FailoverSettings.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { actionSchema } from './actions/table.ts';
 
@@ -36,6 +37,7 @@ export const operationName = z.enum([
   'rename',
   'protect',
   'unprotect',
+  'configure',
   'stop',
   'start',
   'restart',
@@ -56,7 +58,7 @@ export interface Plan {
   readonly current?: string;
   readonly expected?: MoveEstimate;
   /** For a release of an app with settings. */
-  readonly summary?: AppSummary & Pick<AppRecord, 'master' | 'slave'>;
+  readonly summary?: AppSummary & Pick<AppRecord, 'master' | 'slave'> & { failover: FailoverSettings };
   /**
    * For a plan that commits a release: the sources of the images and snapshots in the release list.
    */

@@ -230,7 +230,7 @@ export function createdSnapshotsOf(plan: Plan, results: StepResults): string[] {
 }
 
 /** Returns the bytes of volume data sent between nodes. A failed step contributes none. */
-export function sentBytesOf(plan: Plan, results: StepResults): number {
+export function sentBytesOf(plan: Pick<Plan, 'steps'>, results: StepResults): number {
   return plan.steps.reduce(
     (sum, { id, action }) => sum + (stepKindOf(action).bytes?.(results.get(id)) ?? 0),
     0,

@@ -18,7 +18,12 @@ export interface Finding {
 export interface AppFinding extends Omit<Finding, 'apps'> {
   app: string;
   /** The reason of the status problem. docs/reference/problems.md lists the values. */
-  reason: 'cron-job-failed' | 'update-failed' | 'bind-address-missing' | 'service-name-ambiguous';
+  reason:
+    | 'cron-job-failed'
+    | 'update-failed'
+    | 'replica-rebuild-failed'
+    | 'bind-address-missing'
+    | 'service-name-ambiguous';
   /** Distinguishes several findings of one check for the same app. */
   subject?: string;
 }

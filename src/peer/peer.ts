@@ -28,6 +28,7 @@ import { pushFeature } from '../handlers/push/feature.ts';
 import { recordsFeature } from '../handlers/records/feature.ts';
 import { releasesFeature } from '../handlers/releases/feature.ts';
 import { renameFeature } from '../handlers/rename/feature.ts';
+import { replicasFeature } from '../handlers/replicas/feature.ts';
 import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
 import { siteProtectionFeature } from '../handlers/site-protection/feature.ts';
@@ -63,7 +64,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const releases = releasesFeature(core, secrets, tenants, volumes, push);
   const images = imagesFeature(core, access, tenants, volumes, releases);
   const apps = appsFeature(core, operations, secrets, volumes);
-  const up = upFeature(core, operations, secrets);
+  const up = upFeature(core, operations, secrets, push);
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);
@@ -104,6 +105,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     follow,
     previewsFeature(core, volumes, push, follow),
     failoverFeature(core, secrets, reconciler),
+    replicasFeature(core),
     secrets,
     recordsFeature(core),
     nodesFeature(core, volumes, tenants, doctor),

@@ -50,6 +50,7 @@ export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Pro
     update: false,
     sameCommit: false,
     newestImages: false,
+    noSlave: false,
     fromReplica: false,
     wait,
     planOnly: false,

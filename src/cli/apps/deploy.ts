@@ -8,7 +8,7 @@ import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
 const help = `
 A failed deploy is undone. If \`--master\` differs from the current master, the
 app moves there with its replicated volumes. If you specify \`--master\` without
-\`--slave\`, the app has no slave afterwards.
+\`--slave\`, the app has no slave afterwards, unless covey rebuilds its replica.
 
 A failover (takeover) with \`--from-replica\` loses the writes since the last
 replication.

@@ -23,7 +23,7 @@ it is healthy on the new master.
 
 By default, the app keeps its slave. If you move the app to its slave, the old
 master becomes the slave. To change only the slave, pass the current master to
-\`--to\`, with \`--slave\` or \`--no-slave\`.
+\`--to\`, with \`--slave\` or \`--no-slave\`. That does not restart the app.
 
 If the master is lost, \`--from-replica\` fails over (takeover): the running
 commit starts from the replicas on the new master. This loses the writes since
@@ -55,11 +55,14 @@ export function moveCommand(): Command {
       const request = async (session: CliSession) => {
         const app = await findDeployedApp(name, session);
         const slave = slaveAfterMove(app, options);
-        assertMovable(app, { ...options, slave });
+        const noSlave = options.slave === false;
+        // Declining a slave also changes an app that is only waiting for one.
+        const isUnchanged = app.master === to && (fromReplica || (slave === app.slave && !noSlave));
+        if (isUnchanged) await assertRepeated(session, app, requestId);
         const { repo, branch } = app;
         // Neither a failover nor a change of the slave is a reason to run other code.
         const sameCommit = options.sameCommit || fromReplica || app.master === to;
-        const placement = { master: to, slave };
+        const placement = { master: to, slave, noSlave };
         return { ...options, repo, branch, ...placement, sameCommit, requestId: requestId || randomUUID() };
       };
       const question = fromReplica ? `Fail over to the replicas on ${to}?` : undefined;
@@ -67,11 +70,22 @@ export function moveCommand(): Command {
     });
 }
 
-function assertMovable(app: App, { to, slave, fromReplica, requestId = '' }: Options): void {
-  if (app.master !== to || (slave !== app.slave && !fromReplica)) return;
-  // A retry of the request that moved the app is allowed. The peer recognizes it by its ID.
-  if (requestId !== '' && app.deployId === requestId) return;
-  throw new CoveyError('invalid', `${app.name} is already on ${to}.`, {
+/** Allows a retry of the request that moved the app or its replica. The peer recognizes its ID. */
+async function assertRepeated(
+  { connection, signal }: CliSession,
+  app: App,
+  requestId: string,
+): Promise<void> {
+  if (requestId !== '') {
+    if (app.deployId === requestId) return;
+    const { operations } = await connection.call(clusterMethods.History, { app: app.name }, { signal });
+    if (
+      operations.find(({ operation, outcome }) => operation === 'replica' && outcome === 'done')?.id ===
+      requestId
+    )
+      return;
+  }
+  throw new CoveyError('invalid', `${app.name} is already on ${app.master}.`, {
     hint: 'Choose another node with `--to`. To change only the slave, add `--slave NODE`.',
   });
 }

@@ -27,7 +27,8 @@ const MAX_LISTED_FILES = 5;
 const help = `
 Sends the branch's commits to the cluster, which stores them, and deploys the
 newest one. Uncommitted changes are not deployed. If you specify \`--master\`
-without \`--slave\`, the app has no slave afterwards.
+without \`--slave\`, the app has no slave afterwards, unless covey rebuilds its
+replica.
 
 Examples:
   covey push --master node1 --slave node2

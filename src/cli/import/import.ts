@@ -36,6 +36,11 @@ export function importCommand(): Command {
     .option('--master <node>', 'run the app on this node (default: chosen by covey)')
     .option('--slave <node>', 'replicate the data to this node (default: chosen by covey)')
     .option('--no-slave', 'run the app without a replica')
+    .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
+    .option(
+      '--no-failover',
+      'fail over only on request, so that the app also runs without a majority of the nodes',
+    )
     .option('-y, --yes', 'accept the default answer to each question, and skip the confirmation')
     .option('--plan', 'show what would be imported, without copying data or stopping the app')
     .addHelpText('after', help)

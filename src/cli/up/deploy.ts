@@ -6,6 +6,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { failoverLines } from '../apps/failover-text.ts';
 import { type ConfirmationOptions, runOperationOnPeer } from '../operate.ts';
 import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
 import { operationPlanText } from '../progress-text.ts';
@@ -156,7 +157,9 @@ export const nodesOfPlan = ({ summary }: Plan): { master: string; slave: string 
 
 function planSummaryLines(plan: Plan, { stored, isAdoption }: ReviewContext): string[] {
   const { app, summary } = plan;
-  const { master, slave } = nodesOfPlan(plan);
+  // A change of only the slave has no summary.
+  if (!summary) return [`app: ${app}`];
+  const { master, slave } = summary;
   const nodes = [
     [master, 'master: runs the app'],
     slave === '' ? ['-', 'no slave: the data has no replica'] : [slave, 'slave: stores the replicas'],
@@ -164,8 +167,9 @@ function planSummaryLines(plan: Plan, { stored, isAdoption }: ReviewContext): st
   const isNewVolume = (volume: string) => !isAdoption && !stored?.volumes.includes(volume);
   return [
     `app: ${app}`,
-    ...(summary ? summaryLines(summary, { hasReplica: slave !== '', isNewVolume }) : []),
+    ...summaryLines(summary, { hasReplica: slave !== '', isNewVolume }),
     ...alignedSection('nodes', nodes),
+    ...(summary.failover ? failoverLines(app, summary.failover) : []),
   ];
 }
 

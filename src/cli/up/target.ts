@@ -6,6 +6,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { matchName } from '../names/match.ts';
 import { listApps } from '../names/resolve.ts';
+import { switchOf } from '../options.ts';
 import type { CliSession } from '../session.ts';
 import { printNote } from './deploy.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
@@ -137,14 +138,15 @@ export async function confirmReplacement(
 
 /** Returns the placement fields of a request. `defaults` apply if no flag replaces them. */
 export function placementRequestOf(
-  { master, slave }: Pick<UpFlags, 'master' | 'slave'>,
+  { master, slave, failover }: Pick<UpFlags, 'master' | 'slave' | 'failover'>,
   defaults: { master?: string; slave?: string } = {},
-): Pick<UpRequest, 'master' | 'slave' | 'noSlave'> {
+): Pick<UpRequest, 'master' | 'slave' | 'noSlave' | 'failover'> {
   const unlessUsed = (node: string | undefined) => (node === master || node === slave ? undefined : node);
   return {
     master: master ?? unlessUsed(defaults.master) ?? '',
     slave: slave === false ? '' : (slave ?? unlessUsed(defaults.slave) ?? ''),
     noSlave: slave === false,
+    failover: switchOf(failover),
   };
 }
 

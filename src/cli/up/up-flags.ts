@@ -6,5 +6,6 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   master?: string;
   /** False with `--no-slave`. */
   slave?: string | false;
+  failover?: boolean;
   update?: boolean;
 }

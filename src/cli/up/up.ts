@@ -37,6 +37,11 @@ export function upCommand(): Command {
     .option('--master <node>', 'run the app on this node (default: chosen by covey)')
     .option('--slave <node>', 'replicate the data to this node; also `--replica` (default: chosen by covey)')
     .option('--no-slave', 'run the app without a replica')
+    .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
+    .option(
+      '--no-failover',
+      'fail over only on request, so that the app also runs without a majority of the nodes',
+    )
     .option('--update', 'run update.sh in the root of the source before starting the app');
   return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))
     .addHelpText('after', help)

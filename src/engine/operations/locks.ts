@@ -60,6 +60,10 @@ export async function acquireOperationLocks(
   };
 }
 
+/** Whether covey has started the operation itself, and a user's command should wait for it. */
+const isBriefBackgroundWork = ({ kind, caller }: OperationRequest): boolean =>
+  ['leave', 'recover'].includes(kind) || (['replica', 'configure'].includes(kind) && !caller);
+
 async function acquireAppLock(deps: EngineContext, app: string, request: OperationRequest): Promise<AppLock> {
   const { kind, requestId, by, emit } = request;
   let waiting: Problem | undefined;
@@ -76,7 +80,7 @@ async function acquireAppLock(deps: EngineContext, app: string, request: Operati
         since: new Date().toISOString(),
         by,
         ...(kind === 'follow' && { givesWay: true }),
-        ...(['leave', 'recover'].includes(kind) && { endsSoon: true }),
+        ...(isBriefBackgroundWork(request) && { endsSoon: true }),
       },
       {
         wait: request.wait ?? false,

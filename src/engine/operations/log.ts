@@ -160,6 +160,8 @@ export const OPERATION_KINDS = [
   'rename',
   'protect',
   'unprotect',
+  'configure',
+  'replica',
   'rollback',
   'stop',
   'start',

@@ -29,6 +29,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan): void =>
           suggestedDomains: plan.summary.suggestedDomains,
           master: plan.summary.master,
           slave: plan.summary.slave ?? '',
+          failover: plan.summary.failover,
         },
       }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),

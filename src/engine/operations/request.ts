@@ -12,7 +12,7 @@ export interface OperationRequest {
   source?: string;
   /** Other apps that must not change during the operation. Their locks are held too. */
   alongside?: readonly string[];
-  kind: OperationName | 'recover' | 'leave' | 'follow';
+  kind: OperationName | 'replica' | 'recover' | 'leave' | 'follow';
   requestId: string;
   /** The requester, for the history: the caller's name, or the name of this node. */
   by: string;

@@ -1,4 +1,5 @@
 import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
+import { describeFailover } from '../../app/protection-goal.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
 import { assertScriptCanRun, staysStoppedWarnings } from '../../app/stopped.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, type ReleaseSources } from '../plan.ts';
@@ -121,7 +122,9 @@ export function planDeploy(input: DeployInput): DeployPlan {
       ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
     ],
     ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
-    ...(input.release.summary && { summary: { ...input.release.summary, master, slave: record.slave } }),
+    ...(input.release.summary && {
+      summary: { ...input.release.summary, master, slave: record.slave, failover: describeFailover(record) },
+    }),
     sources: { images: built, data: previousData },
   };
 }

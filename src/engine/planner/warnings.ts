@@ -1,5 +1,5 @@
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
-import { type AppRecord, parseDeployDate } from '../../app/record.ts';
+import { type AppRecord, type NamedRecord, parseDeployDate } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -16,7 +16,6 @@ export function deployPlanWarnings(input: DeployInput): Problem[] {
   const { slave } = record;
   const old = existing?.record;
   const leftBehind = old && !target ? volumesLeftBehind(input, old) : [];
-  const dropped = old && old.slave !== slave && old.slave !== record.master ? old.slave : null;
   // `volumeLossWarnings` has a more specific warning for the volumes that this move leaves behind.
   const isReplaced = (warning: Problem) =>
     hasReason(warning, 'data-not-replicated') && leftBehind.includes(warning.volume ?? '');
@@ -24,11 +23,23 @@ export function deployPlanWarnings(input: DeployInput): Problem[] {
     ...(old && input.data.from === 'replicas' ? takeoverWarnings(input, old) : []),
     ...(old && target ? rollbackWarnings(input, old, target) : []),
     ...(old && !target ? volumeLossWarnings(input, old, leftBehind) : []),
-    ...(old?.slave && !slave ? [slaveRemovedWarning(old.slave, record)] : []),
-    ...(dropped && !live.includes(dropped) ? [notCleanedWarning(dropped, input.identity.name)] : []),
+    ...(old ? slaveChangeWarnings({ name: input.identity.name, record }, old, live) : []),
     ...imageWarnings(input),
     ...readWarnings(input.release).filter((warning) => !isReplaced(warning)),
     ...(slave && !live.includes(slave) ? [slaveDownWarning(slave)] : []),
+  ];
+}
+
+/** Returns warnings if the app loses its slave, or if its former slave cannot be cleaned up. */
+export function slaveChangeWarnings(
+  { name, record }: NamedRecord,
+  { slave: former }: AppRecord,
+  live: readonly string[],
+): Problem[] {
+  if (former === null || former === record.slave) return [];
+  return [
+    ...(record.slave ? [] : [slaveRemovedWarning(former, record)]),
+    ...(former === record.master || live.includes(former) ? [] : [notCleanedWarning(former, name)]),
   ];
 }
 
@@ -45,13 +56,15 @@ const slaveDownWarning = (node: string): Problem =>
   });
 
 /** The user may only have forgotten to name the slave. */
-function slaveRemovedWarning(former: string, { master, volumes }: AppRecord): Problem {
+function slaveRemovedWarning(former: string, { master, volumes, protection_goal: goal }: AppRecord): Problem {
   const loss =
     volumes.length > 0 ? `there is no replica of ${formatVolumeList(volumes)}` : 'the app cannot fail over';
   return createWarning('slave-removed', {
     node: former,
     message: `The app no longer has a slave (it was ${former}), so ${loss}.`,
-    fix: `To keep a slave, deploy with \`--slave ${former === master ? 'NODE' : former}\`.`,
+    fix: goal?.replica
+      ? 'covey creates a new replica as soon as another node can store it.'
+      : `To keep a slave, deploy with \`--slave ${former === master ? 'NODE' : former}\`.`,
   });
 }
 

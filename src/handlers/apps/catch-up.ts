@@ -2,7 +2,6 @@ import { releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
-import { releaseSettingsOf } from '../../app/settings/settings.ts';
 import { isBalancingSuspended, onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { loadRecord } from '../../cluster/records.ts';
@@ -12,7 +11,8 @@ import { buildResult } from '../../engine/actions/images.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { type LocalStepRunner, prepareInBackground } from '../../engine/operations/background-preparation.ts';
 import { runAutomaticOperation } from '../../engine/operations/operation.ts';
-import { imageTransferTitle, pinningFieldsOf } from '../../engine/planner/release-steps.ts';
+import { imageTransferTitle } from '../../engine/planner/release-steps.ts';
+import { releaseCopyActions } from '../../engine/planner/replica.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import { lookUpArchitecture } from './deploy/architectures.ts';
@@ -190,22 +190,13 @@ async function fetchFromMaster(
   buildOptions: { services: string[] } | { giverOnly: boolean },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { record, here, images } = assignment;
-  const { repo_url: repo, branch, commit = '', master, trial } = record;
-  const hosts = trial?.hosts;
-  const fetch = { kind: 'fetch', ...here, repo, branch, commit, from: master, hosts } as const;
-  const settings = releaseSettingsOf(assignment.app, record);
-  await step(`fetch the release from ${master}`, { ...fetch, ...(settings && { settings }) });
+  const { app: name, record, images } = assignment;
+  const { fetch, build } = releaseCopyActions(deps.deployRoot, { name, record }, images);
+  await step(`fetch the release from ${record.master}`, fetch);
   const sourceArchitecture = await masterArchitecture(deps, assignment, signal);
   const result = await step(imageTransferTitle({ record, insecure: deps.insecure }), {
-    kind: 'build',
-    ...here,
-    images: {},
-    giver: master,
+    ...build,
     ...buildOptions,
-    ...pinningFieldsOf(record),
-    reuse: { ...images?.ids },
-    ids: { ...images?.services },
     ...(sourceArchitecture && { sourceArchitecture }),
   });
   return Object.values(buildResult.safeParse(result).data?.services ?? {});

@@ -103,6 +103,7 @@ export async function createAppFromBackup(
               ...described,
               protection: restoredProtection(record, savedNameOf(backup) !== app),
               ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
+              goal: record.protection_goal,
               images: backupImages,
               // A copy is made in order to run, whatever the state of the original was.
               stopped: backup.app === app ? record.stopped : undefined,

@@ -186,6 +186,7 @@ function startOperation(
       fromReplica: false,
       sameCommit: false,
       newestImages: false,
+      noSlave: false,
       trial: null,
     },
     call,

@@ -31,6 +31,10 @@ const RETRY_LOCKED_MS = 2_000;
  */
 const RETRY_FAILED_MS = 20_000;
 
+/** The lost node may have been Consul's leader, so the first failures of this kind are brief. */
+const RETRY_TRANSIENT = { codes: ['unavailable', 'timeout'], delayMs: 500, attempts: 3 };
+const FORGET_FAILURES_AFTER_MS = 5 * 60_000;
+
 /** How long Consul's leader has to report whether a lease was renewed. */
 const LEASE_READ_TIMEOUT_MS = 2_000;
 
@@ -66,7 +70,21 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
   const running = new Map<string, Promise<void>>();
   /** Suppresses repeated log messages for an app. */
   const logFilter = createLogFilter();
+  /** The apps whose last attempt failed. They wait without occupying a place in `running`. */
+  const failures = new Map<string, { count: number; retryAt: number }>();
   const probing = new Set<string>();
+
+  const isWaiting = (app: string) =>
+    running.has(app) || deps.time.now() < (failures.get(app)?.retryAt ?? Number.NEGATIVE_INFINITY);
+
+  function scheduleRetry(app: string, code: string): void {
+    const now = deps.time.now();
+    const last = failures.get(app);
+    const count = last && now - last.retryAt < FORGET_FAILURES_AFTER_MS ? last.count + 1 : 1;
+    const isTransient = RETRY_TRANSIENT.codes.includes(code) && count <= RETRY_TRANSIENT.attempts;
+    const delay = code === 'locked' ? RETRY_LOCKED_MS : RETRY_FAILED_MS;
+    failures.set(app, { count, retryAt: now + (isTransient ? RETRY_TRANSIENT.delayMs : delay) });
+  }
 
   function checkMasters(): void {
     const apps = recordedAppsIn(memory.view()).filter(({ record }) => automaticFailoverOf(record));
@@ -75,7 +93,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       void probeMaster(master);
     }
     for (const app of apps.filter(({ record }) => record.slave === node)) {
-      const situation = running.has(app.name) ? undefined : failoverSituationOf(memory, app, Date.now());
+      const situation = isWaiting(app.name) ? undefined : failoverSituationOf(memory, app, Date.now());
       if (situation === undefined) continue;
       const decision = decideFailover(situation);
       if (decision.verdict !== 'take over')
@@ -107,7 +125,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       logger.warn({ app }, `Cannot fail over the app: ${reason}`);
   }
 
-  /** Attempts the failover, and waits before it returns if that fails. Never throws. */
+  /** Attempts the failover, and schedules a retry if that fails. Never throws. */
   async function failOver(app: ExistingRecord): Promise<void> {
     const { name, record } = app;
     try {
@@ -131,7 +149,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       if (signal.aborted) return;
       const { code, message, hint = '' } = asCoveyError(thrown);
       warnOnce(name, joinSentences([message, hint]));
-      await deps.time.sleep(code === 'locked' ? RETRY_LOCKED_MS : RETRY_FAILED_MS, signal);
+      scheduleRetry(name, code);
     }
   }
 
@@ -179,6 +197,9 @@ async function unfinishedNode(
   const entry = (await readJournal(kv, name, signal))?.entry;
   if (entry === undefined || entry.committed) return undefined;
   const live = memory.members().flatMap((member) => (member.state === 'alive' ? [member.name] : []));
-  const nodes = startedStepsOf(entry).map(({ step }) => step.node);
+  // A change of the slave or of the goal is only a commit, which leaves nothing on a node.
+  const nodes = startedStepsOf(entry)
+    .filter(({ step }) => step.action.kind !== 'commit')
+    .map(({ step }) => step.node);
   return nodes.find((node) => node === record.master || !live.includes(node));
 }

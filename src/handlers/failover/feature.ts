@@ -5,6 +5,8 @@ import type { Core, Feature } from '../feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
 import { failoverProblemSource } from './readiness.ts';
+import { FAILOVER_ACCESS_RULES } from './rules.ts';
+import { failoverHandler, setFailoverHandler } from './settings-handlers.ts';
 
 /**
  * Automatic failover: takes over the apps whose slave this node is when their master is lost, and
@@ -23,6 +25,8 @@ export function failoverFeature(
     takeOver: (request, signal) => failOverAutomatically({ ...engine, vault }, request, signal),
   };
   return {
+    rules: FAILOVER_ACCESS_RULES,
+    handlers: { Cluster: { Failover: failoverHandler(engine), SetFailover: setFailoverHandler(engine) } },
     tasks: {
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);

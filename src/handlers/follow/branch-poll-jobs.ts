@@ -212,7 +212,14 @@ export function branchPollJobs(deps: {
     signal: AbortSignal,
   ): Promise<{ error: CoveyError; disrupted: boolean } | undefined> {
     // Keep the app on its current nodes.
-    const placement = { master: '', slave: '', sameCommit: false, fromReplica: false, newestImages: false };
+    const placement = {
+      master: '',
+      slave: '',
+      sameCommit: false,
+      fromReplica: false,
+      newestImages: false,
+      noSlave: false,
+    };
     const request = { ...source, ...placement, update: false, wait: false, planOnly: false, trial: null };
     let disrupted = false;
     try {

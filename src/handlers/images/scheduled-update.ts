@@ -103,6 +103,7 @@ export function createScheduledUpdate(deps: {
       const defaults = {
         master: '',
         slave: '',
+        noSlave: false,
         fromReplica: false,
         update: false,
         wait: false,

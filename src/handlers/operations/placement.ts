@@ -34,12 +34,21 @@ export function resolvePlacement(
     master: requestedMaster,
     slave: requestedSlave,
     fromReplica,
-  }: { master: string; slave: string; fromReplica: boolean },
+    noSlave,
+    sameCommit,
+  }: { master: string; slave: string; fromReplica: boolean; noSlave?: boolean; sameCommit?: boolean },
   existing: ExistingRecord | undefined,
 ): { master: string; slave: string } {
   const current = !requestedMaster && !fromReplica ? existing?.record : undefined;
   const master = current?.master ?? requestedMaster;
-  const slave = requestedSlave || (current?.slave ?? '');
+  if (noSlave && requestedSlave)
+    throw new CoveyError('invalid', '`--slave` and `--no-slave` cannot be used together.', {
+      hint: 'Remove one of them.',
+    });
+  // A script that names only the master must not drop the slave that covey has chosen.
+  const { protection_goal: goal, slave: oldSlave } = existing?.record ?? {};
+  const keepsSlave = current || (goal?.replica && !sameCommit && oldSlave !== master);
+  const slave = requestedSlave || (keepsSlave && !noSlave ? (oldSlave ?? '') : '');
   if (!master)
     throw new CoveyError('invalid', 'No master was specified.', {
       hint: 'Choose the node that runs the app with `--master NODE`. Run `covey nodes` to list the nodes.',

@@ -60,6 +60,13 @@ export interface AppVariables {
     by: string,
     signal: AbortSignal,
   ): Promise<VariablesReference | undefined>;
+  /** Returns whether `change` would return `current`. It stores nothing. Errors: as `change`. */
+  isUnchanged(
+    holder: SecretHolder,
+    current: VariablesReference | undefined,
+    changes: RequestedVariableChanges,
+    signal: AbortSignal,
+  ): Promise<boolean>;
   /**
    * Stores the first variables of a preview: the values that its original has for previews. Returns
    * undefined if it has none. Errors: as `change`.
@@ -134,6 +141,10 @@ export function createAppVariables(deps: {
 
   return {
     change,
+    async isUnchanged(holder, current, changes, signal) {
+      const before = current ? (await read(holder, current.version, signal)).variables : [];
+      return isDeepStrictEqual(changeVariables(before, changes, randomValue), before);
+    },
     async copyForPreview(original, current, preview, by, signal) {
       if (!current?.names.some(({ name }) => name.startsWith(PREVIEW_VARIABLE_PREFIX))) return undefined;
       const { variables } = await read(original, current.version, signal);

@@ -1,6 +1,7 @@
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
+import type { PushFeature } from '../push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { baseDomainHandler } from './base-domain.ts';
 import { createHostResolver } from './domain-dns.ts';
@@ -17,13 +18,14 @@ export function upFeature(
   { cluster, engine }: Core,
   { withProgressLog }: OperationsFeature,
   { vault, variables }: SecretsFeature,
+  { git }: PushFeature,
 ): UpFeature {
   const resolveHost = createHostResolver();
   return {
     rules: UP_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Up: withProgressLog(upHandler({ ...engine, vault, variables, resolveHost })),
+        Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost })),
         Settings: settingsHandler(cluster),
         BaseDomain: baseDomainHandler(cluster),
       },

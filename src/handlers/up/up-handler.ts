@@ -1,8 +1,10 @@
 import type { Tenant } from '../../access/people.ts';
 import { type Identity, namedAppSource } from '../../app/identity.ts';
+import { isTooSmallForFailover } from '../../app/protection-goal.ts';
+import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
-import type { AppSettings } from '../../app/settings/settings.ts';
+import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { assertSettingsSupported, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
@@ -14,22 +16,26 @@ import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
 import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
+import { changeReplica } from '../apps/replica/change.ts';
 import { assertMaster, liveMember } from '../operations/placement.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { defaultHostFor } from './base-domain.ts';
 import { domainDnsWarnings, type ResolveHost } from './domain-dns.ts';
+import { changesProtection, requestedGoal } from './requested-goal.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import { requestedRelease } from './requested-settings.ts';
 
 export interface UpDeps extends DeployDeps {
-  variables: Pick<SecretsFeature['variables'], 'change'>;
+  variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
+  git: Pick<Git, 'resolve'>;
   resolveHost: ResolveHost;
 }
 
@@ -48,16 +54,45 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
       const { app } = request;
       const baseRequest = commonRequestFields(call, request, emit);
       const records = await loadRecords(deps.kv, call.signal);
+      const record = records.readable.find(({ name }) => name === app)?.record;
       // A repeated request may no longer be valid, for example because it has removed its domain.
-      const isRepeated = records.readable.some(
-        ({ name, record }) => name === app && record.deploy_id === baseRequest.requestId,
-      );
+      const isRepeated = record?.deploy_id === baseRequest.requestId;
       // This is repeated under the lock. A request that fails here leaves no lock and no history.
-      if (!isRepeated) await resolveUp(deps, request, records, baseRequest);
+      const resolved = isRepeated ? undefined : await resolveUp(deps, request, records, baseRequest);
+      if (
+        record &&
+        resolved &&
+        (await changesOnlyProtection(deps, request, { ...resolved, record }, call.signal))
+      ) {
+        const { master, slave } = resolved.spec;
+        const goalOf = (current: AppRecord) =>
+          requestedGoal(request, current, isTooSmallForFailover(resolved.members));
+        return changeReplica(deps, { ...baseRequest, app }, { master, slave, goalOf });
+      }
       await runOperation(deps, { ...baseRequest, app, kind: 'deploy' }, (operation) =>
         deployWithSettings(deps, request, operation, baseRequest.by),
       );
     });
+}
+
+/** Whether the request changes the slave or the protection goal, and nothing that the app runs. */
+async function changesOnlyProtection(
+  { variables, git }: UpDeps,
+  request: UpRequest,
+  { record, spec, owner }: ResolvedUp & { record: AppRecord },
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (request.requestId === record.replica_request_id) return true;
+  if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
+  if (spec.master !== record.master || !isSameSettings(spec.settings, record.settings)) return false;
+  const scope = { app: request.app, owner: owner?.name };
+  if (
+    request.variables &&
+    !(await variables.isUnchanged(scope, spec.settings.variables, request.variables, signal))
+  )
+    return false;
+  const { repo, branch } = gitSourceOf(record);
+  return (spec.commit || (await git.resolve(repo, branch, { signal }))) === record.commit;
 }
 
 async function deployWithSettings(
@@ -72,7 +107,9 @@ async function deployWithSettings(
     const { members = [], warnings = [] } = resolved ?? {};
     const hosts = recordUpdateOf(change)?.record.domains ?? [];
     const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
-    const addresses = members.flatMap(({ address, state }) => (state === 'left' ? [] : address));
+    const addresses = reportedPeers(deps.gossip, members).flatMap(({ member, peer }) =>
+      peer?.witness ? [] : member.address,
+    );
     const dnsWarnings = await domainDnsWarnings(deps.resolveHost, newHosts, addresses);
     const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
     const { tenant, dryRun, signal } = operation;
@@ -126,6 +163,7 @@ async function resolveUp(
       master,
       slave,
       declinesSlave: request.noSlave,
+      goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
       acceptDefaults: request.acceptDefaults,
       update: request.update,

@@ -2,7 +2,7 @@ import { uptime } from 'node:os';
 import { volumeWritersOn } from '../../app/claims.ts';
 import { composeSchema, volumeNames } from '../../app/definition/compose.ts';
 import { projectOf } from '../../app/identity.ts';
-import { APP_PREFIX, lockKey } from '../../app/keys.ts';
+import { APP_PREFIX, lockKey, replicaCopyLockKey } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { type AppRecord, assertNoVolumeLost, deployDirectory, parseRecord } from '../../app/record.ts';
 import { appIn, type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
@@ -122,6 +122,15 @@ export async function isAppLocked(
     if (asCoveyError(thrown).code === 'unavailable' && !lease.covers(app)) return false;
     throw thrown;
   }
+}
+
+/** Returns true if this node is receiving the app in order to become its slave. */
+export async function isBecomingSlave(
+  { locks, node }: ReconcileInspectDeps,
+  app: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return (await locks.holder(replicaCopyLockKey(app, node), signal)) !== undefined;
 }
 
 /**

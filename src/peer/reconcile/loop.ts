@@ -23,6 +23,7 @@ import {
   appNamesToReconcile,
   buildReconcileSituation,
   isAppLocked,
+  isBecomingSlave,
   isRecordOutdated,
   type LocalAppResources,
   queryStartPreconditions,
@@ -165,7 +166,13 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     // `covey start` may have finished and released its lock before this node has its record.
     const mayHaveStarted = async () =>
       verdict === 'stop' && record?.stopped ? isRecordOutdated(deps, { name, record }, signal) : false;
-    const isLocked = (await isAppLocked(deps, name, signal)) || (await mayHaveStarted());
+    // A future slave keeps its new release. Containers and live volumes are removed regardless.
+    const clearsOnlyReleases =
+      verdict === 'clear' && current.containers.length + current.volumes.length === 0;
+    const isLocked =
+      (await isAppLocked(deps, name, signal)) ||
+      (await mayHaveStarted()) ||
+      (clearsOnlyReleases && (await isBecomingSlave(deps, name, signal)));
     const preconditions = { isLocked, isToBeUndone: false };
     return decideReconciliation({ ...current, asked: preconditions });
   }

@@ -24,6 +24,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'follow app': 'follow APP',
   'history app': 'history APP',
   'logs app': 'logs APP',
+  'failover app': 'failover APP',
   'maintenance app': 'maintenance on APP',
   'migrate source': 'migrate APP blog --yes',
   'migrate target': 'migrate blog APP --yes',

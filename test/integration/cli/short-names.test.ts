@@ -61,6 +61,7 @@ async function run(
     Files: stream,
     Logs: stream,
     Protect: stream,
+    Failover: call,
     ProveBackup: stream,
     Restore: stream,
     ChangeSource: stream,

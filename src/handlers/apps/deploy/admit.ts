@@ -29,6 +29,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     master: deploy.masterMember,
     slave: spec.slave,
     declinesSlave: spec.declinesSlave,
+    goal: spec.goal,
     trial: spec.trial,
     stopped: spec.stopped,
     importing: spec.importing,

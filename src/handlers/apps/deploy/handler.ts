@@ -1,7 +1,7 @@
 import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity, nameInAddress } from '../../../app/identity.ts';
 import { describePreview } from '../../../app/preview.ts';
-import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import { automaticFailoverOf, goalAfterSlaveChoice } from '../../../app/protection-goal.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import {
   type AppRecords,
@@ -27,6 +27,8 @@ import { assertMaster, liveMember, resolvePlacement } from '../../operations/pla
 import { previewProtection } from '../../site-protection/deploys.ts';
 import { resolveAppIdentity } from '../../tenants/ownership.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
+import { changeReplica } from '../replica/change.ts';
+import { involvesOlderPeer, replicaChangeOfDeploy } from '../replica/requested.ts';
 import { deployRelease } from './deploy-release.ts';
 import { inheritedSettings } from './preview-settings.ts';
 import type { DeployDeps, ReleaseSpec } from './stages.ts';
@@ -52,22 +54,26 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         assertMaster(existing, alive, request);
         if (existing && request.fromReplica) await assertNotRunning(existing, alive);
         // A move or a drain also omits the slave, but only because the app has none.
-        const declinesSlave = !request.slave && request.master === existing?.record.master;
+        const declinesSlave =
+          request.noSlave || (!request.slave && request.master === existing?.record.master);
         return {
           ...placement,
           declinesSlave,
+          goal: existing && goalAfterSlaveChoice(existing.record, request),
           commit: request.sameCommit ? runningCommit(app, existing) : '',
         };
       };
       // This check is repeated under the lock. Running it here as well keeps a rejected failover
       // from abandoning the undo of an earlier operation on the master.
-      await resolveTarget(
-        records.readable.find(({ name }) => name === app),
-        live,
-      );
+      const found = records.readable.find(({ name }) => name === app);
+      const target = await resolveTarget(found, live);
+      const change = found && replicaChangeOfDeploy(request, found.record, target);
+      if (change && !involvesOlderPeer(deps.gossip, await deps.members(), change))
+        return changeReplica(deps, { ...baseRequest, app }, change);
       const { update, fromReplica, newestImages: newest } = request;
       // A request for anything besides newer images is deployed even if no image is newer.
-      const hasNoOtherChange = !request.master && !request.slave && !update && !fromReplica;
+      const hasNoOtherChange =
+        !request.master && !request.slave && !request.noSlave && !update && !fromReplica;
       const isUpdate = newest && request.sameCommit && hasNoOtherChange;
       const alongside = fromReplica ? volumeCoOwners(app, records.readable) : [];
       const lost = { isMasterLost: fromReplica, isTakeover: fromReplica };

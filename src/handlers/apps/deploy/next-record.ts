@@ -11,7 +11,7 @@ import type { Member } from '../../../consul/members.ts';
 
 /**
  * Returns the app's record after this deploy. The fields that describe the app and not its release
- * (`stopped`, `importing`, `former_names`) and unknown fields are carried over from the old record.
+ * (such as `stopped` and `protection_goal`) and unknown fields are carried over from the old record.
  */
 export function nextRecord(input: {
   identity: Identity;
@@ -26,7 +26,8 @@ export function nextRecord(input: {
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
   trial?: AppRecord['trial'];
-  /** If absent, these two keep their current values. */
+  /** If absent, these three keep their current values. */
+  goal?: AppRecord['protection_goal'];
   stopped?: AppRecord['stopped'];
   importing?: AppRecord['importing'];
   settings?: AppSettings | undefined;
@@ -45,6 +46,7 @@ export function nextRecord(input: {
     master: master.name,
     slave: slave || null,
     ...(wasLost && { slave_lost: !slave && !input.declinesSlave }),
+    ...(input.goal && { protection_goal: input.goal }),
     ip: master.address,
     deploy_id: deployId,
     previous_deploy_id: existing?.record.deploy_id ?? null,

@@ -1,6 +1,7 @@
 import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.ts';
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
+import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { hasSameImageInputs } from '../../../app/settings/settings.ts';
 import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
@@ -30,6 +31,9 @@ export async function planRelease(
   const { name } = spec.identity;
   const { signal } = operation;
   const { isTakeover } = deploy.course;
+  const takeover = automaticFailoverOf(record);
+  // A maintained replica needs no advice about a missing slave.
+  const slave = record.protection_goal?.replica ? 'any' : record.slave;
   const input: DeployInput = {
     coordinator: deps.node,
     root: deps.deployRoot,
@@ -72,8 +76,8 @@ export async function planRelease(
       ...forwardedPortWarnings(deploy),
       ...(await earlierDataElsewhereWarnings(deps, deploy)),
       ...sharedDirectoryWarnings({ name, record }, others),
-      ...failoverWarnings(release, record.slave),
-      ...majorityWarnings(record, deploy.members),
+      ...failoverWarnings({ ...release, takeover }, slave),
+      ...majorityWarnings({ takeover }, deploy.members),
       ...(isTakeover
         ? []
         : await secretWarnings(deps.vault, release, { app: name, owner: deploy.owner?.name }, signal)),

@@ -42,6 +42,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   slave: string;
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean;
+  /** If absent, the app keeps its protection goal. */
+  goal?: AppRecord['protection_goal'];
   /** Use the registries' newest images, even if the commit is already running. */
   newest?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */

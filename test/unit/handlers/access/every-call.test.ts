@@ -56,7 +56,7 @@ const tenantAppCalls = [
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
   ...['Traffic', 'Steps', 'Outdated'],
-  ...['Protect', 'OpenSite'],
+  ...['Protect', 'OpenSite', 'Failover', 'SetFailover'],
   ...['ChangeSource', 'RestoreInto'],
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],

@@ -1,0 +1,6 @@
+import { type AccessRules, ownApp, READERS, WRITERS } from '../../access/rules.ts';
+
+export const FAILOVER_ACCESS_RULES: AccessRules = {
+  Failover: { does: 'read the failover settings of apps', staff: READERS, tenant: ownApp },
+  SetFailover: { does: 'change the failover settings of apps', staff: WRITERS, tenant: ownApp },
+};

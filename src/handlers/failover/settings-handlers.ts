@@ -1,0 +1,86 @@
+import { changeProtectionGoal, describeFailover, isTooSmallForFailover } from '../../app/protection-goal.ts';
+import type { AppRecord } from '../../app/record.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
+import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import type { EngineContext } from '../../engine/context.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
+import { createPlanBuilder } from '../../engine/plan.ts';
+import { failoverObstacle } from '../../lease/decision.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import { failoverSituationOf } from './readiness.ts';
+
+/** Handles `Failover`, which returns an app's settings and what would prevent its failover. */
+export function failoverHandler({
+  kv,
+  memory,
+}: Pick<ClusterContext, 'kv' | 'memory'>): RpcHandlers['Cluster']['Failover'] {
+  return async (request, { signal }) => {
+    const existing = findApp(await loadRecords(kv, signal), request.app);
+    const { name: app, record } = existing;
+    const { master, slave } = record;
+    const settings = describeFailover(record);
+    const obstacle = ifAvailable(() => {
+      if (!settings.automatic) return undefined;
+      if (slave === null) return 'the app has no slave';
+      if (!memory.nodes().some(({ name, reachable }) => name === slave && reachable))
+        return `the slave ${slave} is unreachable`;
+      const situation = failoverSituationOf(memory, existing, Date.now());
+      return situation && failoverObstacle(situation);
+    });
+    return { app, master, slave: slave ?? '', settings, obstacle: obstacle ?? '' };
+  };
+}
+
+/**
+ * Handles `SetFailover`. It only commits the record. The master then adapts its lease, and creates a
+ * replica if one is missing.
+ */
+export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster']['SetFailover'] {
+  return (request, call) =>
+    streamMessages(async (emit) => {
+      const found = findApp(await loadRecords(deps.kv, call.signal), request.app);
+      const { name: app } = found;
+      // This is repeated under the lock. A request that fails here leaves no history.
+      changeProtectionGoal(found.record, request, false);
+      const operationRequest = {
+        ...commonRequestFields(call, request, emit),
+        app,
+        kind: 'configure',
+      } as const;
+      await runOperation(deps, operationRequest, async (operation) => {
+        const records = await loadRecords(deps.kv, operation.signal);
+        const existing = findApp(records, app);
+        assertCommitKnown(app, existing.record);
+        const members = await deps.members();
+        assertSupportedByAllNodes(SUPPORT, reportedPeers(deps.gossip, members), records);
+        const goal = changeProtectionGoal(existing.record, request, isTooSmallForFailover(members));
+        const record = { ...existing.record, protection_goal: goal };
+        const steps = createPlanBuilder(deps.node);
+        steps.commit(`turn automatic failover ${goal.failover ? 'on' : 'off'}`);
+        const plan = { app, operation: 'configure', steps: steps.list, warnings: [] } as const;
+        await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
+      });
+    });
+}
+
+const SUPPORT = {
+  subject: '`covey failover`',
+  feature: 'protection goals',
+  meanwhile: 'Until then, use `x-covey.takeover` in the compose file.',
+};
+
+function assertCommitKnown(app: string, { commit }: AppRecord): void {
+  if (commit !== undefined) return;
+  throw new CoveyError(
+    'refused',
+    `The running commit of ${app} is unknown, because another program wrote its record.`,
+    {
+      hint: 'Deploy the app once with `covey deploy`, which records the commit.',
+    },
+  );
+}
