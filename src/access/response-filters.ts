@@ -26,10 +26,12 @@ export const filterAppsForTenant = ({ apps = [] }: AppsReply, view: TenantView):
 });
 
 export const filterNodesForTenant = ({ nodes = [] }: NodesReply, { apps }: TenantView): NodesReply => ({
-  nodes: nodes.map(({ name, state, silent }) => ({
+  nodes: nodes.map(({ name, state, silent, witness, cordon }) => ({
     name,
     state,
     silent,
+    witness,
+    cordon,
     masters: apps.filter(({ master }) => master === name).length,
     slaves: apps.filter(({ slave }) => slave === name).length,
   })),
@@ -37,11 +39,16 @@ export const filterNodesForTenant = ({ nodes = [] }: NodesReply, { apps }: Tenan
 
 export function filterStatusForTenant(reply: StatusReply, view: TenantView): StatusReply {
   const details = ownItems(reply.details, view);
+  const { ifLost } = reply;
   return {
     nodes: reply.nodes?.map((node) => filterNodeStatus(node, view)),
     details,
     ...statusTexts(details),
     balanced: ownItems(reply.balanced, view),
+    risks: reply.risks && ownItems(reply.risks, view),
+    ...(ifLost && {
+      ifLost: { node: ifLost.node, keepsMajority: ifLost.keepsMajority, apps: ownItems(ifLost.apps, view) },
+    }),
     times: reply.times?.filter(({ problem }) => view.owns(problem?.app)),
   };
 }

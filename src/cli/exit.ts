@@ -58,7 +58,12 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
   doctor: [
     { status: EXIT_PROBLEMS, meaning: 'a check reported an error; warnings do not affect the status' },
   ],
-  drain: [{ status: EXIT_PROBLEMS, meaning: 'an app failed to move, or its record is unreadable' }],
+  drain: [
+    {
+      status: EXIT_PROBLEMS,
+      meaning: 'an app failed to move, no node can receive it, or its record is unreadable',
+    },
+  ],
   drill: [{ status: EXIT_PROBLEMS, meaning: 'at least one request failed' }],
   event: [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
   history: [{ status: EXIT_PROBLEMS, meaning: 'the history of an app is unreadable' }],
@@ -83,7 +88,12 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
   restore: [{ status: EXIT_PROBLEMS, meaning: 'with `--all`, at least one app failed to restore' }],
   secret: [{ status: EXIT_PROBLEMS, meaning: '`secret list`: a secret that a service uses is not set' }],
   snapshots: [{ status: EXIT_PROBLEMS, meaning: 'a node is unreachable' }],
-  status: [{ status: EXIT_PROBLEMS, meaning: 'the cluster has problems' }],
+  status: [
+    {
+      status: EXIT_PROBLEMS,
+      meaning: 'the cluster has problems; with `--if-lost`, the loss would need an operator',
+    },
+  ],
   watch: [{ status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; no error is printed' }],
 };
 

@@ -52,6 +52,8 @@ export interface ContainerUsage {
   diskBytes: number;
   /** Current memory usage in bytes, excluding the inactive page cache. */
   memory: number;
+  /** Anonymous and shared memory in bytes. Unlike the page cache, the kernel cannot reclaim it. */
+  workingMemory: number;
 }
 
 /** The time that a busy machine may need to stop a container after its grace period. */
@@ -183,9 +185,11 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
           .reduce((sum, { value }) => sum + value, 0);
         const { usage = 0, stats } = memory_stats ?? {};
         const memory = usage - (stats?.inactive_file ?? stats?.total_inactive_file ?? 0);
+        const { anon, total_rss, shmem, total_shmem } = (stats ?? {}) as Partial<Record<string, number>>;
+        const workingMemory = (anon ?? total_rss ?? memory) + (total_shmem ?? shmem ?? 0);
         // A running container has always used some CPU time, so 0 means that the kernel does not
         // account for it.
-        return cpu > 0 ? { cpu, diskBytes, memory } : undefined;
+        return cpu > 0 ? { cpu, diskBytes, memory, workingMemory } : undefined;
       }),
   };
 }

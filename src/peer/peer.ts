@@ -68,7 +68,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);
-  const status = statusFeature(core, follow, backups);
+  const status = statusFeature(core, access, follow, backups);
   const webUi = webUiFeature(core, access, follow);
   const metrics = metricsFeature(core, access, backups);
   const oneOff = oneOffFeature(core, releases, images);

@@ -1,13 +1,15 @@
 import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
 import {
   type BtrfsOptions,
   hasNestedSubvolumes,
   type Subvolume,
   showSubvolume,
+  subvolumesIn,
   syncFilesystem,
 } from './btrfs.ts';
-import { lastVolumeStateOf, REMOVED_LABEL } from './snapshot-name.ts';
+import { lastVolumeStateOf, newestSnapshotOf, REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
 import { startBtrfsSend } from './transfer/btrfs-process.ts';
 import { invalidSendStreamError, readLastTransaction } from './transfer/stream-head.ts';
@@ -111,6 +113,38 @@ export async function isVolumeAtSnapshot(
 }
 
 /**
+ * Returns the name of the newest snapshot of each volume that certainly still has that state. The
+ * number of commands does not grow with the number of volumes.
+ */
+export async function findUnchangedVolumes(
+  store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshots' | 'subvolumes'>,
+  volumes: readonly string[],
+  options: BtrfsOptions = {},
+): Promise<Map<string, string>> {
+  const unchanged = new Map<string, string>();
+  const [first] = volumes;
+  if (first === undefined) return unchanged;
+  const complete = (await store.snapshots()).filter(({ subvolume }) => subvolume.readonly);
+  const byVolume = Map.groupBy(complete, ({ volume }) => volume);
+  const newest = volumes.flatMap((volume) => newestSnapshotOf(byVolume.get(volume) ?? []) ?? []);
+  const findMatching = async () => {
+    const listed = await subvolumesIn(dirname(store.volumePath(first)), options);
+    const byPath = new Map(listed.map((each) => [each.path, each]));
+    return newest.filter(({ volume, subvolume }) => {
+      const live = byPath.get(store.volumePath(volume));
+      return live !== undefined && isStateOrOriginOf(subvolume, live);
+    });
+  };
+  if ((await findMatching()).length === 0) return unchanged;
+  // A write that is only in the page cache has not advanced the generation yet.
+  await syncFilesystem(store.root, options);
+  const nested = await store.subvolumes();
+  for (const { volume, name, subvolume } of await findMatching())
+    if (!nested.has(volume) && (await isSnapshotUnmodified(subvolume, options))) unchanged.set(volume, name);
+  return unchanged;
+}
+
+/**
  * Returns the UUIDs of the snapshots that the volumes were restored from. Skips missing volumes.
  */
 export async function readVolumeOrigins(
@@ -153,17 +187,19 @@ function isStateOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
   );
 }
 
+/** Like `isStateOf`, but also true for an unchanged volume that was restored from the snapshot. */
+function isStateOrOriginOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
+  const isOrigin = snapshotInfo.readonly && snapshotInfo.uuid === live.parentUuid;
+  return isStateOf(snapshotInfo, live) || (isOrigin && live.generation === live.createdAtGeneration);
+}
+
 /**
- * Like `isStateOf`, but also true for an unchanged volume that was restored from the snapshot. It
- * also checks that the snapshot was not made writable and modified, and that the volume has no
- * nested subvolumes, which older versions did not copy.
+ * Like `isStateOrOriginOf`, but also checks that the snapshot was not made writable and modified,
+ * and that the volume has no nested subvolumes, which older versions did not copy.
  */
 async function hasStateOf(snapshotInfo: Subvolume, live: Subvolume, options: BtrfsOptions): Promise<boolean> {
-  const isOrigin = snapshotInfo.readonly && snapshotInfo.uuid === live.parentUuid;
-  const hasSameState =
-    isStateOf(snapshotInfo, live) || (isOrigin && live.generation === live.createdAtGeneration);
   return (
-    hasSameState &&
+    isStateOrOriginOf(snapshotInfo, live) &&
     (await isSnapshotUnmodified(snapshotInfo, options)) &&
     !(await hasNestedSubvolumes(live.path, options))
   );

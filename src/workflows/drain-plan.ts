@@ -1,19 +1,21 @@
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError } from '../lib/errors.ts';
-
-/** The master and slave of an app. An empty string means none. */
-interface Placement {
-  master: string;
-  slave: string;
-}
+import {
+  type AppNeeds,
+  type AppNodes,
+  afterPlacement,
+  candidatesOf,
+  type NodeCandidate,
+} from '../placement/candidates.ts';
+import { chooseMaster, chooseSlave, masterObstacle, type NodeChoice } from '../placement/choose-nodes.ts';
 
 export interface DrainMove {
   app: string;
   repo: string;
   branch: string;
-  from: Placement;
-  to: Placement;
+  from: AppNodes;
+  to: AppNodes;
 }
 
 export interface DrainPlan {
@@ -25,29 +27,31 @@ export interface DrainPlan {
   services: string[];
   /** Apps whose records are unreadable, so that their placement is unknown. */
   unreadable: { app: string; error: string }[];
+  /** Apps that stay as they are, because no other node can receive them or their replica. */
+  unplaced: { app: string; error: string }[];
 }
 
 interface DrainSpec {
   node: string;
-  /** The target for apps without a live slave. If empty, the node with the fewest apps is used. */
+  /** The target for apps that cannot move to their slave. If empty, covey chooses the nodes. */
   to: string;
   /** Also moves the replicas, because the node is to leave the cluster. */
   replicas: boolean;
 }
 
 type AppSummary = Pick<App, 'name' | 'repo' | 'branch' | 'master' | 'slave' | 'error' | 'quorum' | 'even'> &
+  Partial<Pick<App, 'size' | 'owner' | 'allowedNodes'>> &
   MultiNodeApp;
 /** The nodes that run services of a multi-node app. */
 interface MultiNodeApp {
   name: string;
   balanced: readonly { node: string; members: readonly { service: string }[] }[];
 }
-type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters' | 'slaves' | 'witness'>;
+type NodeSummary = Pick<Node, 'name' | 'state'> & Partial<Node>;
 
 /**
- * Plans the moves that drain a node. An app moves to its slave, which has its data. Apps without a
- * live slave move to the specified node, or else each to the node that has the fewest apps by then.
- * Nothing moves to a witness, unless it is the specified node.
+ * Plans the moves that drain a node. An app moves to its slave, which has its data. If the slave
+ * cannot run it, the app moves to the specified node, or else to the best node by then.
  * @throws CoveyError `not-found` for an unknown node, `refused` for one that is not alive,
  * `invalid`
  */
@@ -55,40 +59,59 @@ export function planDrain(
   spec: DrainSpec,
   { apps, nodes }: { apps: readonly AppSummary[]; nodes: readonly NodeSummary[] },
 ): DrainPlan {
-  const { node, to, replicas } = spec;
+  const { node } = spec;
   assertDrainable(spec, nodes);
   assertQuorumSurvives(node, { apps, nodes });
-  const canRunApps = (name: string) =>
-    nodes.some((each) => each.name === name && each.state === 'alive' && !each.witness);
-  const loads = trackLoads(nodes, node);
+  // A node that has become a witness must not remain a slave.
+  const replicas = spec.replicas || memberOf(node, nodes).witness === true;
   const sorted = apps.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const readable = sorted.filter(({ error }) => error === '');
   // An app that consists only of quorum services gains nothing from another master.
   const mastered = readable.filter(({ master, even }) => master === node && !even);
   const replicated = readable.filter(({ slave }) => slave === node);
-  // Assign the apps with a fixed target first, so that the others are spread over the remaining
-  // capacity.
-  const masters = new Map<string, string>();
-  for (const { name, slave } of mastered) if (canRunApps(slave)) masters.set(name, loads.assign(slave));
-  for (const { name } of mastered.filter((app) => !masters.has(app.name))) {
-    const master = to === '' ? loads.idlest('masters') : to;
-    if (master === undefined) throw noTargetError();
-    masters.set(name, loads.assign(master));
-  }
-  const slaveOf = (master: string, { slave }: AppSummary): string => {
-    if (slave === '') return '';
-    if (!replicas) return node;
-    const other = loads.idlest('slaves', master);
-    return other === undefined ? '' : loads.assign(other, 'slaves');
-  };
-  const moved = [...mastered, ...(replicas ? replicated : [])].map((app): DrainMove => {
+  const hasTarget = nodes.some(({ name, state, witness }) => name !== node && state === 'alive' && !witness);
+  if (mastered.length > 0 && !hasTarget) throw noTargetError();
+
+  let candidates = candidatesOf(
+    nodes,
+    readable.map((app) => ({ ...app, ...needsOf(app) })),
+  ).map((each) => (each.name === node ? { ...each, exclusion: 'is being drained' } : each));
+  const moves: DrainMove[] = [];
+  const unplaced: DrainPlan['unplaced'] = [];
+  function assign(app: AppSummary, master: string): void {
     const { name, repo, branch } = app;
-    const master = masters.get(name) ?? app.master;
-    const from = { master: app.master, slave: app.slave };
-    return { app: name, repo, branch, from, to: { master, slave: slaveOf(master, app) } };
-  });
+    const { node: slave, reason } = replicas
+      ? otherSlaveFor(app, master, candidates)
+      : { node: app.slave && node };
+    if (slave === undefined) {
+      unplaced.push({ app: name, error: `No node can store its replica: ${reason}.` });
+      return;
+    }
+    const move = {
+      app: name,
+      repo,
+      branch,
+      from: { master: app.master, slave: app.slave },
+      to: { master, slave },
+    };
+    moves.push(move);
+    candidates = afterPlacement(candidates, move, needsOf(app));
+  }
+  // The moves to slaves come first, because they copy no data. Large apps are the hardest to fit.
+  const remaining: AppSummary[] = [];
+  for (const app of mastered.toSorted((a, b) => needsOf(b).memoryBytes - needsOf(a).memoryBytes)) {
+    if (canRunOnSlave(app, candidates)) assign(app, app.slave);
+    else remaining.push(app);
+  }
+  for (const app of remaining) {
+    const { node: master, reason } = otherMasterFor(app, { ...spec, replicas }, candidates);
+    if (master === undefined) unplaced.push({ app: app.name, error: `No node can run it: ${reason}.` });
+    else assign(app, master);
+  }
+  if (replicas) for (const app of replicated) assign(app, app.master);
   return {
-    moves: moved.toSorted((a, b) => (a.app < b.app ? -1 : 1)),
+    moves: moves.toSorted((a, b) => (a.app < b.app ? -1 : 1)),
+    unplaced,
     replicas: replicas ? [] : replicated.map(({ name }) => name),
     services: appsWithServicesOn(node, readable),
     unreadable: sorted.filter(({ error }) => error !== '').map(({ name, error }) => ({ app: name, error })),
@@ -101,32 +124,54 @@ export function appsWithServicesOn(node: string, apps: readonly MultiNodeApp[]):
   return found.map(({ name }) => name).toSorted();
 }
 
-/**
- * Tracks the number of apps on the other nodes. A witness, or a node whose peer is unreachable, is
- * never chosen automatically.
- */
-function trackLoads(nodes: readonly NodeSummary[], drained: string) {
-  const loads = nodes
-    .filter(({ name, state, version }) => name !== drained && state === 'alive' && version !== '')
-    .filter(({ witness }) => !witness)
-    .map(({ name, masters, slaves }) => ({ name, masters, slaves }));
-  return {
-    /** Counts one more app for the node, and returns the node. */
-    assign: (node: string, role: 'masters' | 'slaves' = 'masters'): string => {
-      const load = loads.find(({ name }) => name === node);
-      if (load) load[role] += 1;
-      return node;
-    },
-    /** Returns the least loaded node for the role, or undefined if there is none except `other`. */
-    idlest: (role: 'masters' | 'slaves', other = ''): string | undefined => {
-      const weight = ({ masters, slaves }: (typeof loads)[number]) =>
-        role === 'masters' ? masters : masters + slaves;
-      const byWeight = loads.toSorted(
-        (a, b) => weight(a) - weight(b) || a.slaves - b.slaves || (a.name < b.name ? -1 : 1),
-      );
-      return byWeight.find(({ name }) => name !== other)?.name;
-    },
-  };
+const needsOf = ({ size, owner = '', allowedNodes = [] }: AppSummary): AppNeeds => ({
+  memoryBytes: size?.memoryBytes ?? 0,
+  dataBytes: size?.dataBytes ?? 0,
+  owner,
+  allowedNodes,
+});
+
+/** The slave already stores the app's data. */
+function canRunOnSlave(app: AppSummary, candidates: readonly NodeCandidate[]): boolean {
+  const slave = candidates.find(({ name }) => name === app.slave);
+  return slave !== undefined && masterObstacle(slave, { ...needsOf(app), dataBytes: 0 }) === undefined;
+}
+
+/** Uses a node that an earlier drain has cordoned only if no other node qualifies. */
+function withDrainedAsFallback(
+  candidates: readonly NodeCandidate[],
+  choose: (nodes: readonly NodeCandidate[]) => NodeChoice,
+): NodeChoice {
+  const choice = choose(candidates);
+  if (choice.node !== undefined) return choice;
+  return choose(
+    candidates.map((each) => (each.cordon === 'drained' ? { ...each, cordon: undefined } : each)),
+  );
+}
+
+/** A specified node overrides cordons and capacity, but not the limits of the app's tenant. */
+function otherMasterFor(
+  app: AppSummary,
+  { node, to, replicas }: DrainSpec,
+  candidates: readonly NodeCandidate[],
+): NodeChoice {
+  const needs = needsOf(app);
+  if (to !== '' && (needs.allowedNodes.length === 0 || needs.allowedNodes.includes(to))) return { node: to };
+  const hasSlave = app.slave !== '';
+  const pairing = { slave: hasSlave && !replicas ? node : '', needsSlave: hasSlave && replicas };
+  return withDrainedAsFallback(candidates, (nodes) =>
+    canRunOnSlave(app, nodes) ? { node: app.slave } : chooseMaster(pairing, nodes, needs),
+  );
+}
+
+/** An app loses its replica only if no third node is up, and never because of capacity or a cordon. */
+function otherSlaveFor(app: AppSummary, master: string, candidates: readonly NodeCandidate[]): NodeChoice {
+  const others = candidates.filter(({ name, exclusion }) => name !== master && !exclusion);
+  if (app.slave === '' || others.length === 0) return { node: '' };
+  const choice = withDrainedAsFallback(candidates, (nodes) => chooseSlave(master, nodes, needsOf(app)));
+  return choice.node === undefined && others.some(({ name }) => name === app.slave)
+    ? { node: app.slave }
+    : choice;
 }
 
 function memberOf(name: string, nodes: readonly NodeSummary[]): NodeSummary {
@@ -140,6 +185,10 @@ function memberOf(name: string, nodes: readonly NodeSummary[]): NodeSummary {
 function assertDrainable({ node, to }: DrainSpec, nodes: readonly NodeSummary[]): void {
   for (const name of to === '' ? [node] : [node, to]) {
     const member = memberOf(name, nodes);
+    if (name === to && member.witness)
+      throw new CoveyError('refused', `Cannot move apps to ${to}: it is a witness.`, {
+        hint: 'Specify another node with `--to`, or omit `--to`.',
+      });
     if (member.state === 'alive') continue;
     throw new CoveyError('refused', `${name} is not alive: its state in Consul is "${member.state}".`, {
       hint:
@@ -192,6 +241,6 @@ export function assertQuorumSurvives(
 
 function noTargetError(): CoveyError {
   return new CoveyError('refused', 'No other node is available to run the apps.', {
-    hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable. A witness is used only with `--to`.',
+    hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable. A witness receives no apps.',
   });
 }

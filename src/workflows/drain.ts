@@ -41,8 +41,19 @@ export async function* runDrain(
     try {
       // The earlier moves may have taken hours, and another user may have moved this app since.
       const role = from.master === node ? 'master' : 'slave';
-      if ((await listApps()).apps.some((each) => each.name === app && each[role] === node)) {
-        const request = { repo, branch, ...to, ...deployOptions, requestId: randomUUID() };
+      const current = (await listApps()).apps.find(({ name }) => name === app);
+      if (current?.[role] === node) {
+        if (current.master !== from.master)
+          throw new CoveyError(
+            'conflict',
+            `${app} has moved to ${current.master} since the drain was planned.`,
+            {
+              hint: `Drain ${node} again.`,
+            },
+          );
+        // With the same commit, a change of only the replica does not restart the app.
+        const sameCommit = deployOptions.sameCommit || role === 'slave';
+        const request = { repo, branch, ...to, ...deployOptions, sameCommit, requestId: randomUUID() };
         for await (const progress of await deploy(request)) yield { move, kind: 'progress', progress };
       }
       yield { move, kind: 'moved' };
@@ -68,13 +79,16 @@ export async function planDrainOperation(
   { call }: Pick<ClusterCalls, 'call'>,
   request: object,
   signal: AbortSignal,
-): Promise<{ plan: Plan; moves: readonly DrainMove[] }> {
+): Promise<{ plan: Plan; moves: readonly DrainMove[]; unplaced: string[] }> {
   const { node, ...options } = drainRequestSchema.parse(request);
   const [{ apps }, { nodes }] = await Promise.all([
     call<AppsReply>('Apps', {}, signal),
     call<NodesReply>('Nodes', {}, signal),
   ]);
-  const { moves, replicas, services, unreadable } = planDrain({ node, ...options }, { apps, nodes });
+  const { moves, replicas, services, unreadable, unplaced } = planDrain(
+    { node, ...options },
+    { apps, nodes },
+  );
   const notDrained = (subject: string, apps: readonly string[], reason: string) =>
     apps.length === 0
       ? []
@@ -88,7 +102,7 @@ export async function planDrainOperation(
   const warnings = [
     ...notDrained('replicas', replicas, 'keeps the replicas of these apps'),
     ...notDrained('services', services, 'keeps running services of these apps, because of `covey.nodes`'),
-    ...unreadable.map(({ app, error }) =>
+    ...[...unreadable, ...unplaced].map(({ app, error }) =>
       createWarning('app-not-moved', {
         app,
         node,
@@ -115,6 +129,7 @@ export async function planDrainOperation(
       ...planWarningFields(warnings),
     },
     moves,
+    unplaced: unplaced.map(({ app }) => app),
   };
 }
 
@@ -135,10 +150,10 @@ export async function* runDrainOperation(
   request: object,
   signal: AbortSignal,
 ): AsyncGenerator<Progress> {
-  const { plan, moves } = await planDrainOperation(calls, request, signal);
+  const { plan, moves, unplaced } = await planDrainOperation(calls, request, signal);
   const node = plan.app;
   yield { plan } as Progress;
-  const failed: string[] = [];
+  const failed = [...unplaced];
   for await (const event of runDrain(moves, {
     node,
     deployOptions: { sameCommit: true },
@@ -150,9 +165,13 @@ export async function* runDrainOperation(
     yield* toProgress(event, node);
   }
   if (failed.length === 0) return;
-  throw new CoveyError('failed', `${failed.length} of ${moves.length} apps are still on ${node}.`, {
-    hint: `Fix the errors of ${failed.join(', ')}, then drain ${node} again to move the remaining apps.`,
-  });
+  throw new CoveyError(
+    'failed',
+    `${failed.length} of ${moves.length + unplaced.length} apps are still on ${node}.`,
+    {
+      hint: `Fix the errors of ${failed.join(', ')}, then drain ${node} again to move the remaining apps.`,
+    },
+  );
 }
 
 function* toProgress(event: DrainEvent, node: string): Generator<Progress> {

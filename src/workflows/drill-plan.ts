@@ -47,7 +47,7 @@ interface DrillSpec {
 }
 
 type AppSummary = Pick<App, 'name' | 'master' | 'slave'>;
-type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters'>;
+type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters' | 'witness' | 'cordon'>;
 
 const EMPTY_SUMMARY: DrillSummary = { requests: 0, failed: 0, retried: 0, p99Ms: 0, longestMs: 0 };
 
@@ -69,7 +69,7 @@ export function planDrill(
     sentBytes: 0,
     ...EMPTY_SUMMARY,
   });
-  const liveNodes = nodes.filter(({ state }) => state === 'alive');
+  const liveNodes = nodes.filter(({ state, witness }) => state === 'alive' && !witness);
   const phases = [phase('redeploy', { master, slave })];
   if (!redeployOnly) {
     const target = to === '' ? chooseTarget(app, liveNodes) : validateTarget(to, app, nodes);
@@ -86,7 +86,7 @@ export function planDrill(
 }
 
 function chooseTarget({ name, master, slave }: AppSummary, liveNodes: readonly NodeSummary[]): string {
-  const others = liveNodes.filter((each) => each.name !== master && each.version !== '');
+  const others = liveNodes.filter((each) => each.name !== master && each.version !== '' && !each.cordon);
   const byLoad = others.toSorted((a, b) => a.masters - b.masters || (a.name < b.name ? -1 : 1));
   const chosen = others.find((each) => each.name === slave) ?? byLoad[0];
   if (chosen) return chosen.name;

@@ -5,6 +5,7 @@ import type { Membership } from '../../src/handlers/nodes/membership.ts';
 import type { pushHandler } from '../../src/handlers/push/push.ts';
 import type { appHandler } from '../../src/handlers/status/apps.ts';
 import { createLogger } from '../../src/lib/logger.ts';
+import { fakeMemory } from './memory.ts';
 
 /** The features' per-app keys, as a peer passes them to the engine. */
 export const APP_KEY_PREFIXES = [MAINTENANCE_PREFIX, CRON_PREFIX, FOLLOW_PREFIX];
@@ -24,6 +25,8 @@ export function fakeContext(fakes: { [Name in keyof TestContext]?: unknown }): T
     logger: createLogger({ level: 'silent' }),
     appKeyPrefixes: () => APP_KEY_PREFIXES,
     follows: () => new Map(),
+    allowedNodes: () => [],
+    memory: fakeMemory({}),
     ...fakes,
   } as TestContext;
 }

@@ -18,6 +18,7 @@ export function statusFrom(
   memory: Memory & Partial<FakeMemory>,
   node = 'n1',
   problemTimes = createProblemTimes(),
+  { ifLost = '', tenantNodes = [] as string[] } = {},
 ): Promise<StatusReply> {
   const { signal } = new AbortController();
   const { follows = () => new Map(), backups = () => undefined } = memory;
@@ -32,10 +33,15 @@ export function statusFrom(
     volumeProblemSource,
   ];
   const verifications = () => verificationRows(backups());
-  return statusHandler({ node, memory, problemTimes, sources, verifications })(
-    {},
-    { signal, caller: { name: node, role: 'peer' } },
-  );
+  return statusHandler({
+    node,
+    memory,
+    problemTimes,
+    sources,
+    verifications,
+    allowedNodes: () => tenantNodes,
+    trafficSources: () => [],
+  })({ ifLost }, { signal, caller: { name: node, role: 'peer' } });
 }
 
 /** Returns "REASON APP NODE VOLUME SUBJECT" for each problem, without the empty fields. */

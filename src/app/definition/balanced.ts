@@ -83,17 +83,24 @@ export const majorityOf = (members: number): number => Math.floor(members / 2) +
 
 /**
  * Resolves the requested nodes into the value that the record stores. Failed nodes are included,
- * but nodes that have left are not.
+ * but witnesses and nodes that have left are not.
  * @throws CoveyError `invalid`
  */
 export function resolveBalancedNodes(
   spec: BalanceSpec | null | undefined,
   master: string,
-  members: readonly { name: string; state: string }[],
+  members: readonly { name: string; state: string; witness?: boolean }[],
 ): Balanced | null {
   if (!spec) return null;
   const clusterNodes = members.filter(({ state }) => state !== 'left').map(({ name }) => name);
-  const requested = spec.nodes === 'all' ? clusterNodes.toSorted() : spec.nodes;
+  const isWitness = (node: string) => members.some(({ name, witness }) => name === node && witness);
+  const requested =
+    spec.nodes === 'all' ? clusterNodes.filter((node) => !isWitness(node)).toSorted() : spec.nodes;
+  const witness = requested.find(isWitness);
+  if (witness !== undefined)
+    throw new CoveyError('invalid', `The label \`covey.nodes\` lists ${witness}, which is a witness.`, {
+      hint: 'A witness runs no services. Remove it from the label, commit, and deploy again.',
+    });
   const unknown = requested.filter((node) => !clusterNodes.includes(node));
   if (unknown.length > 0) {
     throw new CoveyError(

@@ -111,14 +111,20 @@ export function drain(): Command {
     });
 }
 
-function createReport(node: string, { moves, replicas, services, unreadable }: DrainPlan): DrainReport {
+function createReport(
+  node: string,
+  { moves, replicas, services, unreadable, unplaced }: DrainPlan,
+): DrainReport {
   return {
     node,
     moves: moves.map(({ app, from, to }) => ({ app, from, to })),
     replicas,
     services,
     moved: [],
-    failed: unreadable.map(({ app, error }) => ({ app, code: 'invalid', message: error })),
+    failed: [
+      ...unreadable.map(({ app, error }) => ({ app, code: 'invalid', message: error })),
+      ...unplaced.map(({ app, error }) => ({ app, code: 'refused', message: error })),
+    ],
   };
 }
 

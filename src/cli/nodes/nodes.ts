@@ -29,7 +29,24 @@ function nodesText({ nodes: all }: NodesReply): string {
     String(node.servicesOf),
     ...loadCells(node.load),
   ]);
-  return formatTable([...TITLES, 'LOAD', 'MEMORY FREE', 'DISK FREE'], rows, 'No nodes.');
+  return nodeTable([...TITLES, 'LOAD', 'MEMORY FREE', 'DISK FREE'], rows, all);
+}
+
+/** Formats one row per node, and appends the columns ZONE and PLACEMENT if any node has a value. */
+export function nodeTable(
+  titles: string[],
+  rows: string[][],
+  nodes: readonly Pick<Node, 'zone' | 'witness' | 'cordon'>[],
+): string {
+  const columns = [
+    { title: 'ZONE', cells: nodes.map(({ zone }) => zone) },
+    { title: 'PLACEMENT', cells: nodes.map(({ witness, cordon }) => (witness ? 'witness' : cordon)) },
+  ].filter(({ cells }) => cells.some(Boolean));
+  return formatTable(
+    [...titles, ...columns.map(({ title }) => title)],
+    rows.map((row, at) => [...row, ...columns.map(({ cells }) => cells[at] || '-')]),
+    'No nodes.',
+  );
 }
 
 function versionText({ version, silent: isUnreachable }: Pick<Node, 'version' | 'silent'>): string {

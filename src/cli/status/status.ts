@@ -1,22 +1,49 @@
 import { Command } from 'commander';
+import type { NodeLoss__Output as NodeLoss } from '../../generated/covey/v1/NodeLoss.ts';
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { verificationsText } from '../backups/verification-text.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { nodeTable } from '../nodes/nodes.ts';
 import { formatTable } from '../output.ts';
 import { balancedNodeStateText, containerStateText } from './apps.ts';
 import { noticesText, problemsText } from './problems.ts';
+import { MAX_LISTED_APPS, needsOperator, nodeLossText, risksText } from './risks.ts';
 
 export function statusCommand(): Command {
   return new Command('status')
-    .description("show the cluster's nodes, containers and problems")
-    .addHelpText('after', '\nExample:\n  covey status')
-    .action(async (_: object, command: Command) => {
-      await callAndPrint(command, clusterMethods.Status, {}, statusText);
+    .description("show the cluster's nodes, containers, data at risk and problems")
+    .option('--if-lost <node>', 'show what would happen if this node were lost now')
+    .option('--all', `list every app, instead of the ${MAX_LISTED_APPS} least protected ones`)
+    .addHelpText('after', '\nExamples:\n  covey status\n  covey status --if-lost node1')
+    .action(async ({ ifLost, all = false }: { ifLost?: string; all?: boolean }, command: Command) => {
+      if (ifLost === undefined)
+        return await callAndPrint(command, clusterMethods.Status, {}, (reply) => statusText(reply, all));
+      if (ifLost === '')
+        throw new CoveyError('invalid', '`--if-lost` needs the name of a node.', {
+          hint: 'Run `covey nodes` to list the nodes.',
+        });
+      await callAndPrint(
+        command,
+        clusterMethods.Status,
+        { ifLost },
+        (reply) => nodeLossText(lossOf(reply), all),
+        {
+          hasProblems: (reply) => needsOperator(lossOf(reply)),
+        },
+      );
     });
 }
 
-export function statusText(reply: StatusReply): string {
+function lossOf({ ifLost }: StatusReply): NodeLoss {
+  if (ifLost) return ifLost;
+  throw new CoveyError('failed', 'The peer does not support `--if-lost`.', {
+    hint: 'Upgrade covey on that node. Run `covey version` to see its version.',
+  });
+}
+
+export function statusText(reply: StatusReply, showsAll = false): string {
   const nodes = reply.nodes.map((node) => [
     node.name,
     node.reachable ? 'up' : 'unreachable',
@@ -45,7 +72,7 @@ export function statusText(reply: StatusReply): string {
     balancedNodeStateText(each),
   ]);
   const parts = [
-    formatTable(['NODE', 'PEER', 'GENERATION'], nodes, 'No nodes.'),
+    nodeTable(['NODE', 'PEER', 'GENERATION'], nodes, reply.nodes),
     formatTable(
       ['NODE', 'APP', ...(hasOwnerColumn ? ['OWNER'] : []), 'SERVICE', 'CONTAINER', 'STATE'],
       containers,
@@ -53,6 +80,7 @@ export function statusText(reply: StatusReply): string {
     ),
   ];
   if (balanced.length > 0) parts.push(formatTable(['APP', 'NODE', 'RUNS', 'STATE'], balanced, ''));
+  if (reply.risks.length > 0) parts.push(risksText(reply.risks, showsAll));
   if (reply.proofs.length > 0) parts.push(verificationsText(reply.proofs));
   if (quarantines.length > 0) parts.push(formatTable(['NODE', 'APP', 'REFUSED', 'ERROR'], quarantines, ''));
   const notices = noticesText(reply);

@@ -72,7 +72,7 @@ export async function waitUntilHanging(
 }
 
 /** The total usage of a set of containers at the time `at`, in milliseconds. */
-interface Sample extends Omit<ContainerUsage, 'memory'> {
+interface Sample extends Pick<ContainerUsage, 'cpu' | 'diskBytes'> {
   containersKey: string;
   at: number;
 }

@@ -12,6 +12,7 @@ export interface AccessFeature extends Feature {
   /** Authenticates the callers of the gRPC server and the web UI. */
   admission: Pick<NodeAccess, 'recognise' | 'takesTokens' | 'onRightsChanged'>;
   authenticateTokenId: NodeAccess['authenticateTokenId'];
+  allowedNodes: NodeAccess['allowedNodes'];
   /** The web UI's endpoints for single sign-on. */
   signIn: PublicUiHandlers;
   signOut: LoginSessions['end'];
@@ -37,6 +38,7 @@ export async function accessFeature({
       onRightsChanged: access.onRightsChanged,
     },
     authenticateTokenId: access.authenticateTokenId,
+    allowedNodes: access.allowedNodes,
     signIn: createSignInEndpoints({ settings: config.login, access, sessions, logger }),
     signOut: sessions.end,
     rules: USER_ACCESS_RULES,

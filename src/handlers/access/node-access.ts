@@ -26,6 +26,8 @@ export interface NodeAccess {
   authenticateSignedIn(user: Parameters<typeof authenticateSignedIn>[1]): AuthenticatedCaller;
   /** Identifies the holder of a token that was verified earlier. Throws like `recognise`. */
   authenticateTokenId(id: string): AuthenticatedCaller;
+  /** Returns the nodes that a tenant may use. An empty list allows all nodes. */
+  allowedNodes(tenant: string): readonly string[];
   /** Returns whether any token exists. */
   takesTokens(): boolean;
   /** Calls `listener` after each change to the users or tokens, and when a token expires. */
@@ -131,6 +133,12 @@ export async function startAccess(deps: {
     recognise: (credentials) => authenticateCaller(accessDataIfLoaded(), credentials, Date.now()),
     authenticateSignedIn: (user) => authenticateSignedIn(accessDataIfLoaded(), user),
     authenticateTokenId: (id) => authenticateTokenId(accessDataIfLoaded(), id, Date.now()),
+    allowedNodes: (tenant) => {
+      const user = accessData.users.get(tenant);
+      return user && 'role' in user && user.role === 'tenant' && !user.removed
+        ? (user.limits?.nodes ?? [])
+        : [];
+    },
     takesTokens: () => accessData.tokens.size > 0,
     onRightsChanged: (listener) => listeners.push(listener),
     done,

@@ -1,11 +1,11 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
-import { automaticFailoverOf } from '../../app/protection-goal.ts';
+import { automaticFailoverOf, protectionGoalOf } from '../../app/protection-goal.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
+import type { FailoverSituation } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
 
@@ -57,7 +57,7 @@ export function failoverSituationOf(
 }
 
 /** The tolerated error in measuring the difference between clocks. */
-const CLOCK_TOLERANCE_MS = 2_000;
+export const CLOCK_TOLERANCE_MS = 2_000;
 
 /**
  * Returns the age of the slave's replica of a volume in milliseconds, or null if there is none.
@@ -67,7 +67,7 @@ const CLOCK_TOLERANCE_MS = 2_000;
  * snapshot's date is used only if the master has reported nothing, because after a clock was ahead,
  * snapshot names continue from that wrong time.
  */
-function replicaAgeOf(
+export function replicaAgeOf(
   memory: Pick<Memory, 'nodes'>,
   { master, slave }: { master: string; slave: string },
   volume: string,
@@ -86,28 +86,21 @@ function replicaAgeOf(
   return at === 0 || at > now + CLOCK_TOLERANCE_MS ? 'unknown' : Math.max(0, now - at);
 }
 
-/** Returns a notice for everything that would prevent a configured automatic failover. */
-function failoverNotices(memory: Memory, records: readonly ExistingRecord[], now: number): Problem[] {
+/**
+ * Returns the notices for an automatic failover that a compose file requests without the nodes for
+ * it. `protectionProblems` reports a failover that is set up but blocked.
+ */
+function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Problem[] {
   const automatic = records.filter(({ record }) => automaticFailoverOf(record));
-  const perApp = automatic.flatMap(({ name: app, record }) => {
-    const { master, slave } = record;
-    if (slave === null)
-      return statusProblem('failover-no-slave', {
+  const perApp = automatic
+    .filter(({ record }) => record.slave === null && protectionGoalOf(record).replica !== 'maintained')
+    .map(({ name: app }) =>
+      statusProblem('failover-no-slave', {
         app,
         message: `${app} has automatic failover enabled, but no slave.`,
         fix: 'Deploy the app with `--slave NODE`.',
-      });
-    const situation = failoverSituationOf(memory, { name: app, record }, now);
-    const cause = situation && failoverObstacle(situation);
-    if (situation === undefined || cause === undefined) return [];
-    const verb = situation.state === 'alive' ? 'would not' : 'will not';
-    return statusProblem('failover-blocked', {
-      app,
-      node: slave,
-      message: `${app} ${verb} fail over automatically from ${master} to ${slave}: ${cause}`,
-      fix: 'See docs/guides/failover.md, "Check that automatic failover is ready".',
-    });
-  });
+      }),
+    );
   return automatic.length === 0 ? [] : [...majorityNotices(memory.members()), ...perApp];
 }
 
@@ -140,6 +133,6 @@ function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
   );
 }
 
-export const failoverProblemSource: ProblemSource = ({ memory, apps, nodes, now }) => [
-  [...(ifAvailable(() => failoverNotices(memory, apps, now)) ?? []), ...missingReleaseNotices(nodes)],
+export const failoverProblemSource: ProblemSource = ({ memory, apps, nodes }) => [
+  [...(ifAvailable(() => failoverNotices(memory, apps)) ?? []), ...missingReleaseNotices(nodes)],
 ];

@@ -1,12 +1,11 @@
-import { perNodeBtrfsVolumes } from '../../app/definition/schedules.ts';
 import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
-import { unreplicatedLocations } from '../../app/outside-resources.ts';
 import { describeProtection } from '../../app/protection.ts';
 import { siteUrls } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
+import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { type AppRecords, appNotFoundError, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, quorumRows } from '../../cluster/services.ts';
 import { type StatusReason, statusProblem } from '../../cluster/status-reasons.ts';
@@ -31,10 +30,11 @@ import {
   type ClusterHealth,
   clusterHealth,
   deadMasterProblems,
-  lostSlaveProblems,
   unreachableNodeProblem,
 } from './outages.ts';
 import type { ProblemTimes } from './problem-times.ts';
+import { protectionProblems } from './protection-problems.ts';
+import { assessApps, type RiskDeps, unreplicatedOf } from './risks.ts';
 import { runtimeProblems } from './status.ts';
 
 interface AppRow extends App {
@@ -42,7 +42,7 @@ interface AppRow extends App {
   error: string;
 }
 
-interface AppStatusDeps extends ClusterContext {
+interface AppStatusDeps extends ClusterContext, RiskDeps {
   /** Returns the apps that follow their branch, by name. */
   follows: () => ReadonlyMap<string, Follow>;
   problemTimes: ProblemTimes;
@@ -51,12 +51,13 @@ interface AppStatusDeps extends ClusterContext {
 export function appsHandler({
   memory,
   follows,
-}: Pick<AppStatusDeps, 'memory' | 'follows'>): RpcHandlers['Cluster']['Apps'] {
+  allowedNodes,
+}: Pick<AppStatusDeps, 'memory' | 'follows' | 'allowedNodes'>): RpcHandlers['Cluster']['Apps'] {
   return async () => {
     const { apps: cachedApps, maintenance } = memory.view();
     // The records are cached on disk, so they are listed even before any node has reported.
     const health = ifAvailable(() => clusterHealth(memory));
-    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows()) };
+    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows(), allowedNodes) };
   };
 }
 
@@ -66,7 +67,9 @@ function appRows(
   inMaintenance: ReadonlySet<string>,
   health: ClusterHealth | undefined,
   follows: ReadonlyMap<string, Follow>,
+  allowedNodes: RiskDeps['allowedNodes'],
 ): AppRow[] {
+  const sizes = appSizes(health?.nodes ?? []);
   const readable = records.readable.map(({ name, record, index }) => ({
     ...balanceFieldsOf({ name, record, index }, health?.nodes),
     name,
@@ -89,6 +92,8 @@ function appRows(
     error: '',
     unreplicated: unreplicatedOf(record),
     owner: record.owner ?? '',
+    ...(record.owner && { allowedNodes: [...allowedNodes(record.owner)] }),
+    size: sizes.get(name),
     cpus: record.takes?.cpus ?? 0,
     memoryBytes: record.takes?.memory ?? 0,
     following: toFollowingMessage(follows.get(name)),
@@ -117,15 +122,6 @@ function sourceTextOf({ settings }: ExistingRecord['record']): string {
 }
 
 /**
- * Returns the locations of the app's data that no other node has. Per-node volumes are excluded.
- */
-function unreplicatedOf(record: ExistingRecord['record']): string[] {
-  const perNode = perNodeBtrfsVolumes(record);
-  const locations = record.outside ? unreplicatedLocations(record.outside) : [];
-  return [...locations.filter((location) => !perNode.includes(location)), ...(record.unnamed ?? [])];
-}
-
-/**
  * Returns the fields that describe how an app runs on several nodes. `even` is true if all of its
  * services are quorum services.
  */
@@ -143,7 +139,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
     const records = recordsOf(apps.filter((each) => each.name === name));
     const health = clusterHealth(deps.memory);
     const follows = deps.follows();
-    const [row] = appRows(records, maintenance, health, follows);
+    const [row] = appRows(records, maintenance, health, follows, deps.allowedNodes);
     if (row === undefined) throw appNotFoundError(name);
     const [existing] = records.readable;
     const [outdatedImages, retained, lock, last] = await Promise.all([
@@ -156,6 +152,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
     const { releases = [], problem } = retained.value ?? {};
     const { problems: running, ...described } = describeApp(row, records, health, Date.now());
     const dead = deadMasterProblems(records.readable, health);
+    const assessed = assessApps(deps, recordsOf(apps).readable, health, Date.now());
     const queryProblem = (reason: StatusReason, subject: string, cause: string | undefined): Problem[] =>
       cause
         ? [statusProblem(reason, { app: name, message: `Cannot read the ${subject} of ${name}: ${cause}` })]
@@ -163,7 +160,9 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
     const problems = [
       ...dead,
       ...running.filter(({ reason }) => dead.length === 0 || reason !== 'master-unreachable'),
-      ...lostSlaveProblems(records.readable),
+      ...protectionProblems(assessed, health, Date.now()).filter(
+        ({ app, severity }) => app === name && severity === 'error',
+      ),
       ...siteCertificateProblems(deps.memory, health.nodes, { now: Date.now(), only: name }),
       ...followProblems(records.readable, follows),
       ...queryProblem('releases-unknown', 'releases', problem || retained.error),

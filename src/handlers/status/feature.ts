@@ -1,8 +1,10 @@
+import type { AccessFeature } from '../access/feature.ts';
 import type { BackupsFeature } from '../backups/feature.ts';
 import { verificationRows } from '../backups/list-backups.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { FollowFeature } from '../follow/feature.ts';
 import { appHandler, appsHandler } from './apps.ts';
+import { publishIdleVolumes } from './idle-volumes.ts';
 import { createProblemTimes, type ProblemTimes } from './problem-times.ts';
 import { STATUS_ACCESS_RULES } from './rules.ts';
 import { pollProblems, statusHandler } from './status.ts';
@@ -13,7 +15,8 @@ export interface StatusFeature extends Feature {
 
 /** Reports the state of the cluster and its apps, with the problems that all features find. */
 export function statusFeature(
-  { cluster, assembled }: Core,
+  { cluster, assembled, store, gossip, watched }: Core,
+  { allowedNodes }: AccessFeature,
   { follows }: FollowFeature,
   { backupState }: BackupsFeature,
 ): StatusFeature {
@@ -22,12 +25,18 @@ export function statusFeature(
     problemTimes: createProblemTimes(),
     follows: follows.get,
     sources: () => assembled().features.flatMap(({ problems }) => problems ?? []),
+    allowedNodes,
+    trafficSources: () => assembled().features.flatMap(({ trafficIfLost }) => trafficIfLost ?? []),
     verifications: () => verificationRows(backupState()),
   };
   return {
     problemTimes: deps.problemTimes,
     rules: STATUS_ACCESS_RULES,
     handlers: { Cluster: { Status: statusHandler(deps), Apps: appsHandler(deps), App: appHandler(deps) } },
-    tasks: { 'status problems': (signal) => pollProblems(deps, signal) },
+    tasks: {
+      'status problems': (signal) => pollProblems(deps, signal),
+      'idle volumes': (signal) =>
+        publishIdleVolumes({ ...cluster, store, view: watched.view.get, publish: gossip.publish }, signal),
+    },
   };
 }

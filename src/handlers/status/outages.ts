@@ -14,10 +14,15 @@ import { redactText } from '../../lib/redact.ts';
 export interface ClusterHealth {
   nodes: NodeStatus[];
   members: readonly Member[];
+  /** Consul has not listed the members yet, so their states and votes are guesses. */
+  isGuessed?: boolean;
   consulAnswers: boolean;
   /** Undefined if the local agent cannot be queried. */
   hasLeader: boolean | undefined;
 }
+
+/** In a larger cluster, not every node is a Consul server. */
+const MAX_VOTERS = 5;
 
 export type AppHealthState = 'live' | 'degraded' | 'down' | 'stopped' | 'unknown';
 
@@ -29,9 +34,11 @@ export function clusterHealth(memory: Memory): ClusterHealth {
       const address = memory.view().members.find((member) => member.name === name)?.address ?? '';
       return { name, address, state: reachable ? 'alive' : 'failed', server: true };
     });
+  const members = ifAvailable(() => memory.members());
   return {
     nodes,
-    members: ifAvailable(() => memory.members()) ?? lastKnown(),
+    members: members ?? lastKnown(),
+    isGuessed: members === undefined,
     consulAnswers: memory.consulAnswers(),
     hasLeader: memory.consulHasLeader(),
   };
@@ -64,18 +71,19 @@ export function consulProblems(node: string, health: ClusterHealth): Problem[] {
   const isUp = consulAnswers ? isAlive : isReachable;
   const down = servers.filter((name) => name !== node && !isUp(health, name));
   const [up, needed] = [servers.length - down.length, majorityOf(servers.length)];
+  const hasCounts = !health.isGuessed || servers.length <= MAX_VOTERS;
   if (up < needed && down.length > 0)
     return [
       statusProblem('consul-no-majority', {
         message:
-          `Consul has no majority: ${up} of ${servers.length} servers up, ${needed} needed. ` +
+          `Consul has no majority${hasCounts ? `: ${up} of ${servers.length} servers up, ${needed} needed` : ''}. ` +
           'Deploys, moves and failovers are not possible.',
-        fix: `Start ${down.join(', ')}.`,
+        fix: `Start ${down.join(', ')}. If they are lost for good, run \`covey cluster recover\`.`,
       }),
     ];
   return [
     statusProblem('consul-no-leader', {
-      message: `Consul has no leader, although ${up} of ${servers.length} servers are up.`,
+      message: `Consul has no leader${hasCounts ? `, although ${up} of ${servers.length} servers are up` : ''}.`,
       fix:
         'If this lasts, check port 8300 between the nodes and run ' +
         '`docker exec covey-consul consul operator raft list-peers -stale`.',
@@ -146,20 +154,8 @@ function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   return `Start ${master}, or make sure that it is off and fail over with \`${command} --from-replica\`.`;
 }
 
-/** Returns a problem for each app that a failover has left without the slave that it had. */
-export function lostSlaveProblems(apps: readonly ExistingRecord[]): Problem[] {
-  return apps
-    .filter(({ record }) => hasLostSlave(record))
-    .map((app) =>
-      statusProblem('slave-lost', {
-        app: app.name,
-        message: `${app.name} has had no replica since its failover.`,
-        fix: lostSlaveFix(app),
-      }),
-    );
-}
-
-function lostSlaveFix(app: ExistingRecord): string {
+/** Returns the fix for an app whose replica covey does not maintain. */
+export function lostSlaveFix(app: ExistingRecord): string {
   const { master, settings } = app.record;
   if (settings?.source)
     return (
@@ -181,8 +177,8 @@ export const hasLostSlave = (record: ExistingRecord['record']): boolean =>
 const deployCommand = ({ record }: ExistingRecord): string =>
   `covey deploy ${shellQuote(redactText(record.repo_url))} ${shellQuote(record.branch)}`;
 
-/** For an app whose settings have a source. Its repository and branch only identify it. */
-const moveCommand = ({ name }: ExistingRecord, to: string): string =>
+/** Unlike `deployCommand`, this also suits an app whose repository and branch only identify it. */
+export const moveCommand = ({ name }: Pick<ExistingRecord, 'name'>, to: string): string =>
   `covey move ${shellQuote(name)} --to ${to}`;
 
 /**

@@ -15,20 +15,24 @@ import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { ProblemSource } from '../feature.ts';
 import { findingProblems } from './findings.ts';
+import { simulateNodeLoss, type TrafficSource } from './node-loss.ts';
 import {
   clusterHealth,
   consulProblems,
   deadMasterProblems,
-  lostSlaveProblems,
+  moveCommand,
   nodeProblems,
   unreachableNodeProblems,
 } from './outages.ts';
 import type { ProblemTimes } from './problem-times.ts';
+import { protectionProblems } from './protection-problems.ts';
+import { assessApps, type RiskDeps } from './risks.ts';
 import { splitHostProblems } from './split-hosts.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 
-interface StatusDeps extends Pick<ClusterContext, 'node' | 'memory'> {
+interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps {
+  trafficSources: () => readonly TrafficSource[];
   problemTimes: ProblemTimes;
   /** Returns the problem sources of the other features. */
   sources: () => readonly ProblemSource[];
@@ -37,7 +41,7 @@ interface StatusDeps extends Pick<ClusterContext, 'node' | 'memory'> {
 }
 
 export function statusHandler(deps: StatusDeps): RpcHandlers['Cluster']['Status'] {
-  return async () => statusReply(deps);
+  return async ({ ifLost }) => statusReply(deps, ifLost);
 }
 
 /** Keeps the times of problems up to date while no client calls Status, until the signal aborts. */
@@ -52,13 +56,15 @@ const REASON_ORDER = Object.keys(STATUS_REASONS);
 
 const positionOf = ([first]: readonly Problem[]): number => REASON_ORDER.indexOf(first?.reason ?? '');
 
-function statusReply({ node, memory, problemTimes, sources, verifications }: StatusDeps): StatusReply {
+function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
+  const { node, memory, problemTimes, sources, verifications } = deps;
   const health = clusterHealth(memory);
   const { nodes } = health;
   const view = memory.view();
   const records = recordsOf(view.apps);
   const apps = records.readable;
   const now = Date.now();
+  const assessed = assessApps(deps, apps, health, now);
   const problems = [
     consulProblems(node, health),
     [
@@ -71,7 +77,7 @@ function statusReply({ node, memory, problemTimes, sources, verifications }: Sta
       ...runtimeProblems(records, nodes),
       ...splitHostProblems(apps),
     ],
-    lostSlaveProblems(apps),
+    ...Map.groupBy(protectionProblems(assessed, health, now), ({ reason }) => reason).values(),
     ...sources().flatMap((source) => source({ memory, view, apps, nodes, now })),
   ]
     .toSorted((a, b) => positionOf(a) - positionOf(b))
@@ -86,6 +92,8 @@ function statusReply({ node, memory, problemTimes, sources, verifications }: Sta
     details: problems.map((problem) => ({ ...problem, since: problemTimes.since(problem) })),
     ...statusTexts(problems),
     times,
+    risks: assessed.map(({ risk }) => risk),
+    ...(lostNode && { ifLost: simulateNodeLoss(lostNode, assessed, health, deps.trafficSources()) }),
     balanced: apps.flatMap((app) => balancedRows(app, nodes)),
     proofs: verifications().filter(({ app }) => view.apps.some(({ name }) => name === app)),
     owners: Object.fromEntries(apps.flatMap(({ name, record: { owner } }) => (owner ? [[name, owner]] : []))),
@@ -123,7 +131,10 @@ function membershipProblems(
             app,
             node,
             message: `${app} ${effect} ${node} is no longer a member of the cluster.`,
-            fix: `Start ${node}, or see docs/guides/nodes.md, "Remove a lost node".`,
+            fix:
+              node === master && slave && members.has(slave)
+                ? `Start ${node}, or make sure that it is off and fail over with \`${moveCommand({ name: app }, slave)} --from-replica\`.`
+                : `Start ${node}, or see docs/guides/nodes.md, "Remove a lost node".`,
           }),
         ),
     );

@@ -72,7 +72,7 @@ async function serve(access: NodeAccess): Promise<RpcServer> {
       Tokens: tokensHandler(deps),
       MakeToken: makeTokenHandler(deps),
       RemoveToken: removeTokenHandler(deps),
-      Apps: appsHandler({ memory, follows: memory.follows }),
+      Apps: appsHandler({ allowedNodes: () => [], memory, follows: memory.follows }),
       async *Watch(_, { signal }) {
         watchCount += 1;
         yield { kind: 'watch.begun', at: 1 };

@@ -4,6 +4,7 @@ import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { nodeLoad } from '../../support/node-load.ts';
 import {
   certificates,
   cliPath,
@@ -23,8 +24,14 @@ const app = (name: string, master: string, slave = ''): App => ({
   master,
   slave,
 });
-const node = (name: string, masters: number): Node => ({ name, masters, state: 'alive', version: '1' });
-const nodes = [node('node1', 3), node('node2', 1), node('node3', 2)];
+const node = (name: string, masters: number): Node => ({
+  name,
+  masters,
+  state: 'alive',
+  version: '1',
+  load: nodeLoad(),
+});
+const nodes = [node('node1', 3), node('node2', 1), { ...node('node3', 2), slaves: 1 }];
 const all = [
   app('blog', 'node1'),
   app('shop', 'node1', 'node3'),

@@ -47,6 +47,8 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     volumes: [],
     findings: [],
     faultyCertificates: [],
+    sizes: [],
+    unchanged: [],
     tenants: [],
     lacking: [{ app: 'shop', error: 'node1 is away' }],
     reach: [{ node: 'node2', reached: false, since: 5 }],

@@ -36,6 +36,20 @@ test.each<[string, Differences, Partial<typeof request>, string[]]>([
     {},
     ['n2', 'n3'],
   ],
+  ['a cordoned node is skipped', { n1: { cordon: 'drained' } }, {}, ['n2', 'n3']],
+  ['a named node is used despite a cordon', { n1: { cordon: 'cordoned' } }, { master: 'n1' }, ['n1', 'n2']],
+  [
+    'the slave is in another zone',
+    { n1: { zone: 'a' }, n2: { zone: 'a' }, n3: { zone: 'b', slaves: 9 } },
+    {},
+    ['n1', 'n3'],
+  ],
+  [
+    'a slave that has no memory left for this master comes last',
+    { n2: { standbyMemoryBytes: new Map([['n1', 7 * GIB]]) } },
+    {},
+    ['n1', 'n3'],
+  ],
   ['fewer apps win', { n1: { masters: 1 }, n2: { slaves: 1 } }, {}, ['n3', 'n1']],
   ['an excluded node is skipped', { n1: { exclusion: 'is a witness' } }, {}, ['n2', 'n3']],
   [

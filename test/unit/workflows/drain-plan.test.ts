@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { GIB } from '../../../src/lib/bytes.ts';
 import { planDrain } from '../../../src/workflows/drain-plan.ts';
+import { nodeLoad } from '../../support/node-load.ts';
 
 const app = (name: string, master: string, slave = '', error = '', on: string[] = []) => ({
   name,
@@ -21,6 +23,8 @@ const node = (name: string, masters = 0, slaves = 0, state = 'alive', version = 
   state,
   version,
   witness: false,
+  silent: version === '',
+  load: nodeLoad(),
 });
 const three = [node('n1', 5), node('n2', 2), node('n3', 1)];
 
@@ -54,12 +58,18 @@ describe('the apps of a drained node', () => {
 
   it('are spread over the other nodes in name order, after counting the moves to slaves', () => {
     const apps = ['a', 'b', 'c', 'd'].map((name) => app(name, 'n1')).concat(app('z', 'n1', 'n3'));
-    expect(placements(apps)).toEqual(['a: n2/', 'b: n3/', 'c: n2/', 'd: n3/', 'z: n3/n1']);
+    expect(placements(apps, [node('n1', 5), node('n2', 2), node('n3', 1, 1)])).toEqual([
+      'a: n2/',
+      'b: n3/',
+      'c: n2/',
+      'd: n3/',
+      'z: n3/n1',
+    ]);
   });
 
-  it('do not move to a node whose peer is unreachable, unless it is their slave', () => {
+  it('do not move to a node whose peer is unreachable, even if it is their slave', () => {
     const nodes = [...three, node('n4', 0, 0, 'alive', '')];
-    expect(placements([app('a', 'n1'), app('b', 'n1', 'n4')], nodes)).toEqual(['a: n3/', 'b: n4/n1']);
+    expect(placements([app('a', 'n1'), app('b', 'n1', 'n4')], nodes)).toEqual(['a: n3/', 'b: n2/n1']);
   });
 });
 
@@ -129,6 +139,7 @@ it('an app with an unreadable record is listed and not moved', () => {
     moves: [],
     replicas: [],
     services: [],
+    unplaced: [],
     unreadable: [{ app: 'a', error: 'not JSON' }],
   });
 });
@@ -208,12 +219,68 @@ describe('a drain in a cluster with a witness', () => {
     ['moves no app to it', app('a', 'n1'), {}, 'a: n3/'],
     ['moves no app to it that has its replica there', app('a', 'n1', 'n4'), {}, 'a: n3/n1'],
     ['moves no replica to it', app('a', 'n2', 'n1'), { replicas: true }, 'a: n2/n3'],
-    ['uses it if it is specified', app('a', 'n1'), { to: 'n4' }, 'a: n4/'],
   ])('%s', (_, given, options, placement) => {
     expect(placements([given], nodes, options)).toEqual([placement]);
   });
 
+  it('is refused if the witness is specified', () => {
+    expect(() => plan([app('a', 'n1')], nodes, { to: 'n4' })).toThrow('n4: it is a witness');
+  });
+
   it('is refused if the witness is the only other node', () => {
     expect(() => plan([app('a', 'n1')], [node('n1'), witness])).toThrow('No other node is available');
+  });
+});
+
+describe('the targets of a drain', () => {
+  const sized = (given: AnApp, memory: number, data = 0) => ({
+    ...given,
+    size: { app: given.name, memoryBytes: memory * GIB, dataBytes: data * GIB },
+  });
+  const nodesWith = (...changes: object[]) =>
+    changes.map((change, at) => ({ ...node(`n${at + 1}`), ...change }));
+
+  it('receive only as many apps as their memory fits, and the other apps stay', () => {
+    const apps = ['a', 'b', 'c'].map((name) => sized(app(name, 'n1', 'n2'), 5));
+    expect(placements(apps)).toEqual(['a: n2/n1', 'b: n3/n1']);
+    expect(plan(apps).unplaced).toEqual([
+      { app: 'c', error: expect.stringContaining('n2 has only 3G of free memory') },
+    ]);
+    expect(placements(apps, three, { to: 'n3' })).toHaveLength(3);
+  });
+
+  it('need disk space for all copied apps, but none for a replica that they have', () => {
+    const apps = [app('a', 'n1'), app('b', 'n1'), app('c', 'n1', 'n2')].map((each) => sized(each, 0, 60));
+    expect(placements(apps, nodesWith({}, {}))).toEqual(['a: n2/', 'c: n2/n1']);
+  });
+
+  it('never cause an app to lose its replica because of a full disk or a cordon', () => {
+    for (const third of [{ load: nodeLoad(8, 1) }, { cordon: 'cordoned' }])
+      expect(
+        plan([sized(app('a', 'n2', 'n1'), 0, 5)], nodesWith({}, {}, third), { replicas: true }),
+      ).toMatchObject({ moves: [], unplaced: [{ app: 'a' }] });
+  });
+
+  it.each([
+    ['cordoned', '', ['a: n3/n1']],
+    ['drained', '', ['a: n3/n1']],
+    ['drained', 'drained', ['a: n2/n1']],
+    ['cordoned', 'drained', ['a: n3/n1']],
+    ['cordoned', 'cordoned', []],
+  ])('with the cordon "%s" on the slave and "%s" on the third node are %j', (second, third, expected) => {
+    expect(placements([app('a', 'n1', 'n2')], nodesWith({}, { cordon: second }, { cordon: third }))).toEqual(
+      expected,
+    );
+  });
+
+  it("are among a tenant's nodes, even if another node is specified", () => {
+    const owned = { ...app('a', 'n1'), owner: 'agency', allowedNodes: ['n1', 'n2'] };
+    expect(placements([owned], three, { to: 'n3' })).toEqual(['a: n2/']);
+  });
+
+  it('are in different zones for a master and its slave if possible', () => {
+    const nodes = nodesWith({ zone: 'x' }, { zone: 'y' }, { zone: 'y' }, { zone: 'x', masters: 9 });
+    expect(placements([app('a', 'n1', 'n2')], nodes, { replicas: true })).toEqual(['a: n2/n4']);
+    expect(placements([app('a', 'n1', 'n2')], nodes.slice(0, 3), { replicas: true })).toEqual(['a: n2/n3']);
   });
 });

@@ -3,6 +3,7 @@ import type { Progress__Output as Progress } from '../../../src/generated/covey/
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../../../src/workflows/drain.ts';
+import { nodeLoad } from '../../support/node-load.ts';
 
 const { signal } = new AbortController();
 
@@ -31,6 +32,7 @@ function cluster(fails: readonly string[] = [], hint = '') {
     version: '1',
     masters: 3 - index,
     slaves: 0,
+    load: nodeLoad(),
   }));
   const requests: Record<string, unknown>[] = [];
   const calls: ClusterCalls = {

@@ -20,6 +20,7 @@ import { planRelease, redactWarnings } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
 import type { DeployDeps, FetchedDeploy, LockedAppState, ReleaseSpec, RequestedDeploy } from './stages.ts';
+import { admitWitnesses } from './witnesses.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
 type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
@@ -112,7 +113,7 @@ export async function resolveDeployRequest(
     ...state,
     operation,
     spec,
-    members,
+    members: admitWitnesses(deps, spec, existing?.record, members),
     settings,
     old: existing?.record,
     others: records.readable.filter(({ name }) => name !== spec.identity.name),

@@ -68,7 +68,7 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
 export interface RequestedDeploy extends LockedAppState {
   operation: AppOperation;
   spec: ReleaseSpec;
-  members: readonly Member[];
+  members: readonly (Member & { witness?: boolean })[];
   /** The release's settings. Undefined if the app has none. */
   settings: AppSettings | undefined;
   /** The app's current record. Undefined for a new app. */

@@ -113,8 +113,11 @@ describe('the status', () => {
       },
       'a will not fail over automatically from node1 to node2: the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
-  ])('has a failover notice if %s', async (_label, overrides, notice) => {
-    expect(await notices(overrides)).toEqual([expect.stringContaining(notice)]);
+  ])('reports the obstacle to a failover if %s', async (_label, overrides, text) => {
+    const reply = await statusFrom(fakeMemory({ ...ready, ...overrides }), 'node3');
+    const isBlocked = text.includes('not fail over automatically');
+    expect(reply.notices).toEqual(isBlocked ? [] : [expect.stringContaining(text)]);
+    if (isBlocked) expect(reply.problems).toContainEqual(expect.stringContaining(text));
   });
 });
 

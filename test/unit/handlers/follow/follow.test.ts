@@ -159,7 +159,8 @@ it('the status and the app list report waiting and failed commits', async () => 
   const statusWith = async (waiting?: object) => {
     const memory = fakeMemory({ records: { shop: record }, follows: { shop: followWith(waiting) } });
     const { details = [] } = await statusFrom(memory);
-    const [app] = (await appsHandler({ memory, follows: memory.follows })({}, call)).apps ?? [];
+    const [app] =
+      (await appsHandler({ allowedNodes: () => [], memory, follows: memory.follows })({}, call)).apps ?? [];
     const messages = (severity: string) =>
       details
         .filter((each) => each.kind === 'follow' && each.severity === severity)

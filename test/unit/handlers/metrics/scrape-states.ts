@@ -59,6 +59,9 @@ export const populatedState: ScrapeState = {
     lacking: [],
     findings: [{ check: 'host disk', state: 'warning', found: 'it is nearly full', hint: 'make room' }],
     faultyCertificates: [],
+    sizes: [],
+    unchanged: [],
+    compared: undefined,
     tenants: [],
     reach: [
       { node: 'node2', reached: true, since: 1 },

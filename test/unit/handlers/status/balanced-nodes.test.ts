@@ -151,9 +151,10 @@ describe('an app on several nodes', () => {
     const nodes = [node('n1'), node('n2', []), unreachable];
     const memory = fakeMemory({ nodes, records: { shop: record(['n1', 'n2', 'n3']) } });
     const { balanced } = await statusOf(nodes);
-    expect((await appsHandler({ memory, follows: memory.follows })({}, call)).apps?.[0]?.balanced).toEqual(
-      balanced,
-    );
+    expect(
+      (await appsHandler({ allowedNodes: () => [], memory, follows: memory.follows })({}, call)).apps?.[0]
+        ?.balanced,
+    ).toEqual(balanced);
     const kv = { get: async () => undefined };
     const peer = fakePeers({ Snapshots: async () => ({}), Outdated: async () => ({ images: [] }) });
     const problemTimes = createProblemTimes();
@@ -168,10 +169,11 @@ describe('an app on several nodes', () => {
     const noReports = () => {
       throw new CoveyError('unavailable', 'n1 has not heard from Consul yet who the members are.');
     };
-    const reply = await appsHandler({ follows: () => new Map(), memory: { ...memory, nodes: noReports } })(
-      {},
-      call,
-    );
+    const reply = await appsHandler({
+      allowedNodes: () => [],
+      follows: () => new Map(),
+      memory: { ...memory, nodes: noReports },
+    })({}, call);
     expect(reply.apps?.[0]?.balanced?.map(({ state }) => state)).toEqual(['unknown', 'unknown']);
   });
 });
@@ -203,6 +205,7 @@ describe('a quorum service', () => {
     ]);
     expect(problems).toEqual([]);
     const { apps: rows = [] } = await appsHandler({
+      allowedNodes: () => [],
       follows: () => new Map(),
       memory: fakeMemory({ nodes, records: { shop: postgres } }),
     })({}, call);
@@ -221,9 +224,9 @@ describe('a quorum service', () => {
       nodes: [node('n1')],
       records: { shop: JSON.stringify({ ...rest, ...overrides }) },
     });
-    expect((await appsHandler({ memory, follows: memory.follows })({}, call)).apps).toMatchObject([
-      { unreplicated: ['shop_cache'] },
-    ]);
+    expect(
+      (await appsHandler({ allowedNodes: () => [], memory, follows: memory.follows })({}, call)).apps,
+    ).toMatchObject([{ unreplicated: ['shop_cache'] }]);
   });
 
   it.each<[string, string, string[], boolean]>([

@@ -12,9 +12,12 @@ const call = { signal: new AbortController().signal } as CallContext;
 const statusOf = (cluster: MemoryState) => statusFrom(fakeMemory(cluster), 'n2');
 const problemsOf = async (cluster: MemoryState) => (await statusOf(cluster)).problems;
 const statesOf = async (cluster: MemoryState) =>
-  (await appsHandler({ follows: () => new Map(), memory: fakeMemory(cluster) })({}, call)).apps?.map(
-    ({ state }) => state,
-  );
+  (
+    await appsHandler({ allowedNodes: () => [], follows: () => new Map(), memory: fakeMemory(cluster) })(
+      {},
+      call,
+    )
+  ).apps?.map(({ state }) => state);
 
 const REPO = 'https://git.example.com/shop';
 const record = (fields: object = {}) =>
@@ -167,7 +170,7 @@ describe('Consul without a leader', () => {
   it('is reported with the servers to start', async () => {
     expect((await problemsOf({ ...cluster(['n1', 'n3'], {}), consulHasLeader: false }))?.[0]).toBe(
       'Consul has no majority: 1 of 3 servers up, 2 needed. ' +
-        'Deploys, moves and failovers are not possible. Start n1, n3.',
+        'Deploys, moves and failovers are not possible. Start n1, n3. If they are lost for good, run `covey cluster recover`.',
     );
   });
 

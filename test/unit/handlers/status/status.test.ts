@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import type { NodeGossip } from '../../../../src/cluster/node-gossip.ts';
 import type { Quarantine } from '../../../../src/generated/covey/v1/Quarantine.ts';
 import { nodesHandler } from '../../../../src/handlers/nodes/list.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
@@ -132,7 +131,18 @@ it('reports only that Consul is unreachable, and uses the cached state', async (
 it("the node list has each node's report, and includes nodes that have left", async () => {
   const load = { cpus: 2 };
   const memory = fakeMemory({
-    nodes: [{ ...healthy, version: '1.2.3', commit: '0123abcd', load }],
+    nodes: [
+      {
+        ...healthy,
+        version: '1.2.3',
+        commit: '0123abcd',
+        load,
+        zone: 'a',
+        cordon: 'drained',
+        architecture: 'amd64',
+        witness: true,
+      },
+    ],
     members: [
       { name: 'n1', address: '10.0.0.1', state: 'alive', server: true },
       { name: 'n2', address: '10.0.0.2', state: 'left', server: true },
@@ -148,9 +158,7 @@ it("the node list has each node's report, and includes nodes that have left", as
       }),
     },
   });
-  const peer = { key: 'peer', value: JSON.stringify({ version: '1', address: '', witness: true }) };
-  const gossip = { states: () => new Map([['n2', { entries: [peer] }]]) } as unknown as NodeGossip;
-  expect((await nodesHandler({ memory, gossip })({}, call)).nodes).toEqual([
+  expect((await nodesHandler({ memory })({}, call)).nodes).toEqual([
     {
       name: 'n1',
       address: '10.0.0.1',
@@ -162,7 +170,13 @@ it("the node list has each node's report, and includes nodes that have left", as
       servicesOf: 1,
       silent: false,
       load,
-      witness: false,
+      witness: true,
+      zone: 'a',
+      cordon: 'drained',
+      architecture: 'amd64',
+      voter: true,
+      unhealthy: false,
+      incomingBytes: 0,
     },
     {
       name: 'n2',
@@ -175,7 +189,13 @@ it("the node list has each node's report, and includes nodes that have left", as
       servicesOf: 0,
       silent: true,
       load: null,
-      witness: true,
+      witness: false,
+      zone: '',
+      cordon: '',
+      architecture: '',
+      voter: false,
+      unhealthy: false,
+      incomingBytes: 0,
     },
   ]);
 });
