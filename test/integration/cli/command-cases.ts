@@ -67,9 +67,9 @@ export const commandCases: Record<string, Case> = {
   leave: { args: ['n'], handlers: { Leave: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
   remove: { args: ['n'], handlers: { RemoveNode: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
   failover: {
-    args: ['foo'],
-    handlers: { Failover: async () => ({ app: 'foo', settings: { automatic: true } }) },
-    lastLine: { app: 'foo', settings: { automatic: true } },
+    args: ['shop'],
+    handlers: { Failover: async () => ({ app: 'shop', settings: { automatic: true } }) },
+    lastLine: { app: 'shop', settings: { automatic: true } },
   },
   maintenance: {
     args: ['on', 'shop'],

@@ -82,6 +82,8 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'Cannot check the branch for new commits to deploy',
     'Cannot deploy the preview of a merge request',
     'Cannot remove the preview',
+    'Cannot create a new replica',
+    "Cannot adapt the app's automatic failover to the size of the cluster",
   ]);
   const checks = features.flatMap(({ periodicChecks = [], checks = [] }) => [...periodicChecks, ...checks]);
   expect(checks.map(({ name }) => name)).toEqual([
@@ -90,6 +92,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'ports for tenants',
     'commands by the clock',
     'app addresses',
+    'replica rebuilds',
     'secrets',
   ]);
   expect(features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? [])).toEqual(APP_KEY_PREFIXES);
