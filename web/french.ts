@@ -364,6 +364,8 @@ export const FRENCH: Readonly<Record<string, string>> = {
   deploy: 'déploiement',
   move: 'déplacement',
   takeover: 'basculement',
+  configure: 'configuration',
+  replica: 'réplique',
   destroy: 'suppression',
   restore: 'restauration',
   rollback: 'retour arrière',

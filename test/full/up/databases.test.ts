@@ -124,7 +124,18 @@ afterAll(async () => {
 
 it('runs both apps with one command each', async () => {
   for (const app of APPS)
-    await laptop.covey(app, 'up', '--domain', hostOf(app), '--master', 'node1', '--slave', 'node2', '--yes');
+    await laptop.covey(
+      app,
+      'up',
+      '--domain',
+      hostOf(app),
+      '--master',
+      'node1',
+      '--slave',
+      'node2',
+      '--no-failover',
+      '--yes',
+    );
   await fetchPage('node3', hostOf(BLOG), '/wp-admin/install.php');
   site = await browser(hostOf(BLOG));
   await wordpress.setUp(site, 'node3');
