@@ -5,24 +5,27 @@ COPY --from=docker/compose-bin:v2.40.3 /docker-compose /usr/libexec/docker/cli-p
 RUN apt-get update && apt-get install -y --no-install-recommends \
       btrfs-progs ca-certificates curl docker-buildx docker-cli e2fsprogs git git-lfs libnet-ssleay-perl openssh-client \
       restic rsync tini util-linux zstd \
+      # For the floating IP, RFC 2136 and DNS-01 certificates.
+      iproute2 iputils-arping knot-dnsutils lego \
+      # The dependencies of Lexicon, which calls the APIs of DNS providers.
+      python3-boto3 python3-bs4 python3-cryptography python3-dnspython python3-pyotp python3-requests \
+      python3-requests-unixsocket python3-tldextract python3-yaml \
+ # The descriptions of the other AWS services use 100 MB.
+ && find /usr/lib/python3/dist-packages/botocore/data -mindepth 1 -maxdepth 1 -type d ! -name route53 ! -name sts \
+      -exec rm -r {} + \
+ # Debian 13 has no Lexicon, so it is unpacked from Debian 14. That suite can still change, which
+ # must not prevent the installation of a node. `covey dns` reports if Lexicon is missing.
+ && mkdir -m 777 /tmp/lexicon && cd /tmp/lexicon \
+ && sed -e '/^$/q' -e 's/^Suites:.*/Suites: forky/' /etc/apt/sources.list.d/*.sources > forky.sources \
+ && { apt-get -o Dir::Etc::SourceParts="$PWD" update && apt-get -o Dir::Etc::SourceParts="$PWD" download python3-lexicon \
+      && dpkg -x python3-lexicon_*.deb / || echo 'Warning: Lexicon is not installed.' >&2; } \
+ && cd / && rm -r /tmp/lexicon \
  && rm -rf /var/lib/apt/lists/* \
  # An app's update.sh may call either `docker compose` or `docker-compose`.
  && ln -s /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/docker-compose \
  && docker compose version && docker-compose version \
  # Only tenant builds use buildx. As a plugin, it would change `docker build` in update.sh.
  && mv /usr/libexec/docker/cli-plugins/docker-buildx /usr/local/bin/ && docker-buildx version
-# For DNS records (knsupdate, Lexicon), DNS-01 certificates (lego) and the floating IP (ip, arping).
-# Debian 13 has Lexicon's dependencies, but not Lexicon.
-RUN apt-get update && apt-get install -y --no-install-recommends \
-      iproute2 iputils-arping knot-dnsutils lego python3-boto3 python3-bs4 python3-cryptography python3-dnspython \
-      python3-pip python3-pyotp python3-requests python3-requests-unixsocket python3-tldextract python3-yaml \
- && echo 'dns-lexicon==3.25.2 --hash=sha256:0592a30d8d721226668b34b736d7af1332d5c5fccf138626964d644c2b17b9be' \
-      | pip install --quiet --no-cache-dir --no-deps --break-system-packages --root-user-action=ignore -r /dev/stdin \
- && apt-get purge -y --auto-remove python3-pip && rm -rf /var/lib/apt/lists/* \
- # The descriptions of the other AWS services use 100 MB.
- && find /usr/lib/python3/dist-packages/botocore/data -mindepth 1 -maxdepth 1 -type d ! -name route53 ! -name sts \
-      -exec rm -r {} + \
- && lexicon --version
 WORKDIR /app
 ENV PATH=/app/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NODE_ENV=production
 

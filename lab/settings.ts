@@ -20,6 +20,7 @@ export const names = {
    */
   store: 'covey-lab-store',
   git: 'covey-lab-git',
+  dns: 'covey-lab-dns',
   machine: (node: string): string => `covey-lab-${node}`,
 } as const;
 
@@ -79,6 +80,7 @@ export const images = {
   machine: `covey-lab/machine:${host.debian === 'trixie' ? 'latest' : host.debian}`,
   plain: `covey-lab/plain:${host.debian === 'trixie' ? 'latest' : host.debian}`,
   git: 'covey-lab/git:latest',
+  dns: 'covey-lab/dns:latest',
   pebble: 'covey-lab/pebble:latest',
 } as const;
 

@@ -115,6 +115,7 @@ const recipes: Recipe[] = [
   substituteRecipe(images.haproxy, 'haproxy'),
   labRecipe(images.git, 'git', [images.trixie]),
   { ...labRecipe(images.plain, 'plain', [images.machine], { MACHINE: images.machine }), onDemand: true },
+  { ...labRecipe(images.dns, 'dns', [images.trixie]), onDemand: true },
   { ...labRecipe(images.pebble, 'pebble', [images.trixie]), onDemand: true },
 ];
 

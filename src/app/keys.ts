@@ -22,6 +22,20 @@ export const INTERNAL_ROOT_KEY = 'covey/internal-root';
 /** The base domain, as plain text. A new app without a domain gets `NAME.BASE`. */
 export const BASE_DOMAIN_KEY = 'covey/base-domain';
 
+/** The settings of the DNS zones, and the results of their last updates, by zone. */
+export const DNS_PREFIX = 'covey/dns/';
+export const DNS_ZONE_PREFIX = `${DNS_PREFIX}zones/`;
+export const DNS_STATE_PREFIX = `${DNS_PREFIX}state/`;
+
+/** The settings of the floating IP. */
+export const FLOATING_IP_KEY = 'covey/floating-ip';
+
+/** The leases of the floating IP's holder and of each DNS zone's writer. */
+export const ROLE_LEASE_PREFIX = 'covey/role-leases/';
+
+/** The nodes that a drain has withdrawn from DNS and from the floating IP, by node name. */
+export const WITHDRAWN_PREFIX = 'covey/withdrawn/';
+
 /** The peers' current and renewed certificates. A peer validates a renewed one before using it. */
 export const CERTIFICATE_PREFIX = 'covey/certificates/';
 
@@ -76,6 +90,12 @@ export const PUSHED_PREFIX = 'covey/pushed/';
  */
 export const SECRET_PREFIX = 'covey/secrets/';
 export const SECRET_REST_PREFIX = 'covey/secrets-rest/';
+
+/**
+ * The app name under which the cluster stores its own secrets and backups. It cannot collide with
+ * an app, because every app name contains a dot.
+ */
+export const CLUSTER_APP_NAME = 'covey';
 
 /** Identifies the key that encrypts the secrets. The key itself is not in Consul. */
 export const SECRET_KEY = 'covey/secret-key';

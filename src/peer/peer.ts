@@ -6,6 +6,7 @@ import { certificatesFeature } from '../handlers/certificates/feature.ts';
 import { containersFeature } from '../handlers/containers/feature.ts';
 import { copyFeature } from '../handlers/copy/feature.ts';
 import { cronFeature } from '../handlers/cron/feature.ts';
+import { dnsFeature } from '../handlers/dns/feature.ts';
 import { doctorFeature } from '../handlers/doctor/feature.ts';
 import { eventBridgeFeature } from '../handlers/event-bridge/feature.ts';
 import { eventsFeature } from '../handlers/events/feature.ts';
@@ -57,6 +58,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const access = await accessFeature(core);
   const operations = operationsFeature(core);
   const secrets = secretsFeature(core);
+  const dns = dnsFeature(core, secrets);
   const tenants = tenantsFeature(core);
   const certificates = certificatesFeature(core);
   const push = pushFeature(core);
@@ -100,6 +102,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     maintenanceFeature(core),
     cronFeature(core, releases, images),
     routesFeature(core),
+    dns,
     siteProtectionFeature(core, access, secrets),
     push,
     follow,

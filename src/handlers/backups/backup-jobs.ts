@@ -1,12 +1,12 @@
 import { backupIntervalMs } from '../../app/definition/backup.ts';
 import { type Hours, nextTimeWithinHours } from '../../app/hours.ts';
+import { CLUSTER_APP_NAME } from '../../app/keys.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import type { BackupState } from './backup-state.ts';
-import { CLUSTER_APP_NAME } from './store/store.ts';
 import { isRetentionPending, upkeepDue } from './store/upkeep.ts';
 import { UPKEEP_TASKS, type UpkeepTask } from './store/upkeep-state.ts';
 

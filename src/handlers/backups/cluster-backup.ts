@@ -7,6 +7,7 @@ import {
   APP_PREFIX,
   BACKUP_STORE_KEY,
   BASE_DOMAIN_KEY,
+  CLUSTER_APP_NAME,
   FOLLOW_PREFIX,
   FORMER_NAMES_PREFIX,
   FORMER_OWNER_PREFIX,
@@ -25,7 +26,7 @@ import { recordBackupOutcome } from './backup-state.ts';
 import type { BackupDeps } from './catalog.ts';
 import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';
 import { withCurrentAppNames } from './renamed-cluster-data.ts';
-import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from './store/store.ts';
+import { type BackupStoreSettings, parseBackupStoreSettings } from './store/store.ts';
 
 type ClusterDeps = Pick<BackupDeps, 'backups' | 'kv' | 'vault' | 'logger'>;
 

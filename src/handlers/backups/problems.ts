@@ -1,5 +1,6 @@
 import { backupIntervalMs } from '../../app/definition/backup.ts';
 import { msOutsideHours } from '../../app/hours.ts';
+import { CLUSTER_APP_NAME } from '../../app/keys.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -7,7 +8,6 @@ import { DAY_MS, formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
 import type { BackupState, LastBackups } from './backup-state.ts';
-import { CLUSTER_APP_NAME } from './store/store.ts';
 import type { UpkeepState } from './store/upkeep-state.ts';
 
 /** A single failure may be transient, so a backup is reported as failing only after this many. */

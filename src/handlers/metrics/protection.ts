@@ -1,10 +1,10 @@
+import { CLUSTER_APP_NAME } from '../../app/keys.ts';
 import { runningServicesOf } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows } from '../../cluster/services.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { BackupState } from '../backups/backup-state.ts';
 import { backupProblems } from '../backups/problems.ts';
-import { CLUSTER_APP_NAME } from '../backups/store/store.ts';
 
 // The state of backups and quorum members for the metrics, by the same rules as `covey status`.
 

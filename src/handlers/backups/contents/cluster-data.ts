@@ -6,6 +6,7 @@ import {
   APP_PREFIX,
   BACKUP_STORE_KEY,
   BASE_DOMAIN_KEY,
+  CLUSTER_APP_NAME,
   FOLLOW_PREFIX,
   FORMER_NAMES_PREFIX,
   FORMER_OWNER_PREFIX,
@@ -28,7 +29,7 @@ import type { Vault } from '../../secrets/vault/vault.ts';
 import type { BackupClockCheck } from '../backup.ts';
 import type { Restic } from '../restic/restic.ts';
 import { createBackupRetention } from '../store/retention.ts';
-import { type BackupStore, CLUSTER_APP_NAME, consulDataTag } from '../store/store.ts';
+import { type BackupStore, consulDataTag } from '../store/store.ts';
 import { withMemoryDirectory } from './in-memory.ts';
 
 /**

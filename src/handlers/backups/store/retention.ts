@@ -1,5 +1,5 @@
 import type { AppRename } from '../../../app/former-names.ts';
-import { APP_PREFIX } from '../../../app/keys.ts';
+import { APP_PREFIX, CLUSTER_APP_NAME } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { parseRetention } from '../../../lib/durations.ts';
@@ -13,7 +13,7 @@ import type { Restic, ResticOptions, ResticSnapshot } from '../restic/restic.ts'
 import { isBackupStoreFull } from '../restic/restic-errors.ts';
 import { loadRenames } from '../stored-backups.ts';
 import { readVerifiedBackupTime } from '../verification/verification-state.ts';
-import { type BackupStore, type BackupStoreSettings, CLUSTER_APP_NAME, consulDataTag } from './store.ts';
+import { type BackupStore, type BackupStoreSettings, consulDataTag } from './store.ts';
 
 /**
  * Applies the retention patterns. It never removes the newest backup of an app, the last verified

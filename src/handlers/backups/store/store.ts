@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type Hours, hoursSchema } from '../../../app/hours.ts';
-import { BACKUP_STORE_KEY, parseKeyValue } from '../../../app/keys.ts';
+import { BACKUP_STORE_KEY, CLUSTER_APP_NAME, parseKeyValue } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { parseInterval, parseRetention } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
@@ -43,12 +43,6 @@ const secretSchema = z.object({ password: z.string(), credentials: z.record(z.st
 
 /** By default, backups are manual and are retained for a year. */
 const DEFAULT_SETTINGS = { every: 'off', prove: 'off', keep: '1d:1w:4w:1y', limit: 0 };
-
-/**
- * The app name under which the cluster stores its own secrets and backups. It cannot collide with
- * an app, because every app name contains a dot.
- */
-export const CLUSTER_APP_NAME = 'covey';
 
 /** Starts the tag that distinguishes a cluster's backups from those of other clusters. */
 const CLUSTER_TAG_PREFIX = 'cluster:';
