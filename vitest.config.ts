@@ -20,6 +20,8 @@ const LONG = [
   'handlers/backups/restic/locks',
   'handlers/backups/restic/restic',
   'handlers/backups/restic/store-errors',
+  'handlers/replicas/change',
+  'handlers/replicas/rebuild',
   'cli/access',
   'cli/app',
   'cli/cluster',

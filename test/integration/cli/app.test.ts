@@ -243,6 +243,7 @@ describe('covey move', () => {
         fromReplica: false,
         sameCommit: true,
         newestImages: false,
+        noSlave: false,
         trial: null,
       },
     ]);

@@ -55,6 +55,7 @@ describe('deploy', () => {
         fromReplica: false,
         sameCommit: false,
         newestImages: false,
+        noSlave: false,
         trial: null,
       },
     ]);

@@ -124,6 +124,7 @@ export async function followedApp() {
         fromReplica: false,
         sameCommit: false,
         newestImages: false,
+        noSlave: false,
         trial: null,
       };
       return Array.fromAsync(Cluster.Deploy({ ...request, ...flags }, { ...call, caller }));

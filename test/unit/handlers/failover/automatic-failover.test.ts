@@ -175,6 +175,35 @@ describe('a slave', () => {
     expect(failovers).toHaveLength(3);
   });
 
+  it('retries three times without a long delay if Consul is unavailable', async () => {
+    const failing = Array.from({ length: 9 }, () => new CoveyError('unavailable', 'no leader'));
+    const { memory, failovers } = await slave(cluster('alive'), { failing });
+    memory.becomes(cluster('failed'));
+    await time.runTo(time.now() + 15_000);
+    expect(failovers).toHaveLength(4);
+  });
+
+  it('fails over if the master was lost while it committed a change of the slave', async () => {
+    const step = {
+      id: 'commit@node1',
+      node: 'node1',
+      title: 'commit',
+      afterCommit: false,
+      action: { kind: 'commit' },
+    } as const;
+    const entry = newJournalEntry({
+      requestId: 'r',
+      coordinator: 'node1',
+      plan: { operation: 'deploy', steps: [step] },
+    });
+    const { memory, failovers } = await slave(cluster('alive'), {
+      journal: JSON.stringify({ ...entry, begun: [step.id] }),
+    });
+    memory.becomes(cluster('failed'));
+    await time.runTo(time.now() + 10_000);
+    expect(failovers).toHaveLength(1);
+  });
+
   it('does not fail over while a lost node may have started the app', async () => {
     const step = {
       id: 'start@node3',

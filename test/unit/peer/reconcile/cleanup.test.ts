@@ -96,6 +96,18 @@ describe.concurrent('the cleanup of leftovers on a node', () => {
       [],
     ],
     [
+      'keeps the release that a future slave is receiving',
+      view({ name: 'a_m.1', master: 'n2' }),
+      { folders: ['/deploy/a_m.1-now'], locked: ['lock/replica-copy/n1/a_m.1'] },
+      [],
+    ],
+    [
+      'removes the old containers of a future slave',
+      view({ name: 'a_m.1', master: 'n2' }),
+      { projects: ['am1'], locked: ['lock/replica-copy/n1/a_m.1'] },
+      ['a_m.1'],
+    ],
+    [
       "removes the directories of another master's app",
       view({ name: 'a_m.1', master: 'n2' }),
       { folders: ['/deploy/a_m.1-old'] },
