@@ -10,7 +10,10 @@ beforeAll(async () => {
   await destroy(app.http);
   await deploy('node2', app.http, '--master', 'node3');
 });
-afterAll(() => destroy(app.http));
+afterAll(async () => {
+  await covey('node3', 'uncordon', 'node1');
+  await destroy(app.http);
+});
 
 // The acceptance matrix (acceptance/table.ts) covers the successful moves.
 describe('an app with data', () => {

@@ -1,5 +1,5 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
-import { automaticFailoverOf, protectionGoalOf } from '../../app/protection-goal.ts';
+import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '../../app/protection-goal.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -8,9 +8,6 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { FailoverSituation } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
-
-/** With fewer Consul servers, losing one leaves no majority, and a failover needs a majority. */
-const MIN_CONSUL_SERVERS = 3;
 
 /** Returns the other reachable nodes whose peers can reach the peer of `node`. */
 export function nodesThatReach(memory: Pick<Memory, 'nodes'>, node: string): string[] {
@@ -106,7 +103,7 @@ function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Pr
 
 function majorityNotices(members: readonly Member[]): Problem[] {
   const servers = members.filter(({ server, state }) => server && state !== 'left').length;
-  if (servers >= MIN_CONSUL_SERVERS) return [];
+  if (!isTooSmallForFailover(members)) return [];
   return [
     statusProblem('failover-no-majority', {
       message:

@@ -1,6 +1,7 @@
 import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
 import { describeProtection } from '../../app/protection.ts';
+import { unreplicatedDataOf } from '../../app/protection-goal.ts';
 import { siteUrls } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
@@ -34,7 +35,7 @@ import {
 } from './outages.ts';
 import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
-import { assessApps, type RiskDeps, unreplicatedOf } from './risks.ts';
+import { assessApps, type RiskDeps } from './risks.ts';
 import { runtimeProblems } from './status.ts';
 
 interface AppRow extends App {
@@ -90,7 +91,7 @@ function appRows(
     ...stopFieldsOf(record),
     generation: index,
     error: '',
-    unreplicated: unreplicatedOf(record),
+    unreplicated: unreplicatedDataOf(record),
     owner: record.owner ?? '',
     ...(record.owner && { allowedNodes: [...allowedNodes(record.owner)] }),
     size: sizes.get(name),

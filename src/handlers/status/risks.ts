@@ -1,7 +1,5 @@
 import { balancedServicesOn, majorityOf } from '../../app/definition/balanced.ts';
-import { perNodeBtrfsVolumes } from '../../app/definition/schedules.ts';
-import { unreplicatedLocations } from '../../app/outside-resources.ts';
-import { type FailoverSuspension, protectionGoalOf } from '../../app/protection-goal.ts';
+import { type FailoverSuspension, protectionGoalOf, unreplicatedDataOf } from '../../app/protection-goal.ts';
 import type { Memory } from '../../cluster/memory.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
@@ -79,7 +77,7 @@ export function assessApps(
           atRiskSeconds: slave ? secondsAtRisk(memory, app, slave, now) : -1,
           capacity: target ? capacityOf(target, size, demandBytes) : '',
           size,
-          unreplicated: unreplicatedOf(record),
+          unreplicated: unreplicatedDataOf(record),
         },
       };
     });
@@ -157,13 +155,4 @@ function secondsAtRisk(
   });
   const oldest = Math.max(...ages);
   return Number.isFinite(oldest) ? Math.ceil((oldest + CLOCK_TOLERANCE_MS) / 1_000) : -1;
-}
-
-/**
- * Returns the locations of the app's data that no other node has. Per-node volumes are excluded.
- */
-export function unreplicatedOf(record: ExistingRecord['record']): string[] {
-  const perNode = perNodeBtrfsVolumes(record);
-  const locations = record.outside ? unreplicatedLocations(record.outside) : [];
-  return [...locations.filter((location) => !perNode.includes(location)), ...(record.unnamed ?? [])];
 }

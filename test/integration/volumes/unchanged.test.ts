@@ -6,12 +6,14 @@ import { removeAddedVolumes } from '../../../src/engine/actions/volume-undo.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import {
   createSubvolume,
+  deleteSubvolume,
   setSubvolumeReadonly,
   snapshotSubvolume,
   syncFilesystem,
 } from '../../../src/volumes/btrfs.ts';
 import { lastVolumeStateOf } from '../../../src/volumes/snapshot-name.ts';
 import {
+  findUnchangedVolumes,
   isSnapshotOfCurrentVolume,
   isVolumeAtSnapshot,
   isVolumeUnchangedSince,
@@ -201,5 +203,35 @@ describe('the safety snapshot before a volume is removed', () => {
     await writeFile(file(), 'later');
     await removeVolume('db');
     expect((await store.snapshots('db')).map(({ mark }) => mark)).toEqual(['undone', 'removed']);
+  });
+});
+
+describe('findUnchangedVolumes', () => {
+  const found = async () => Object.fromEntries(await findUnchangedVolumes(store, ['missing', 'db']));
+
+  it.each([true, false])(
+    'detects a write that is only in the page cache (copy-on-write: %s)',
+    async (copyOnWrite) => {
+      const snapshot = await createWithSnapshot(copyOnWrite);
+      expect(await found()).toEqual({ db: snapshot });
+      await overwrite('y', { sync: false });
+      expect(await found()).toEqual({});
+    },
+  );
+
+  it('includes a restored volume until its first write', async () => {
+    const snapshot = await createWithSnapshot();
+    await deleteSubvolume(store.volumePath('db'));
+    await snapshotSubvolume(store.snapshotPath(snapshot), store.volumePath('db'), { readonly: false });
+    expect(await found()).toEqual({ db: snapshot });
+    await overwrite('y', { sync: true });
+    expect(await found()).toEqual({});
+  });
+
+  it('omits a volume with a nested subvolume, whose writes it cannot detect', async () => {
+    await store.create('db');
+    await createSubvolume(path.join(store.volumePath('db'), 'nested'));
+    await store.snapshot('db');
+    expect(await found()).toEqual({});
   });
 });
