@@ -123,6 +123,13 @@ groups:
         annotations:
           summary: "The scheduled update of {{ $labels.app }} has failed, so the app may run outdated images."
           action: "covey outdated {{ $labels.app }}; covey update {{ $labels.app }}"
+      - alert: CoveySiteFailing
+        expr: max by (app, node) (covey_site_failing) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A site of {{ $labels.app }} responds with a server error or times out on {{ $labels.node }}."
+          action: "covey status; covey logs {{ $labels.app }} --node {{ $labels.node }}"
       - alert: CoveySiteCertificateUnhealthy
         expr: covey_site_certificate_unhealthy == 1
         for: 5m

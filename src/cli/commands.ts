@@ -66,6 +66,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     nodes: async () => (await import('./nodes/nodes.ts')).nodesCommand(),
     doctor: async () => (await import('./nodes/doctor.ts')).doctorCommand(),
     watch: async () => (await import('./status/watch.ts')).watchCommand(),
+    'test-notification': async () => (await import('./nodes/test-notification.ts')).testNotificationCommand(),
     drain: async () => (await import('./nodes/drain.ts')).drain(),
     leave: async () => (await import('./nodes/leave.ts')).leaveCommand(),
     remove: async () => (await import('./nodes/remove.ts')).removeCommand(),

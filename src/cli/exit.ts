@@ -64,6 +64,7 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
       meaning: 'an app failed to move, no node can receive it, or its record is unreadable',
     },
   ],
+  'test-notification': [{ status: EXIT_PROBLEMS, meaning: 'a message was not delivered' }],
   drill: [{ status: EXIT_PROBLEMS, meaning: 'at least one request failed' }],
   event: [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
   history: [{ status: EXIT_PROBLEMS, meaning: 'the history of an app is unreadable' }],

@@ -20,6 +20,8 @@ export interface Memory {
   lease(node: string): ObservedLease | undefined;
   /** The site certificates that a node has last reported as missing or overdue. */
   faultyCertificates(node: string): readonly Fact<'certificate'>[];
+  /** The apps whose sites a node has last reported as failing. */
+  failingSites(node: string): readonly Fact<'site'>[];
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */
   consulAnswers(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */

@@ -41,6 +41,7 @@ export const STATUS_REASONS = {
   'quorum-at-risk': error('service'),
   'quorum-no-leader': error('service'),
   'host-split': error('route'),
+  'site-failing': error('site'),
   'certificate-missing': error('certificate'),
   'certificate-not-renewed': error('certificate'),
   'purge-paused': error('clock'),

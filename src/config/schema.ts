@@ -163,6 +163,13 @@ export const configSchema = settingsGroup({
      * be considered ready.
      */
     steady: durationSetting().prefault('2s'),
+    /**
+     * Time between two checks of a healthy site, at least `1s`. `off` disables site monitoring on
+     * the node.
+     */
+    siteInterval: durationOrOffSetting()
+      .refine((ms) => ms === 0 || ms >= 1_000, { error: 'at least 1s, or off' })
+      .prefault('30s'),
   }).prefault({}),
   cutover: settingsGroup({
     /**
@@ -275,7 +282,7 @@ export const configSchema = settingsGroup({
       error: 'either `secret` or `secretFile`, but not both',
     })
     .prefault({}),
-  /** List of webhooks that receive cluster events. In the environment variable, use JSON. */
+  /** Webhooks and mail servers that receive cluster events. In the environment variable, use JSON. */
   webhooks: webhooksSetting().prefault([]),
   log: settingsGroup({
     /** Log level: `silent`, `fatal`, `error`, `warn`, `info`, `debug` or `trace`. */

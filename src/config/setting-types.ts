@@ -119,27 +119,79 @@ const webhookFormats = ['json', 'slack', 'matrix', 'ntfy'] as const;
 
 export type WebhookFormat = (typeof webhookFormats)[number];
 
+const EXPECTED_RECEIVER = 'an http:// or https:// URL, smtp://HOST[:PORT] or smtps://HOST[:PORT]';
+const EXPECTED_RECIPIENTS = 'an email address or a list of 1 to 50 addresses';
+
+/** Whether an entry of `webhooks` with this URL sends email. */
+export const isSmtpUrl = (url: string): boolean => /^smtps?:/.test(url);
+
+const emailAddress = () =>
+  textSetting(
+    'an email address without a name, such as ops@example.com',
+    /^[\w.!#$%&'*+/=?^{|}~-]{1,64}@[A-Za-z0-9][A-Za-z0-9.-]{0,252}$/,
+  );
+
 const webhook = () =>
   settingsGroup({
     /** The receiver's URL. It may contain a token, so it is never logged in full. */
-    url: textSetting('an http:// or https:// URL', /^https?:\/\/[^\s/]+\S*$/).refine(URL.canParse, {
-      error: 'an http:// or https:// URL',
-    }),
+    url: textSetting(EXPECTED_RECEIVER, /^(https?:\/\/[^\s/]+\S*|smtps?:\/\/[^\s/?#@]+\/?)$/).refine(
+      URL.canParse,
+      {
+        error: EXPECTED_RECEIVER,
+      },
+    ),
     /** `json` for programs; `slack`, `matrix` and `ntfy` for chat and notification services. */
     format: choiceSetting(webhookFormats).default('json'),
     /** The event kinds to send, by full name or by their first part. An empty list sends all. */
     kinds: z
       .array(textSetting('an event kind such as node.lost'), { error: 'a list of event kinds' })
       .default([]),
-    /** The key that signs messages. For `matrix` and `ntfy`, the access token. */
+    /** The key that signs messages. For `matrix` and `ntfy`, the access token. For email, the password. */
     secret: textSetting('a non-empty string').optional(),
     /** A file that contains the secret. */
     secretFile: pathSetting().optional(),
     /** PEM file with the CA of the receiver's certificate. Default: the CAs that Node.js trusts. */
     ca: pathSetting().optional(),
-  }).refine(({ secret, secretFile }) => secret === undefined || secretFile === undefined, {
-    error: 'either `secret` or `secretFile`, but not both',
-  });
+    /** The sender of emails. */
+    from: emailAddress().optional(),
+    /** The recipients of emails. */
+    to: z
+      .preprocess(
+        (value) => (typeof value === 'string' ? [value] : value),
+        z
+          .array(emailAddress(), { error: EXPECTED_RECIPIENTS })
+          .min(1, EXPECTED_RECIPIENTS)
+          .max(50, EXPECTED_RECIPIENTS),
+      )
+      .optional(),
+    /** The user name at the mail server. */
+    user: textSetting('a user name', /^\P{Cc}{1,256}$/u).optional(),
+    /** Sends email without STARTTLS, for a local relay. */
+    plaintext: flagSetting().optional(),
+  })
+    .superRefine(({ url, format, from, to, user, plaintext, secret, secretFile }, context) => {
+      const expect = (isValid: boolean, message: string): void => {
+        if (!isValid) context.addIssue({ code: 'custom', message });
+      };
+      if (!isSmtpUrl(url))
+        return expect(
+          (from ?? to ?? user ?? plaintext) === undefined,
+          '`from`, `to`, `user` and `plaintext` only with an smtp:// or smtps:// URL',
+        );
+      expect(from !== undefined && to !== undefined, '`from` and `to` for email');
+      expect(format === 'json', 'no `format` for email');
+      expect(
+        (user === undefined) === ((secret ?? secretFile) === undefined),
+        '`user` together with a password in `secret` or `secretFile`',
+      );
+      expect(
+        !plaintext || (url.startsWith('smtp:') && user === undefined),
+        '`plaintext` only with smtp:// and without `user`',
+      );
+    })
+    .refine(({ secret, secretFile }) => secret === undefined || secretFile === undefined, {
+      error: 'either `secret` or `secretFile`, but not both',
+    });
 
 /** A list of webhooks, written as JSON in an environment variable. */
 export const webhooksSetting = () =>

@@ -213,6 +213,12 @@ export function describeServiceChecks({ body }: ServiceDefinition): string[] {
     });
 }
 
+/** Returns the URLs of the HTTP checks in a `service.json`, which may be empty. Errors: `invalid`. */
+export function serviceCheckUrls(text: string): string[] {
+  const checks = text === '' ? [] : describeServiceChecks(parseServiceJson(text));
+  return checks.flatMap((check) => /^http (.*)/.exec(check)?.[1] ?? []);
+}
+
 /**
  * Scopes the IDs of the service and its checks to `app`. Two branches of a repository have the same
  * service.json, so on one agent the second would otherwise replace the first.

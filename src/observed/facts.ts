@@ -103,6 +103,18 @@ const findingFact = z.object({
 /** A site certificate that is missing (`expiresAt` is 0) or overdue for renewal. */
 const certificateFact = z.object({ app: z.string(), host: z.string(), expiresAt: z.number() });
 
+/** The failing URLs of an app's sites on the node. */
+const siteFact = z.object({
+  app: z.string(),
+  urls: z.array(z.object({ url: truncatedTo(MAX_PATH_CHARS), cause: z.string() })),
+});
+
+/** When the peer started, and whether it has webhooks or mail servers. Older peers omit this fact. */
+const notifierFact = z.object({ startedAt: z.number(), hasChannels: z.boolean() });
+
+/** A recently delivered notification: a hash of the event, and when the node observed the event. */
+const receiptFact = z.object({ key: z.string(), at: z.number() });
+
 /** A tenant's disk usage on the node. */
 const tenantFact = z.object({ tenant: z.string(), diskBytes: z.number(), imageBytes: z.number() });
 
@@ -141,6 +153,9 @@ export const factSchemas = {
   lacking: missingReleaseFact,
   finding: findingFact,
   certificate: certificateFact,
+  site: siteFact,
+  notifier: notifierFact,
+  receipt: receiptFact,
   tenant: tenantFact,
   size: sizeFact,
   unchanged: unchangedFact,

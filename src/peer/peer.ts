@@ -33,6 +33,7 @@ import { replicasFeature } from '../handlers/replicas/feature.ts';
 import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
 import { siteProtectionFeature } from '../handlers/site-protection/feature.ts';
+import { sitesFeature } from '../handlers/sites/feature.ts';
 import { sourceFeature } from '../handlers/source/feature.ts';
 import { statusFeature } from '../handlers/status/feature.ts';
 import { tenantsFeature } from '../handlers/tenants/feature.ts';
@@ -72,7 +73,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const doctor = doctorFeature(core, releases, certificates);
   const status = statusFeature(core, access, follow, backups);
   const webUi = webUiFeature(core, access, follow);
-  const metrics = metricsFeature(core, access, backups);
+  const sites = sitesFeature(core);
+  const metrics = metricsFeature(core, access, backups, sites);
   const oneOff = oneOffFeature(core, releases, images);
   const reconciler = createReconciler(core, releases, images);
 
@@ -104,6 +106,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     routesFeature(core),
     dns,
     siteProtectionFeature(core, access, secrets),
+    sites,
     push,
     follow,
     previewsFeature(core, volumes, push, follow),

@@ -19,6 +19,7 @@ export interface MemoryState {
   leases?: Record<string, ObservedLease>;
   follows?: Record<string, Follow>;
   faultyCertificates?: Record<string, ReturnType<Memory['faultyCertificates']>>;
+  failingSites?: Record<string, ReturnType<Memory['failingSites']>>;
   backups?: BackupState;
 }
 
@@ -50,6 +51,7 @@ export function fakeMemory({ nodes = [], members, records = {}, ...rest }: Memor
     follows: () => new Map(Object.entries(rest.follows ?? {})),
     lease: (node) => rest.leases?.[node],
     faultyCertificates: (node) => rest.faultyCertificates?.[node] ?? [],
+    failingSites: (node) => rest.failingSites?.[node] ?? [],
     backups: () => rest.backups,
     changes: createWatched<void>(undefined).changes,
   };

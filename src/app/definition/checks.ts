@@ -4,6 +4,9 @@ import { parseYamlVariable } from '../../render/yaml.ts';
 import { type AppRecord, siteUrls } from '../record.ts';
 import { isAppStopped, stoppedSiteIndexes } from '../stopped.ts';
 
+/** The User-Agent header of the requests with which a peer monitors sites. */
+export const SITE_CHECK_USER_AGENT = 'covey-site-check';
+
 /** The health checks that are registered with Consul for an app, on its master. */
 export interface AppChecks {
   urls: string[];

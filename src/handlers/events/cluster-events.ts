@@ -16,20 +16,20 @@ import {
 /** The longest time between two observations. A replica can become late without any change. */
 const OBSERVE_INTERVAL_MS = 5_000;
 
-export interface ObservedClusterEvent {
-  occurrence: ClusterEvent;
+export interface ObservedClusterEvents {
+  events: ClusterEvent[];
   seen: ClusterObservation;
 }
 
 /**
- * Yields the cluster events that this node observes from now on. Calls `ready` after the first
+ * Yields each observation of the cluster with its new events. Calls `ready` after the first
  * observation, with which later ones are compared.
  */
 export async function* watchClusterEvents(
   deps: ClusterEventDeps,
   signal: AbortSignal,
   ready: () => void = () => undefined,
-): AsyncGenerator<ObservedClusterEvent, void, undefined> {
+): AsyncGenerator<ObservedClusterEvents, void, undefined> {
   let previous: ClusterObservation | undefined;
   for await (const _ of atLeastEvery(OBSERVE_INTERVAL_MS, deps.memory.changes, signal)) {
     const current = observeCluster(deps, Date.now());
@@ -37,7 +37,7 @@ export async function* watchClusterEvents(
     const events = previous === undefined ? [] : diffObservations(previous, seen);
     if (previous === undefined) ready();
     previous = seen;
-    for (const occurrence of events) yield { occurrence, seen };
+    yield { events, seen };
   }
 }
 

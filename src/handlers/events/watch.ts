@@ -41,10 +41,10 @@ export function watchHandler(
 }
 
 async function publishAll(
-  events: ReturnType<typeof watchClusterEvents>,
+  observations: ReturnType<typeof watchClusterEvents>,
   publish: (occurrence: ClusterEvent) => void,
 ): Promise<void> {
-  for await (const { occurrence } of events) publish(occurrence);
+  for await (const { events } of observations) for (const event of events) publish(event);
 }
 
 function watchStartedEvent({ node, memory }: ClusterEventDeps): ClusterEvent {

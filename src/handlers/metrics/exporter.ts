@@ -41,6 +41,7 @@ export async function startMetricsExporter(deps: {
   server: Pick<RpcServer, 'isServing'>;
   memory: Pick<Memory, 'nodes' | 'consulHasLeader'>;
   backupState: () => BackupState | undefined;
+  sites: () => ScrapeState['sites'];
   kv: Pick<Kv, 'get'>;
   recognise: AuthenticateCaller | undefined;
   logger: Logger;
@@ -94,6 +95,9 @@ export async function startMetricsExporter(deps: {
       // These are getters because each gauge of a scrape builds this object and reads one field.
       get backups() {
         return backupHealth(backups, ownApps(view), now);
+      },
+      get sites() {
+        return deps.sites();
       },
       get quorumMembers() {
         const nodes = ifAvailable(() => memory.nodes());

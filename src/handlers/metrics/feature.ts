@@ -1,6 +1,7 @@
 import type { AccessFeature } from '../access/feature.ts';
 import type { BackupsFeature } from '../backups/feature.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { SitesFeature } from '../sites/feature.ts';
 import { startMetricsExporter } from './exporter.ts';
 
 export interface MetricsFeature extends Feature {
@@ -13,6 +14,7 @@ export function metricsFeature(
   { config, metrics, peers: { tls }, gossip, proxies, cluster: { kv, memory, logger } }: Core,
   { admission: { recognise } }: AccessFeature,
   { backupState }: BackupsFeature,
+  { sites }: SitesFeature,
 ): MetricsFeature {
   return {
     serve: (server) =>
@@ -25,6 +27,7 @@ export function metricsFeature(
         server,
         memory,
         backupState,
+        sites,
         kv,
         recognise,
         logger,

@@ -1,6 +1,7 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { LocalServiceState } from '../../cluster/services.ts';
 import type { PublishedFacts } from '../../observed/node-facts.ts';
+import type { MonitoredSite } from '../sites/monitor.ts';
 import type { BackupHealth, MemberHealth } from './protection.ts';
 import type { ReadinessChecks } from './server.ts';
 
@@ -25,6 +26,8 @@ export interface ScrapeState {
    * The HTTPS sites of the apps whose master this node is. `expiresAt` is 0 without a certificate.
    */
   siteCertificates: readonly { app: string; host: string; expiresAt: number; isFaulty: boolean }[];
+  /** The URLs that this node monitors. */
+  sites: readonly MonitoredSite[];
   /** The apps with scheduled updates whose master this node is. */
   updates: readonly { app: string; hasFailed: boolean }[];
   /** The apps whose master this node is and that have had no slave since a failover. */
@@ -276,6 +279,16 @@ const definitions: readonly GaugeDefinition[] = [
     labels: ['app', 'host'],
     samples: ({ siteCertificates }) =>
       siteCertificates.map(({ app, host, isFaulty }): Sample => [Number(isFaulty), { app, host }]),
+  },
+  {
+    name: 'covey_site_failing',
+    help: "1 if a site's URL keeps responding with a server error or timing out, else 0. Reported by the nodes that run the app. Absent while the app is stopped, in maintenance or has a failed service.",
+    labels: ['app', 'url'],
+    // URLs that differ only in their query have the same labels.
+    samples: ({ sites }) =>
+      sumByLabels(
+        sites.map(({ app, url, cause }): Sample => [Number(cause !== undefined), { app, url }]),
+      ).map(([count, labels]): Sample => [Math.min(count, 1), labels]),
   },
   {
     name: 'covey_peer_reached',

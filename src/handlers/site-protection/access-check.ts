@@ -8,7 +8,7 @@ import { ACCESS_STATUS } from '../../proxy/caddy/protection.ts';
 import { memo } from '../../proxy/memo.ts';
 import { holdId } from '../../render/haproxy/hold.ts';
 import { coversHost, splitProtectedSite } from '../../render/protection.ts';
-import { isConsulCheck } from './health-checks.ts';
+import { isHealthCheck } from './health-checks.ts';
 import { type CheckSitePassword, createSitePasswordCheck } from './password-attempts.ts';
 import {
   ACCESS_UNAVAILABLE,
@@ -68,7 +68,7 @@ export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
     const rule = findProtectionRule(rules, request.host, request.path);
     if (rule === 'ambiguous') return MALFORMED_REQUEST;
     if (rule === undefined) return admit(request);
-    if (isConsulCheck(request, app.record)) return { status: ACCESS_STATUS.healthCheck };
+    if (isHealthCheck(request, app.record)) return { status: ACCESS_STATUS.healthCheck };
     if (!request.isSecure && isServedOverTls(request, app))
       return { status: 308, headers: { location: `https://${request.host}${request.uri}` } };
     const protectedRequest = { request, app, rule, signer: await deps.loadSigner() };

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { SITE_CHECK_USER_AGENT } from '../../app/definition/checks.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
@@ -182,6 +183,7 @@ function parseAccessLine({
 }: LogLine): { app: string; host: string; ms: number | undefined; isError: boolean } | undefined {
   const text = line.toString('utf8');
   if (!text.includes('"http.log.access.')) return undefined;
+  if (text.includes(`"User-Agent":["${SITE_CHECK_USER_AGENT}"]`)) return undefined;
   // Docker splits a line that is longer than 16 KB, and the parts are not valid JSON.
   const data = readJson(text, accessLogSchema);
   if (data === undefined) return undefined;

@@ -135,6 +135,7 @@ export function createClusterMemory(deps: {
     consulHasLeader: gossip.consulHasLeader,
     lease: deps.signs.leaseOf,
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
+    failingSites: (name) => factsOf(name)?.failingSites ?? [],
     changes: changed.changes,
   };
 }

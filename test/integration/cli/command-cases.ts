@@ -243,6 +243,11 @@ export const commandCases: Record<string, Case> = {
   rename: { args: ['shop', 'store'], handlers: { Rename: operation }, lastLine: deployOutcome },
   render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
   doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
+  'test-notification': {
+    args: [],
+    handlers: { TestNotification: async () => ({}) },
+    lastLine: { results: [] },
+  },
   whoami: {
     args: [],
     handlers: { WhoAmI: async () => ({ name: 'alice', role: 'admin' }) },

@@ -8,6 +8,7 @@ import { createSiteAccessCheck } from '../../../src/handlers/site-protection/acc
 import { serveSiteAccess } from '../../../src/handlers/site-protection/access-server.ts';
 import { hashSitePassword } from '../../../src/handlers/site-protection/passwords.ts';
 import { createSiteSigner } from '../../../src/handlers/site-protection/signing.ts';
+import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
@@ -251,6 +252,36 @@ it("a Consul check learns the app's status and nothing else", async () => {
   expect([redirect.body, redirect.headers.location]).toEqual(['ok', undefined]);
   expect(await statusOf('https://shop.test/other', consul)).toBe(401);
   expect(await visit('https://shop.test/host', consul)).toMatchObject({ status: 418 });
+});
+
+function probeSite(url: string, timeoutMs?: number, run = nodes.n1.run) {
+  const link = (scheme: Scheme) => join(nodes.n1.run, `../haproxy/caddy-${scheme}.sock`);
+  const probe = createSiteProbe({ run, caddyHttp: link('http'), caddyHttps: link('https') }, timeoutMs);
+  return probe(new URL(url), ({ hostname }) => hostname === 'open.test', new AbortController().signal);
+}
+
+it.each([
+  ['http://plain.test/', 'passed'],
+  ['https://shop.test/', 'passed'],
+  ['https://shop.test/?status=500', 'HTTP 500'],
+  ['https://open.test/down', 'HTTP 502'],
+  ...[401, 403, 404, 429, 501].map((status) => [`https://open.test/?status=${status}`, 'passed']),
+  ['http://open.test/?status=302&location=/down', 'HTTP 502 after a redirect'],
+  ['https://open.test/?status=302&location=https://shared.test/down', 'passed'],
+  ['https://open.test/?status=302&location=%23loop', 'passed'],
+  ['https://no-certificate.test/', 'unknown'],
+])('the site check of %s has the result "%s"', async (url, expected) => {
+  const result = await probeSite(url);
+  expect(result.state === 'failed' ? result.cause : result.state).toBe(expected);
+});
+
+it('a site check fails if the app hangs or Caddy has no socket', async () => {
+  expect(await probeSite('https://open.test/?wait=3000', 1_000)).toMatchObject({
+    cause: 'no response within 1 s',
+  });
+  expect(await probeSite('https://open.test/', 1_000, join(nodes.n1.run, 'missing'))).toMatchObject({
+    cause: 'Caddy is unreachable',
+  });
 });
 
 it("without the peer, a protected site gets 503 instead of the app's error page", async () => {

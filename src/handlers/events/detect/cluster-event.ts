@@ -41,6 +41,7 @@ export const CLUSTER_EVENT_KINDS = {
   'consul.lost':
     "A node's Consul agent is unreachable, so its peer gets no updates of records, members or operations",
   'consul.back': "A node's Consul agent is reachable again",
+  'notification.test': 'A user ran `covey test-notification`',
   'watch.begun': 'Only in `covey watch`: the stream started, and all later events are reported',
   'watch.missed': 'Only in `covey watch`: the client read too slowly, and the oldest events were dropped',
 } as const;
@@ -115,6 +116,7 @@ interface Details {
   'problem.ended': ProblemDetails;
   'consul.lost': NoDetails;
   'consul.back': NoDetails;
+  'notification.test': NoDetails;
   'watch.begun': NoDetails;
   'watch.missed': { count: string };
 }

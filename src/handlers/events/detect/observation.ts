@@ -2,7 +2,6 @@ import type { ClusterView } from '../../../cluster/view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { NodeStatus } from '../../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import type { ClusterEvent } from './cluster-event.ts';
 
 /** The state of a volume's replica. It is `unknown` while the master does not report it. */
 export interface ObservedReplica {
@@ -100,26 +99,3 @@ export function lostNodes(
 
 export const presentMembers = ({ members = [] }: Pick<ClusterObservation, 'members'>): Member[] =>
   members.filter(({ state }) => state !== 'left');
-
-/**
- * The events that the affected node observes first. The `node.…` events are observed by the other
- * nodes.
- */
-const SELF_REPORTED = ['container.', 'replication.', 'data.', 'reach.', 'consul.', 'quarantine.'];
-
-/**
- * Whether this node sends an event, which all nodes observe, to the webhooks. The sender is the
- * affected node for `SELF_REPORTED` events, and otherwise the first reachable node by name.
- */
-export function isWebhookSender(observation: ClusterObservation, { kind, node }: ClusterEvent): boolean {
-  if (node !== undefined && SELF_REPORTED.some((group) => kind.startsWith(group)))
-    return node === observation.self;
-  // Also skip nodes that may be lost. If such a node were the sender, the event might never be
-  // sent.
-  const lost = lostNodes(observation, 0);
-  const [first] = presentMembers(observation)
-    .map(({ name }) => name)
-    .filter((name) => !lost.has(name) && !(kind.startsWith('node.') && name === node))
-    .toSorted();
-  return first === undefined || first === observation.self;
-}

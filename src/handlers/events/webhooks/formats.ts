@@ -5,6 +5,10 @@ import type { WebhookFormat } from '../../../config/setting-types.ts';
 export interface WebhookMessage {
   id: string;
   kind: string;
+  /** The sending node. */
+  from: string;
+  /** The time of the event, in Unix milliseconds. */
+  at: number;
   /**
    * The human-readable text. It may contain untrusted input, so no receiver may parse it as markup.
    */
@@ -36,8 +40,8 @@ const JSON_TYPE = { 'Content-Type': 'application/json' };
 /** The maximum number of characters in a text. ntfy turns longer messages into attachments. */
 const MAX_TEXT_LENGTH = 2_000;
 
-const truncate = (text: string): string =>
-  text.length <= MAX_TEXT_LENGTH ? text : `${text.slice(0, MAX_TEXT_LENGTH - 1)}…`;
+export const truncateMessageText = (text: string, maxLength: number = MAX_TEXT_LENGTH): string =>
+  text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`;
 
 const bearer = (secret: string | undefined): Record<string, string> =>
   secret === undefined ? {} : { Authorization: `Bearer ${secret}` };
@@ -62,7 +66,10 @@ const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: WebhookM
     // Slack treats only these three characters as control characters. `mrkdwn: false` disables
     // formatting such as `*`.
     body: JSON.stringify({
-      text: truncate(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
+      text: truncateMessageText(text)
+        .replaceAll('&', '&amp;')
+        .replaceAll('<', '&lt;')
+        .replaceAll('>', '&gt;'),
       mrkdwn: false,
       link_names: false,
       unfurl_links: false,
@@ -76,13 +83,13 @@ const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: WebhookM
     url: new URL(`${url.pathname.replace(/\/$/, '')}/${encodeURIComponent(id)}${url.search}`, url),
     headers: { ...JSON_TYPE, ...bearer(secret) },
     // A plain `body` is not markup, and an empty `m.mentions` keeps `@room` from notifying anyone.
-    body: JSON.stringify({ msgtype: 'm.text', body: truncate(text), 'm.mentions': {} }),
+    body: JSON.stringify({ msgtype: 'm.text', body: truncateMessageText(text), 'm.mentions': {} }),
   }),
 
   ntfy: ({ url, secret }, { kind, text }) => ({
     method: 'POST',
     url,
-    body: truncate(text),
+    body: truncateMessageText(text),
     headers: { 'Content-Type': 'text/plain; charset=utf-8', 'X-Title': `covey: ${kind}`, ...bearer(secret) },
   }),
 };

@@ -1,14 +1,9 @@
-import { once } from 'node:events';
-import * as http from 'node:http';
-import * as https from 'node:https';
-import type { WebhookFormat } from '../../../config/setting-types.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { backoffDelay } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
-import { version } from '../../../lib/version.ts';
 import { createWatched } from '../../../lib/watched.ts';
-import { buildWebhookRequest, type WebhookMessage } from './formats.ts';
+import type { WebhookMessage } from './formats.ts';
 
 /** The limits for delivering messages. Times are in milliseconds. */
 export interface WebhookDeliveryLimits {
@@ -19,34 +14,48 @@ export interface WebhookDeliveryLimits {
   /** A message that is older than this is dropped after its next failed attempt. */
   maxAge: number;
   maxQueued: number;
+  /**
+   * Combines all waiting messages into one delivery. It starts no earlier than `gather` after its
+   * first message and `spacing` after the previous delivery.
+   */
+  batch?: { gather: number; spacing: number };
 }
 
-export const WEBHOOK_DELIVERY_LIMITS: WebhookDeliveryLimits = {
-  timeout: 5_000,
-  tries: 8,
-  retryDelay: 1_000,
-  maxAge: 600_000,
-  maxQueued: 1_000,
-};
+/** A way to deliver messages: an HTTP receiver or a mail server. */
+export interface NotificationChannel {
+  /** The result of `receiverNameOf`. */
+  name: string;
+  limits: WebhookDeliveryLimits;
+  /**
+   * Returns a function that makes one attempt to deliver the messages. Its errors: `unavailable` or
+   * `timeout` if calling it again may succeed, and `refused` if it will not.
+   */
+  prepare(messages: readonly WebhookMessage[]): (signal: AbortSignal) => Promise<void>;
+}
 
-/** Delivers the messages for one receiver in order, one at a time. */
-export interface WebhookQueue {
+/** Returns the name for logs and errors. It omits the rest of the URL, which may be a secret. */
+export const receiverNameOf = ({ protocol, host }: URL): string => `${protocol}//${host}`;
+
+/** Delivers the messages for one receiver in order. */
+export interface WebhookQueue<Message> {
   /** Never blocks and never throws. If the queue is full, it drops the oldest message. */
-  push(message: WebhookMessage): void;
+  push(message: Message): void;
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createWebhookQueue(
-  receiver: WebhookReceiver,
+export function createWebhookQueue<Message extends WebhookMessage>(
+  channel: NotificationChannel,
   logger: Logger,
-  limits: WebhookDeliveryLimits = WEBHOOK_DELIVERY_LIMITS,
-): WebhookQueue {
-  const waiting: { message: WebhookMessage; since: number }[] = [];
+  onDelivered: (messages: readonly Message[]) => void,
+): WebhookQueue<Message> {
+  const { limits } = channel;
+  const { batch } = limits;
+  const waiting: { message: Message; since: number }[] = [];
   const pushed = createWatched<void>(undefined);
   /** The number of messages dropped since the last successful delivery. */
   let lost = 0;
   let isFailing = false;
-  const webhook = nameOf(receiver);
+  const webhook = channel.name;
 
   /**
    * Logs only the first of consecutive failures. The recovery logs how many messages were dropped.
@@ -64,14 +73,13 @@ export function createWebhookQueue(
     lost = 0;
   }
 
-  async function deliver(
-    { message, since }: { message: WebhookMessage; since: number },
-    signal: AbortSignal,
-  ): Promise<void> {
+  async function deliver(messages: readonly Message[], since: number, signal: AbortSignal): Promise<void> {
     const deadline = since + limits.maxAge;
+    const send = channel.prepare(messages);
     for (let attempt = 1; ; attempt++) {
       try {
-        await post(receiver, message, AbortSignal.any([signal, AbortSignal.timeout(limits.timeout)]));
+        await send(AbortSignal.any([signal, AbortSignal.timeout(limits.timeout)]));
+        onDelivered(messages);
         return recordSuccess();
       } catch (thrown) {
         if (signal.aborted) return;
@@ -82,7 +90,7 @@ export function createWebhookQueue(
         });
         const isExhausted = attempt >= limits.tries || Date.now() + delayMs > deadline;
         if (isExhausted || asCoveyError(thrown).code === 'refused') {
-          lost += 1;
+          lost += messages.length;
           return;
         }
         await sleep(delayMs, signal);
@@ -102,9 +110,13 @@ export function createWebhookQueue(
     run: async (signal) => {
       for await (const _ of pushed.changes(signal)) {
         while (!signal.aborted) {
-          const next = waiting.shift();
-          if (next === undefined) break;
-          await deliver(next, signal);
+          const [first] = waiting;
+          if (first === undefined) break;
+          if (batch) await sleep(batch.gather, signal); // Related events arrive within seconds.
+          if (signal.aborted) break;
+          const messages = waiting.splice(0, batch ? waiting.length : 1).map(({ message }) => message);
+          await deliver(messages, first.since, signal);
+          if (batch) await sleep(batch.spacing - batch.gather, signal); // Limits the rate.
         }
       }
       const undelivered = waiting.length + lost;
@@ -115,90 +127,4 @@ export function createWebhookQueue(
         );
     },
   };
-}
-
-export interface WebhookReceiver {
-  url: URL;
-  format: WebhookFormat;
-  secret: string | undefined;
-  /** The CA of the receiver's certificate, as PEM. If undefined, Node.js uses its default CAs. */
-  ca: string | undefined;
-}
-
-/**
- * Returns the name for logs and errors. It is only the origin, because the rest of the URL may be a
- * secret.
- */
-const nameOf = ({ url }: WebhookReceiver): string => url.origin;
-
-/** The 4xx statuses for which a retry may succeed. */
-const RETRYABLE_STATUSES = [408, 425, 429];
-
-/**
- * Sends a message once, without following redirects. Errors: `unavailable` or `timeout` if a retry
- * may succeed, and `refused` if it will not.
- */
-async function post(receiver: WebhookReceiver, message: WebhookMessage, signal: AbortSignal): Promise<void> {
-  const { statusCode = 0, headers } = await sendRequest(receiver, message, signal);
-  const name = nameOf(receiver);
-  if (statusCode >= 200 && statusCode < 300) return;
-  if (statusCode >= 300 && statusCode < 400) {
-    throw new CoveyError(
-      'refused',
-      `The webhook ${name} responded with a redirect (HTTP ${statusCode}), which covey does not follow.`,
-      {
-        hint: `Set the webhook's \`url\` to its final address at ${originOf(headers.location, receiver)}.`,
-      },
-    );
-  }
-  if (statusCode >= 400 && statusCode < 500 && !RETRYABLE_STATUSES.includes(statusCode)) {
-    throw new CoveyError('refused', `The webhook ${name} rejected the message with HTTP ${statusCode}.`, {
-      hint: "Check the webhook's URL and secret in the settings, and the receiver's log.",
-    });
-  }
-  throw new CoveyError('unavailable', `The webhook ${name} responded with HTTP ${statusCode}.`, {
-    hint: "Check the receiver's log. covey retries for a limited time.",
-  });
-}
-
-async function sendRequest(
-  receiver: WebhookReceiver,
-  message: WebhookMessage,
-  signal: AbortSignal,
-): Promise<http.IncomingMessage> {
-  const { ca } = receiver;
-  const { method, url, headers, body } = buildWebhookRequest(receiver, message);
-  const options = {
-    method,
-    agent: false,
-    signal,
-    headers: { ...headers, 'Content-Length': Buffer.byteLength(body), 'User-Agent': `covey/${version}` },
-  };
-  const request =
-    url.protocol === 'https:'
-      ? https.request(url, { ...options, ...(ca !== undefined && { ca }) })
-      : http.request(url, options);
-  // `once` below throws any error that precedes the response. Later errors do not matter.
-  request.on('error', () => undefined);
-  request.end(body);
-  try {
-    const [response] = (await once(request, 'response', { signal })) as [http.IncomingMessage];
-    return response;
-  } catch (cause) {
-    const name = nameOf(receiver);
-    if (signal.aborted)
-      throw new CoveyError('timeout', `The webhook ${name} did not respond in time.`, { cause });
-    throw new CoveyError('unavailable', `Cannot reach the webhook ${name}: ${(cause as Error).message}`, {
-      cause,
-    });
-  } finally {
-    // Only the status and the headers are needed.
-    request.destroy();
-  }
-}
-
-function originOf(location: string | undefined, { url }: WebhookReceiver): string {
-  return location !== undefined && URL.canParse(location, url.href)
-    ? new URL(location, url).origin
-    : 'the receiver';
 }

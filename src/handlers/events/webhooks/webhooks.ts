@@ -1,51 +1,60 @@
 import { randomUUID } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
-import type { Config } from '../../../config/schema.ts';
+import type { NodeGossip } from '../../../cluster/node-gossip.ts';
 import type { OperationEvent } from '../../../engine/operations/log.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { NotificationResult } from '../../../generated/covey/v1/NotificationResult.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { type ClusterEventDeps, watchClusterEvents } from '../cluster-events.ts';
-import {
-  type ClusterEvent,
-  type ClusterEventFilter,
-  matchesEventFilter,
-  parseEventKinds,
-} from '../detect/cluster-event.ts';
-import { isWebhookSender } from '../detect/observation.ts';
+import { type ClusterEvent, createClusterEvent, matchesEventFilter } from '../detect/cluster-event.ts';
 import { isReportedOperation, operationFinishedEvent, operationStartedEvent } from '../detect/operations.ts';
+import type { Webhook } from './channels.ts';
 import type { WebhookMessage } from './formats.ts';
-import {
-  createWebhookQueue,
-  WEBHOOK_DELIVERY_LIMITS,
-  type WebhookDeliveryLimits,
-  type WebhookReceiver,
-} from './queue.ts';
+import { createWebhookQueue } from './queue.ts';
+import { type ChannelEvent, createSenderElection } from './sender.ts';
 
-/** Sends cluster events to the configured webhooks. */
+/** Sends cluster events to the configured webhooks and mail servers. */
 export interface Webhooks {
   /** Reports a phase of an operation that this node coordinates. Never blocks and never throws. */
   operation(phase: OperationEvent): void;
   /** Sends the events that this node is responsible for, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
+  /** Sends a test message to each receiver once, bypassing its filter and its queue. */
+  sendTest(signal: AbortSignal): Promise<NotificationResult[]>;
 }
 
 export function createWebhooks(
-  deps: ClusterEventDeps & { logger: Logger },
+  deps: ClusterEventDeps & { gossip: Pick<NodeGossip, 'states' | 'publish'>; logger: Logger },
   settings: readonly Webhook[],
-  limits: WebhookDeliveryLimits = WEBHOOK_DELIVERY_LIMITS,
 ): Webhooks {
-  const { node, logger } = deps;
-  const hooks = settings.map(({ filter, receiver }) => {
-    return { wanted: filter, queue: createWebhookQueue(receiver, logger, limits) };
-  });
+  const { node, gossip, logger } = deps;
+  const startedAt = Date.now();
+  const election = createSenderElection(gossip);
+  const queues = settings.map((hook) =>
+    'error' in hook
+      ? undefined
+      : createWebhookQueue<WebhookMessage & ChannelEvent>(hook.channel, logger, election.confirm),
+  );
   let sending: Promise<unknown> | undefined;
 
-  function publish(event: ClusterEvent): void {
-    for (const { wanted: filter, queue } of hooks)
-      if (matchesEventFilter(filter, event)) queue.push(messageOf(event, node));
+  const forChannels = (event: ClusterEvent): ChannelEvent[] =>
+    settings.flatMap((hook, channel) =>
+      'filter' in hook && matchesEventFilter(hook.filter, event) ? [{ event, channel }] : [],
+    );
+
+  function enqueue(events: readonly ChannelEvent[]): void {
+    for (const { event, channel } of events)
+      queues[channel]?.push({ ...messageOf(event, node), event, channel });
   }
 
+  const publish = (event: ClusterEvent): void => enqueue(forChannels(event));
+
   return {
+    sendTest: async (signal) => {
+      if (settings.length > 0)
+        return await Promise.all(settings.map((hook) => testWebhook(hook, node, signal)));
+      const hint = 'Add `webhooks` to /etc/covey/covey.yml, and run `docker restart covey-peer`.';
+      return [{ node, error: `${node} has no webhooks or email settings.`, hint }];
+    },
     operation: ({ app, kind, requestId: id, by, phase, durationMs: elapsedMs = 0, error }) => {
       if (!isReportedOperation(kind)) return;
       const operation = { app, operation: kind, id, by, coordinator: node };
@@ -59,14 +68,33 @@ export function createWebhooks(
         );
     },
     run: async (signal) => {
-      if (hooks.length === 0) return;
+      const hasChannels = queues.some((queue) => queue !== undefined);
+      gossip.publish('notifier', new Map([[undefined, { startedAt, hasChannels }]]));
+      if (!hasChannels) return;
       // The queues keep running if the loop below fails and `run` is called again.
-      sending ??= Promise.all(hooks.map(({ queue }) => queue.run(signal)));
-      for await (const { occurrence: event, seen } of watchClusterEvents(deps, signal))
-        if (isWebhookSender(seen, event)) publish(event);
+      sending ??= Promise.all(queues.map((queue) => queue?.run(signal)));
+      for await (const { events, seen } of watchClusterEvents(deps, signal))
+        enqueue(election.select(seen, events.flatMap(forChannels)));
       await sending;
     },
   };
+}
+
+async function testWebhook(hook: Webhook, node: string, signal: AbortSignal): Promise<NotificationResult> {
+  if ('error' in hook)
+    return { node, receiver: hook.name, error: hook.error.message, hint: hook.error.hint ?? '' };
+  const { name: receiver, limits, prepare } = hook.channel;
+  const text = `This is a test notification from ${node}.`;
+  const send = prepare([
+    messageOf(createClusterEvent('notification.test', { at: Date.now(), node }, text, {}), node),
+  ]);
+  try {
+    await send(AbortSignal.any([signal, AbortSignal.timeout(limits.timeout)]));
+    return { node, receiver };
+  } catch (thrown) {
+    const { message, hint = '' } = asCoveyError(thrown);
+    return { node, receiver, error: message, hint };
+  }
 }
 
 /**
@@ -78,57 +106,5 @@ function messageOf(
   from: string,
 ): WebhookMessage {
   const id = randomUUID();
-  return { id, kind, text, body: JSON.stringify({ id, from, kind, at, app, node, text, details }) };
-}
-
-export interface Webhook {
-  receiver: WebhookReceiver;
-  filter: ClusterEventFilter;
-}
-
-export async function loadWebhooks(settings: Config['webhooks']): Promise<Webhook[]> {
-  const hooks: Webhook[] = [];
-  for (const { url, format, kinds, secret, secretFile, ca } of settings) {
-    const receiver = {
-      url: new URL(url),
-      format,
-      secret: secretFile === undefined ? secret : (await readSettingFile(secretFile)).trim(),
-      ca: ca === undefined ? undefined : await readSettingFile(ca),
-    };
-    hooks.push({ receiver, filter: { app: '', node: '', kinds: parseEventKinds(kinds) } });
-  }
-  return hooks;
-}
-
-/**
- * Loads the webhooks. One that cannot be loaded is logged and skipped, so that it does not prevent
- * the peer from starting.
- */
-export async function loadUsableWebhooks(
-  settings: Config['webhooks'],
-  logger: Pick<Logger, 'error'>,
-): Promise<Webhook[]> {
-  const results = settings.map((setting) =>
-    loadWebhooks([setting]).catch((thrown) => {
-      const { message, hint } = asCoveyError(thrown);
-      logger.error({ hint }, `Disabled the webhook ${new URL(setting.url).origin}: ${message}`);
-      return [];
-    }),
-  );
-  return (await Promise.all(results)).flat();
-}
-
-async function readSettingFile(file: string): Promise<string> {
-  try {
-    return await readFile(file, 'utf8');
-  } catch (cause) {
-    throw new CoveyError(
-      'invalid',
-      `Cannot read a file of the \`webhooks\` settings: ${(cause as Error).message}`,
-      {
-        cause,
-        hint: 'Create the file, or correct `webhooks` in the settings. See docs/guides/webhooks.md.',
-      },
-    );
-  }
+  return { id, kind, from, at, text, body: JSON.stringify({ id, from, kind, at, app, node, text, details }) };
 }

@@ -60,6 +60,15 @@ test.each<Case>([
     ]),
   ],
   [
+    'two URLs of one app are failing, and another app has recovered',
+    [
+      series('covey_site_failing', 'app="shop",url="a"', '1x90'),
+      series('covey_site_failing', 'app="shop",url="b"', '1x90'),
+      series('covey_site_failing', 'app="blog",url="c"', '1x80 0x10'),
+    ],
+    ['alertname="CoveySiteFailing",app="shop",node="node1"'],
+  ],
+  [
     'a one-shot service with a healthcheck has exited',
     [series('covey_containers', 'app="shop",state="exited",health="unhealthy"', '1x90')],
     [],

@@ -47,6 +47,10 @@ describe('the node gauges', () => {
       'covey_site_certificate_unhealthy',
       ['{app="shop",host="shop.example"} 0', '{app="blog",host="blog.example"} 1'],
     ],
+    [
+      'covey_site_failing',
+      ['{app="shop",url="https://shop.example/"} 1', '{app="wiki",url="https://wiki.example/"} 0'],
+    ],
     ['covey_update_failed', ['{app="shop"} 1']],
     ['covey_slave_lost', ['{app="blog"} 1']],
     ['covey_consul_has_leader', [' 0']],

@@ -62,6 +62,9 @@ export const populatedState: ScrapeState = {
     sizes: [],
     unchanged: [],
     compared: undefined,
+    failingSites: [],
+    notifier: undefined,
+    receipts: [],
     tenants: [],
     reach: [
       { node: 'node2', reached: true, since: 1 },
@@ -85,6 +88,11 @@ export const populatedState: ScrapeState = {
     { task: 'prune', hasFailed: false },
   ],
   quorumMembers: [{ app: 'shop', service: 'web', member: 'node3', isHealthy: false }],
+  sites: [
+    { app: 'shop', url: 'https://shop.example/', cause: 'HTTP 500' },
+    { app: 'shop', url: 'https://shop.example/', cause: undefined },
+    { app: 'wiki', url: 'https://wiki.example/', cause: undefined },
+  ],
   siteCertificates: [
     { app: 'shop', host: 'shop.example', expiresAt: NOW + 1_000, isFaulty: false },
     { app: 'blog', host: 'blog.example', expiresAt: 0, isFaulty: true },
@@ -114,6 +122,7 @@ export const emptyState: ScrapeState = {
   backups: [],
   repositoryTasks: [],
   quorumMembers: [],
+  sites: [],
   siteCertificates: [],
   updates: [],
   appsWithLostSlave: [],

@@ -1,61 +1,18 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test, vi } from 'vitest';
-import { loadConfig } from '../../../../../src/config/load.ts';
+import { describe, expect, test, vi } from 'vitest';
 import { signWebhookBody } from '../../../../../src/handlers/events/webhooks/formats.ts';
-import {
-  WEBHOOK_DELIVERY_LIMITS,
-  type WebhookDeliveryLimits,
-} from '../../../../../src/handlers/events/webhooks/queue.ts';
-import { createWebhooks, loadWebhooks } from '../../../../../src/handlers/events/webhooks/webhooks.ts';
-import { createLogger } from '../../../../../src/lib/logger.ts';
 import { initCa, issueCertificate } from '../../../../../src/rpc/ca.ts';
-import { mutableMemory } from '../../../../support/mutable-memory.ts';
-import { createCleanup } from '../../../peer/support.ts';
 import { startReceiver } from './receivers.ts';
+import { APP, node, nodes, useSenders } from './senders.ts';
 
-const APP = 'shop_master.ddb14';
-const cleanup = createCleanup();
-afterEach(() => cleanup.run());
-
-const node = (name: string) => ({ name, reachable: true, version: '1.0.0', generation: 7 });
-const nodes = [node('node1'), node('node2')];
+const { cleanup, startSender } = useSenders();
 
 async function createReceiver(...args: Parameters<typeof startReceiver>) {
   const started = await startReceiver(...args);
   cleanup.add(started.close);
   return started;
-}
-
-/** Starts a node's webhook sender with these settings. */
-async function startSender(
-  settings: readonly object[],
-  options: { limits?: Partial<WebhookDeliveryLimits>; name?: string } = {},
-) {
-  const { name = 'node1', limits } = options;
-  const lines: Record<string, unknown>[] = [];
-  const logger = createLogger({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) });
-  const memory = mutableMemory({ nodes });
-  const env = { COVEY_WEBHOOKS: JSON.stringify(settings) };
-  const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: name });
-  const deps = { node: name, memory, logger };
-  const sender = createWebhooks(deps, await loadWebhooks(webhooks), {
-    ...WEBHOOK_DELIVERY_LIMITS,
-    retryDelay: 5,
-    ...limits,
-  });
-  const stop = new AbortController();
-  const running = sender.run(stop.signal);
-  // The sender has observed the initial cluster state once all pending promise callbacks have run.
-  await new Promise(setImmediate);
-  cleanup.add(async () => {
-    stop.abort();
-    await running;
-  });
-  const operation = (requestId: string, phase: 'started' | 'done' | 'failed' = 'done', options = {}) =>
-    sender.operation({ app: APP, kind: 'deploy', requestId, by: 'alice', phase, ...options });
-  return { memory, operation, lines, made: sender };
 }
 
 const idsOf = (received: { message: Record<string, unknown> }[]) =>
@@ -226,12 +183,21 @@ test('an event that all nodes observe is sent by only one of them', async () => 
   ]);
 });
 
-test('an unreadable secret file or an unknown event kind fails at startup', async () => {
-  const url = 'http://localhost:1/';
-  await expect(startSender([{ url, secretFile: '/nowhere' }])).rejects.toThrow(
-    'Cannot read a file of the `webhooks` settings: ENOENT',
-  );
-  await expect(startSender([{ url, kinds: ['nodes'] }])).rejects.toThrow(
-    '"nodes" is not a kind of cluster event.',
-  );
+test('a test message bypasses the filter, and reports disabled webhooks and missing settings', async () => {
+  const { url, received, origin } = await createReceiver();
+  const { signal } = new AbortController();
+  const { made } = await startSender([
+    { url, secretFile: '/nowhere' },
+    { url, kinds: ['nodes'] },
+    { url, kinds: ['node'] },
+  ]);
+  expect(await made.sendTest(signal)).toMatchObject([
+    { error: expect.stringContaining('Cannot read a file of the `webhooks` settings: ENOENT') },
+    { error: '"nodes" is not a kind of cluster event.' },
+    { receiver: origin },
+  ]);
+  expect(received).toMatchObject([{ message: { kind: 'notification.test' } }]);
+  expect(await (await startSender([])).made.sendTest(signal)).toMatchObject([
+    { error: 'node1 has no webhooks or email settings.' },
+  ]);
 });

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import type { ClusterEvent } from '../../../../../src/handlers/events/detect/cluster-event.ts';
 import { diffObservations } from '../../../../../src/handlers/events/detect/diff.ts';
-import { isWebhookSender } from '../../../../../src/handlers/events/detect/observation.ts';
+import { createSenderElection } from '../../../../../src/handlers/events/webhooks/sender.ts';
+import { createSharedGossip } from '../../../../support/shared-gossip.ts';
 import { eventsBetween, member, NOW, node, observation, reachOf } from './observations.ts';
 
 const [node1, node2, node3] = [node('node1'), node('node2'), node('node3')];
@@ -170,7 +172,7 @@ describe('a broken connection between two nodes', () => {
   });
 });
 
-describe('the webhook sender', () => {
+describe('the webhook sender among peers that publish no receipts', () => {
   const lost1 = { members: [member('node1', 'failed'), member('node2'), member('node3')] };
   // node1 has been unreachable only briefly. It may be lost, so a second node sends too.
   const unreachable1 = {
@@ -179,12 +181,15 @@ describe('the webhook sender', () => {
       ...['node2', 'node3'].map((name) => node(name, { reach: reachOf({ node1: 100 }) })),
     ],
   };
-  const senders = (event: Parameters<typeof isWebhookSender>[1], more = {}) =>
-    ['node1', 'node2', 'node3'].filter((self) => isWebhookSender(observation({ self, ...more }), event));
+  const senders = (event: ClusterEvent, more = {}) =>
+    ['node1', 'node2', 'node3'].filter(
+      (self) =>
+        createSenderElection(createSharedGossip()(self)).select(observation({ self, ...more }), [
+          { event, channel: 0 },
+        ]).length > 0,
+    );
   const eventOf = (kind: string, nodeName?: string) =>
-    ({ kind, at: NOW, text: '', details: {}, ...(nodeName && { node: nodeName }) }) as Parameters<
-      typeof isWebhookSender
-    >[1];
+    ({ kind, at: NOW, text: '', details: {}, ...(nodeName && { node: nodeName }) }) as ClusterEvent;
 
   it.each([
     ['app.gone', undefined, {}, ['node1']],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { loadConfig } from '../../../../../src/config/load.ts';
-import { loadUsableWebhooks } from '../../../../../src/handlers/events/webhooks/webhooks.ts';
+import { loadWebhooks } from '../../../../../src/handlers/events/webhooks/channels.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 
 it('a webhook with a missing secret file is skipped, and the log omits the path of its URL', async () => {
@@ -12,8 +12,11 @@ it('a webhook with a missing secret file is skipped, and the log omits the path 
   const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: 'node1' });
   const lines: string[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line: string) => lines.push(line) });
-  const hooks = await loadUsableWebhooks(webhooks, logger);
-  expect(hooks.map(({ receiver }) => receiver.url.host)).toEqual(['two.example.com']);
+  const hooks = await loadWebhooks(webhooks, logger);
+  expect(hooks).toMatchObject([
+    { error: { code: 'invalid' } },
+    { channel: { name: 'https://two.example.com' } },
+  ]);
   expect(lines).toHaveLength(1);
   expect(lines[0]).toContain('Disabled the webhook https://one.example.com: ');
   expect(lines[0]).not.toContain('token');

@@ -1,0 +1,61 @@
+import { readFile } from 'node:fs/promises';
+import type { Config } from '../../../config/schema.ts';
+import { isSmtpUrl } from '../../../config/setting-types.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { type ClusterEventFilter, parseEventKinds } from '../detect/cluster-event.ts';
+import { createEmailChannel, DEFAULT_EMAIL_KINDS } from './email.ts';
+import { createHttpChannel } from './http.ts';
+import { type NotificationChannel, receiverNameOf } from './queue.ts';
+
+/** An entry of the `webhooks` setting, or the reason why it is disabled. */
+export type Webhook =
+  | { channel: NotificationChannel; filter: ClusterEventFilter }
+  | { name: string; error: CoveyError };
+
+/** Loads the webhooks. One that cannot be loaded is disabled, so that the peer still starts. */
+export function loadWebhooks(
+  settings: Config['webhooks'],
+  logger: Pick<Logger, 'error'>,
+): Promise<Webhook[]> {
+  return Promise.all(
+    settings.map((setting) =>
+      loadWebhook(setting).catch((thrown) => {
+        const error = asCoveyError(thrown);
+        const name = receiverNameOf(new URL(setting.url));
+        logger.error({ hint: error.hint }, `Disabled the webhook ${name}: ${error.message}`);
+        return { name, error };
+      }),
+    ),
+  );
+}
+
+async function loadWebhook(setting: Config['webhooks'][number]): Promise<Webhook> {
+  const { format, secretFile, from = '', to = [], user, plaintext = false } = setting;
+  const url = new URL(setting.url);
+  const secret = secretFile === undefined ? setting.secret : (await readSettingFile(secretFile)).trim();
+  const ca = setting.ca === undefined ? undefined : await readSettingFile(setting.ca);
+  const isEmail = isSmtpUrl(setting.url);
+  const kinds = parseEventKinds(isEmail && setting.kinds.length === 0 ? DEFAULT_EMAIL_KINDS : setting.kinds);
+  return {
+    channel: isEmail
+      ? createEmailChannel({ url, from, to, user, secret, ca, plaintext })
+      : createHttpChannel({ url, format, secret, ca }),
+    filter: { app: '', node: '', kinds },
+  };
+}
+
+async function readSettingFile(file: string): Promise<string> {
+  try {
+    return await readFile(file, 'utf8');
+  } catch (cause) {
+    throw new CoveyError(
+      'invalid',
+      `Cannot read a file of the \`webhooks\` settings: ${(cause as Error).message}`,
+      {
+        cause,
+        hint: 'Create the file, or correct `webhooks` in the settings. See docs/guides/webhooks.md.',
+      },
+    );
+  }
+}
