@@ -22,6 +22,7 @@ const LONG = [
   'handlers/backups/restic/store-errors',
   'handlers/replicas/change',
   'handlers/replicas/rebuild',
+  'handlers/events/webhooks/email',
   'cli/access',
   'cli/app',
   'cli/cluster',

@@ -81,7 +81,7 @@ beforeAll(async () => {
     to: 'ops@lab.test',
     kinds: ['problem', 'node.lost', 'maintenance.off'],
   };
-  const line = `webhooks: [${JSON.stringify(hook)}]`;
+  const line = `health: {siteInterval: 6s}\nwebhooks: [${JSON.stringify(hook)}]`;
   for (const node of NODES)
     await must(node, 'sh', '-c', 'cp "$1" "$1.before" && echo "$2" >> "$1"', 'sh', SETTINGS, line);
   await restartPeers();

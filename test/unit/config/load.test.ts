@@ -138,7 +138,7 @@ describe('loadConfig', () => {
     ['health: {steady: 500ms}', {}, { timeout: 180_000, steady: 500 }],
     ['health: {timeout: 10m}', { COVEY_HEALTH_STEADY: '5s' }, { timeout: 600_000, steady: 5_000 }],
   ])('reads durations from the file %j and the environment %j', (file, env, health) => {
-    expect(load(file, env).health).toEqual(health);
+    expect(load(file, env).health).toEqual({ ...health, siteInterval: 30_000 });
   });
 
   test.each(['0s', '2', '2h', '-1s', 'soon', '1441m'])('rejects the duration %s', (duration) => {
