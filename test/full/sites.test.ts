@@ -81,9 +81,9 @@ beforeAll(async () => {
     to: 'ops@lab.test',
     kinds: ['problem', 'node.lost', 'maintenance.off'],
   };
-  const line = `health: {siteInterval: 6s}\nwebhooks: [${JSON.stringify(hook)}]`;
-  for (const node of NODES)
-    await must(node, 'sh', '-c', 'cp "$1" "$1.before" && echo "$2" >> "$1"', 'sh', SETTINGS, line);
+  const script = `sed -i.before 's/^health: {/& siteInterval: 6s,/' "$1" && echo "$2" >> "$1"`;
+  const line = `webhooks: [${JSON.stringify(hook)}]`;
+  for (const node of NODES) await must(node, 'sh', '-c', script, 'sh', SETTINGS, line);
   await restartPeers();
   await deploy('node3', deployed.http, '--master', 'node3');
   await laptop.write(UP_APP, {
