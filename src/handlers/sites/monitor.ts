@@ -20,7 +20,7 @@ const APP_SPACING_MS = 10;
 const LOCK_QUERY_TIMEOUT_MS = 3_000;
 
 /** These lock an app while it keeps serving. `snapshot` includes backups, and `follow` replicates. */
-const BACKGROUND_OPERATIONS = ['snapshot', 'clone', 'follow', 'leave', 'cp'];
+const BACKGROUND_OPERATIONS = ['snapshot', 'clone', 'follow', 'leave', 'cp', 'configure', 'replica'];
 
 interface UrlState {
   /** The URL without its credentials and its query, which may be secrets. */

@@ -104,7 +104,7 @@ it.each(['deploy', 'restart', 'restore', 'stop'])(
   },
 );
 
-it.each([{ operation: 'snapshot' }, { operation: 'follow' }, { hasConsul: false }])(
+it.each([{ operation: 'snapshot' }, { operation: 'follow' }, { operation: 'replica' }, { hasConsul: false }])(
   '%j does not mask a failure',
   async (change) => {
     const { run, world } = setUp();
