@@ -68,6 +68,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     watch: async () => (await import('./status/watch.ts')).watchCommand(),
     'test-notification': async () => (await import('./nodes/test-notification.ts')).testNotificationCommand(),
     drain: async () => (await import('./nodes/drain.ts')).drain(),
+    dns: async () => (await import('./ingress/dns.ts')).dnsCommand(),
+    'floating-ip': async () => (await import('./ingress/floating-ip.ts')).floatingIpCommand(),
     leave: async () => (await import('./nodes/leave.ts')).leaveCommand(),
     remove: async () => (await import('./nodes/remove.ts')).removeCommand(),
   },

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import { logLevels } from '../lib/logger.ts';
 import {
+  addressesSetting,
   addressSetting,
   choiceSetting,
   countSetting,
@@ -48,6 +49,11 @@ export const configSchema = settingsGroup({
   address: addressSetting().optional(),
   /** Network interface whose first address is used if `address` is not set. */
   interface: textSetting('the name of a network interface').optional(),
+  /**
+   * IPv4 and IPv6 addresses at which clients reach the node, for the records of `covey dns`. If the
+   * list is empty, the node's address in the cluster is used.
+   */
+  publicAddresses: addressesSetting().prefault([]),
   /** If `true`, the node only votes in Consul. It receives no apps, replicas or services. */
   witness: flagSetting().default(false),
   /**

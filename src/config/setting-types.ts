@@ -57,19 +57,30 @@ export const settingsGroup = <S extends z.core.$ZodLooseShape>(shape: S) =>
     error: (issue) => (issue.code === 'invalid_type' ? 'a mapping of keys to values' : undefined),
   });
 
+const splitAtCommas = (value: unknown): unknown =>
+  typeof value === 'string'
+    ? value
+        .split(',')
+        .map((item) => item.trim())
+        .filter(Boolean)
+    : value;
+
+const EXPECTED_ADDRESSES = 'up to 8 IP addresses, as a list or separated by commas';
+
+/** A list of addresses, comma-separated in an environment variable. */
+export const addressesSetting = () =>
+  z.preprocess(
+    splitAtCommas,
+    z.array(addressSetting(), { error: EXPECTED_ADDRESSES }).max(8, { error: EXPECTED_ADDRESSES }),
+  );
+
 const EXPECTED_NETWORKS =
   'IP addresses and networks other than /0, as a list or separated by commas, such as "192.0.2.7, 2001:db8::/32"';
 
 /** A list of addresses and networks (CIDR), comma-separated in an environment variable. */
 export const networksSetting = () =>
   z.preprocess(
-    (value) =>
-      typeof value === 'string'
-        ? value
-            .split(',')
-            .map((item) => item.trim())
-            .filter(Boolean)
-        : value,
+    splitAtCommas,
     z.array(z.string({ error: EXPECTED_NETWORKS }).refine(isNetwork, { error: EXPECTED_NETWORKS }), {
       error: EXPECTED_NETWORKS,
     }),

@@ -14,6 +14,8 @@ import { sleepOrThrow } from './sleep.ts';
  *   kill   the peer kills itself with SIGKILL
  *   wait   the step waits until the file, now renamed to `<point>.reached`, is removed
  *
+ * The writer of a DNS zone has `run:dns-update` and `ran:dns-update` around each update.
+ *
  * No setting disables this, because anyone who can write there could stop the peer anyway.
  */
 export interface Faults {

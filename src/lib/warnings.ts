@@ -94,6 +94,7 @@ export const WARNING_REASONS = {
     'requests-forwarded',
     'host-split',
     'domain-not-pointed',
+    'traffic-not-withdrawn',
     'domain-kept',
     'protection-bypassed',
     'protection-without-tls',

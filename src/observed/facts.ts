@@ -37,6 +37,21 @@ const peerFact = z.object({
 /** The node watches the records, and its proxies serve them up to this generation. */
 const servingFact = z.object({ generation: z.number() });
 
+/** Whether the node's proxies work. They are unchecked if `serving` is false and `error` is empty. */
+const ingressFact = z.object({
+  serving: z.boolean(),
+  error: errorText,
+  /** The node's `publicAddresses` setting. */
+  addresses: z.array(z.string()),
+});
+
+/** The node's part in the floating IP. `changed` identifies the settings that it has applied. */
+const floatingIpFact = z.object({
+  changed: z.number(),
+  state: z.enum(['holding', 'standby', 'unable']),
+  error: errorText,
+});
+
 const containerFact = z.object({
   app: z.string(),
   service: z.string(),
@@ -146,6 +161,8 @@ const reachFact = z.object({ node: z.string(), reached: z.boolean(), since: z.nu
 export const factSchemas = {
   peer: peerFact,
   serving: servingFact,
+  ingress: ingressFact,
+  floating: floatingIpFact,
   load: loadFact,
   container: containerFact,
   quarantine: quarantineFact,

@@ -12,6 +12,8 @@ function parseFacts({ entries }: NodeState) {
   return {
     peer: all('peer')[0],
     serving: all('serving')[0],
+    ingress: all('ingress')[0],
+    floating: all('floating')[0],
     load: all('load')[0],
     containers: all('container'),
     quarantines: all('quarantine'),

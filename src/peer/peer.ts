@@ -12,9 +12,11 @@ import { eventBridgeFeature } from '../handlers/event-bridge/feature.ts';
 import { eventsFeature } from '../handlers/events/feature.ts';
 import { failoverFeature } from '../handlers/failover/feature.ts';
 import { filesFeature } from '../handlers/files/feature.ts';
+import { floatingIpFeature } from '../handlers/floating-ip/feature.ts';
 import { followFeature } from '../handlers/follow/feature.ts';
 import { imagesFeature } from '../handlers/images/feature.ts';
 import { importFeature } from '../handlers/import/feature.ts';
+import { ingressFeature } from '../handlers/ingress/feature.ts';
 import { lifecycleFeature } from '../handlers/lifecycle/feature.ts';
 import { maintenanceFeature } from '../handlers/maintenance/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
@@ -59,7 +61,9 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const access = await accessFeature(core);
   const operations = operationsFeature(core);
   const secrets = secretsFeature(core);
-  const dns = dnsFeature(core, secrets);
+  const ingress = ingressFeature(core);
+  const dns = dnsFeature(core, secrets, ingress);
+  const floatingIp = floatingIpFeature(core, secrets, ingress);
   const tenants = tenantsFeature(core);
   const certificates = certificatesFeature(core);
   const push = pushFeature(core);
@@ -104,7 +108,9 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     maintenanceFeature(core),
     cronFeature(core, releases, images),
     routesFeature(core),
+    ingress,
     dns,
+    floatingIp,
     siteProtectionFeature(core, access, secrets),
     sites,
     push,

@@ -1,11 +1,11 @@
 import { Command } from 'commander';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { readHiddenInput } from '../hidden-input.ts';
 import { addFormerOption, parsePositiveIntegerOption } from '../options.ts';
 import { formatUtcTime } from '../output.ts';
+import { parseCredentialLines } from '../secrets/credentials.ts';
 import { readSecretValue } from '../secrets/value.ts';
 import { interruptible } from '../session.ts';
 
@@ -125,15 +125,7 @@ async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
  * @throws CoveyError `invalid`, with a message that does not quote the input
  */
 export function parseStoreSecrets(text: string): Secrets {
-  const lines = text.split(/\r?\n/).filter((line) => line !== '' && !line.startsWith('#'));
-  const pairs = lines.map((line): [string, string] => {
-    const [, name, value] = /^(?:export )?([A-Z_]+)=(.*)$/.exec(line) ?? [];
-    if (name !== undefined && value !== undefined) return [name, value.replace(/^(['"])(.*)\1$/, '$2')];
-    throw new CoveyError('invalid', 'Standard input has a line that is not NAME=VALUE.', {
-      hint: 'Write one setting per line, such as `RESTIC_PASSWORD=…`.',
-    });
-  });
-  const { RESTIC_PASSWORD: password = '', ...credentials } = Object.fromEntries(pairs);
+  const { RESTIC_PASSWORD: password = '', ...credentials } = parseCredentialLines(text, 'RESTIC_PASSWORD');
   return { password, credentials };
 }
 

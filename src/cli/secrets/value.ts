@@ -24,7 +24,7 @@ export async function readSecretValue(
   throw new CoveyError('invalid', 'No value was provided on standard input.', { hint });
 }
 
-async function readPiped(signal: AbortSignal): Promise<Buffer> {
+export async function readPiped(signal: AbortSignal): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of process.stdin.iterator({ destroyOnReturn: true })) {

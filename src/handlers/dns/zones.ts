@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { DNS_STATE_PREFIX, DNS_ZONE_PREFIX } from '../../app/keys.ts';
-import type { KvEntry } from '../../consul/kv.ts';
+import { DNS_PREFIX, DNS_STATE_PREFIX, DNS_ZONE_PREFIX } from '../../app/keys.ts';
+import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Credentials } from '../ingress/credentials.ts';
 import { createHookProvider } from './providers/hook.ts';
@@ -84,6 +84,12 @@ export function parseDnsZones(entries: readonly KvEntry[]): StoredDnsZone[] {
       return { zone, index: modifyIndex, settings: readJson(value, settingsSchema), state };
     });
 }
+
+export const loadDnsZones = async (kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<StoredDnsZone[]> =>
+  parseDnsZones(await kv.list(DNS_PREFIX, { consistent: true, signal }));
+
+/** Returns false for a zone that is used only for certificates. */
+export const hasManagedNames = ({ settings }: StoredDnsZone): boolean => Boolean(settings?.names.length);
 
 export const isInZone = (name: string, zone: string): boolean => name === zone || name.endsWith(`.${zone}`);
 

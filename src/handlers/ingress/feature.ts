@@ -1,0 +1,120 @@
+import { WITHDRAWN_PREFIX } from '../../app/keys.ts';
+import { systemClock } from '../../lib/clock.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { createWatched } from '../../lib/watched.ts';
+import { publishedFactsOf } from '../../observed/node-facts.ts';
+import type { Core, Feature } from '../feature.ts';
+import { createProxyCheck, haproxyAccepts, PROXIES_UNCHECKED } from './proxy-check.ts';
+import { INGRESS_ACCESS_RULES } from './rules.ts';
+import {
+  createHealthTracker,
+  type IngressNode,
+  type IngressReport,
+  type NodeHealth,
+  publicAddressesOf,
+} from './serving-nodes.ts';
+import { type WithdrawalSource, withdrawTrafficHandler } from './withdrawal.ts';
+
+const CHECK_INTERVAL_MS = 1_000;
+const TRACK_INTERVAL_MS = 500;
+
+/** A way to direct clients to the nodes: DNS records or the floating IP. */
+interface IngressMethod {
+  /** Nodes are checked only while a method is configured. */
+  isConfigured(): boolean;
+  withdrawal: WithdrawalSource;
+}
+
+export interface IngressFeature extends Feature {
+  addMethod(method: IngressMethod): void;
+  /** Returns the members other than witnesses. Empty until a method is configured. */
+  nodes(): IngressNode[];
+  /** Resolves once `nodes` reflects probes that started after the call. */
+  refresh(signal: AbortSignal): Promise<void>;
+  /** Returns the public addresses of all nodes, even if no method is configured. */
+  publicAddresses(): { node: string; address: string; isDefault: boolean }[];
+  /** @throws CoveyError `refused` if a live node does not report whether it serves */
+  assertSupported(): void;
+}
+
+/** Determines which nodes may receive clients, for DNS records and the floating IP. */
+export function ingressFeature({ config, consul: { kv }, gossip, proxies, cluster }: Core): IngressFeature {
+  const methods: IngressMethod[] = [];
+  const isConfigured = (): boolean => methods.some((method) => method.isConfigured());
+  const tracked = createWatched<{ startedAt: number; nodes: NodeHealth[] }>({ startedAt: 0, nodes: [] });
+  let withdrawn: ReadonlySet<string> | undefined;
+
+  const reports = (): IngressReport[] =>
+    (gossip.members() ?? []).flatMap((member) => {
+      const state = gossip.states().get(member.name);
+      const facts = state && publishedFactsOf(state);
+      if (member.state === 'left' || facts?.peer?.witness) return [];
+      return { member, fact: facts?.ingress, isReached: !gossip.contacts().get(member.name)?.failures };
+    });
+
+  async function publishProxyChecks(signal: AbortSignal): Promise<void> {
+    const check = createProxyCheck(config, proxies);
+    while (!signal.aborted && !config.witness) {
+      const result = isConfigured() ? await check() : PROXIES_UNCHECKED;
+      gossip.publish('ingress', new Map([[undefined, { ...result, addresses: config.publicAddresses }]]));
+      await sleep(CHECK_INTERVAL_MS, signal);
+    }
+  }
+
+  async function trackNodes(signal: AbortSignal): Promise<void> {
+    let track: ReturnType<typeof createHealthTracker> | undefined;
+    while (!signal.aborted) {
+      const isReady = isConfigured() && withdrawn && gossip.members();
+      track = isReady ? (track ?? createHealthTracker(haproxyAccepts, systemClock.now)) : undefined;
+      tracked.set(
+        track ? { startedAt: systemClock.now(), nodes: await track(reports()) } : { startedAt: 0, nodes: [] },
+      );
+      await sleep(TRACK_INTERVAL_MS, signal);
+    }
+  }
+
+  async function watchWithdrawn(signal: AbortSignal): Promise<void> {
+    for await (const { entries } of kv.watch(WITHDRAWN_PREFIX, signal))
+      withdrawn = new Set(entries.map(({ key }) => key.slice(WITHDRAWN_PREFIX.length)));
+  }
+
+  const withdrawal: WithdrawalSource = async (node, signal) => {
+    const isWitness = gossip.members() && !reports().some(({ member }) => member.name === node);
+    return isWitness
+      ? []
+      : (await Promise.all(methods.map((method) => method.withdrawal(node, signal)))).flat();
+  };
+
+  return {
+    addMethod: (method) => void methods.push(method),
+    nodes: () =>
+      tracked.get().nodes.map((node) => ({ ...node, isWithdrawn: withdrawn?.has(node.name) ?? false })),
+    refresh: async (signal) => {
+      const calledAt = systemClock.now();
+      await tracked.until(({ startedAt }) => startedAt >= calledAt || undefined, signal);
+    },
+    publicAddresses: () =>
+      reports().flatMap((report) =>
+        publicAddressesOf(report).map((address) => ({
+          node: report.member.name,
+          address,
+          isDefault: report.fact?.addresses.length === 0,
+        })),
+      ),
+    assertSupported: () => {
+      const silent = reports().find(({ member, fact }) => member.state === 'alive' && !fact);
+      if (silent)
+        throw new CoveyError('refused', `${silent.member.name} does not report whether it serves clients.`, {
+          hint: 'If its peer is starting, try again. Otherwise start the peer, or finish the upgrade of the cluster.',
+        });
+    },
+    rules: INGRESS_ACCESS_RULES,
+    handlers: { Cluster: { WithdrawTraffic: withdrawTrafficHandler(cluster, withdrawal) } },
+    tasks: {
+      'proxy checks': publishProxyChecks,
+      'serving nodes': trackNodes,
+      'withdrawn nodes': watchWithdrawn,
+    },
+  };
+}
