@@ -55,6 +55,8 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
     { status: EXIT_PROBLEMS, meaning: 'problems were found' },
     { status: EXIT_CHECK_NOT_RUN, meaning: 'the check could not run' },
   ],
+  dns: [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated' }],
+  'floating-ip': [{ status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' }],
   doctor: [
     { status: EXIT_PROBLEMS, meaning: 'a check reported an error; warnings do not affect the status' },
   ],

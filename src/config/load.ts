@@ -113,7 +113,9 @@ function flattenSettings(shape: { shape: object }, prefix: string[]): Setting[] 
  */
 function addressOf(name: string, interfaces: NonNullable<ConfigSources['interfaces']>): string | undefined {
   const addresses = (interfaces[name] ?? []).filter((entry) => !entry.address.startsWith('fe80:'));
-  return (addresses.find((entry) => entry.family === 'IPv4') ?? addresses[0])?.address;
+  // The kernel lists the newest IPv6 address first, and that may be the floating IP.
+  const ipv6 = addresses.find((entry) => !entry.cidr?.endsWith('/128')) ?? addresses[0];
+  return (addresses.find((entry) => entry.family === 'IPv4') ?? ipv6)?.address;
 }
 
 function deepFreeze<T extends object>(value: T): T {

@@ -112,6 +112,16 @@ export const commandCases: Record<string, Case> = {
     handlers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
     lastLine: { backups: [{ app: 'shop', id: 'a', at: 1, node: 'n', bytes: 0, volumes: [] }] },
   },
+  dns: {
+    args: ['set', 'covey.test', '--name', 'a.covey.test', '--ttl', '5'],
+    handlers: { SetDns: async ({ zone, addNames, ttl }) => ({ zones: [{ zone, names: addNames, ttl }] }) },
+    lastLine: { zones: [{ zone: 'covey.test', names: ['a.covey.test'], ttl: 5 }] },
+  },
+  'floating-ip': {
+    args: ['set', '127.0.0.9', '--interface', 'eth1'],
+    handlers: { SetFloatingIp: async ({ addresses, device }) => ({ addresses, device, holder: 'n' }) },
+    lastLine: { addresses: ['127.0.0.9'], device: 'eth1', holder: 'n' },
+  },
   'backup-store': {
     args: ['--every', '1d'],
     handlers: { SetBackupStore: async ({ every }) => ({ url: '/b', every }) },

@@ -43,6 +43,7 @@ describe('loadConfig', () => {
   test('returns the defaults if there is no file and no variable', () => {
     expect(load(undefined)).toEqual({
       node: 'node1',
+      publicAddresses: [],
       witness: false,
       listen: { port: 7700 },
       insecure: false,

@@ -25,12 +25,16 @@ const requestOf = (call: string, app: keyof typeof records) => {
  * may make it.
  */
 const viewerCalls = [
+  'Dns',
+  'FloatingIp',
   'Failover',
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
   ...['Events', 'Records', 'Doctor', 'RootCertificate', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
   ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite', 'PreviousLogs'],
 ];
 const adminCalls = [
+  'SetDns',
+  'SetFloatingIp',
   'Users',
   'SetUser',
   'RemoveUser',

@@ -1,0 +1,162 @@
+import { Resolver } from 'node:dns/promises';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { type DnsServer, startDnsServer } from '../../lab/dns-server.ts';
+import { requestSite } from '../../lab/http-client.ts';
+import * as lab from '../../lab/lab.ts';
+import { covey, must, NODES, runOn } from '../e2e/support.ts';
+
+const WAIT = { timeout: 60_000, interval: 250 };
+const TTL_SECONDS = 5;
+const resolver = new Resolver({ timeout: 1_000, tries: 1 });
+const nodeByAddress = new Map<string, string>();
+let dns: DnsServer;
+let floatingIp: string;
+
+const nodesInDns = async () =>
+  (await resolver.resolve4('shop.covey.test')).map((each) => nodeByAddress.get(each)).sort();
+const without = (node: string) => NODES.filter((each) => each !== node);
+const show = async (node: string, command: string) =>
+  JSON.parse((await covey(node, command, 'show', '--json')).stdout);
+
+async function holders(nodes: readonly string[] = NODES): Promise<string[]> {
+  const outputs = await Promise.all(nodes.map((node) => must(node, 'ip', '-o', 'address')));
+  return nodes.filter((_, index) => outputs[index]?.includes(` ${floatingIp}/`));
+}
+
+/** HAProxy responds to an unknown host with 503. */
+const expectFloatingIpServes = () =>
+  expect
+    .poll(async () => (await requestSite({ via: floatingIp, host: 'none.lab', path: '/' })).status, {
+      timeout: 10_000,
+    })
+    .toBe(503);
+
+beforeAll(async () => {
+  dns = await startDnsServer();
+  resolver.setServers([dns.server]);
+  floatingIp = dns.address.replace(/\d+$/, '250');
+  for (const node of NODES) nodeByAddress.set(await lab.address(node), node);
+});
+
+afterEach(async ({ task }) => {
+  if (task.result?.state !== 'fail') return;
+  const script =
+    'covey dns show; covey floating-ip show; docker logs covey-peer 2>&1 | grep -E "DNS|role|floating" | tail';
+  for (const node of NODES) console.log(node, (await runOn(node, ['sh', '-c', script])).stdout);
+});
+
+afterAll(async () => {
+  await covey('node1', 'dns', 'off', dns.zone);
+  await covey('node1', 'floating-ip', 'off');
+  await dns.remove();
+});
+
+it('publishes all nodes, and assigns the floating IP to one', async () => {
+  const flags = [
+    '--provider',
+    'rfc2136',
+    '--server',
+    dns.server,
+    '--name',
+    '*.covey.test',
+    '--ttl',
+    `${TTL_SECONDS}`,
+  ];
+  const result = await runOn('node2', ['covey', 'dns', 'set', dns.zone, ...flags], {
+    input: dns.credentialsText,
+  });
+  expect(result.exitCode, result.stderr).toBe(0);
+  expect(result.stdout).toMatch(/node3 +[\d.]+ +yes +serving/);
+  expect(await nodesInDns()).toEqual(NODES);
+  expect(await must('node1', 'consul', 'kv', 'get', '-recurse', 'covey/')).not.toContain(
+    dns.credentials.TSIG_SECRET,
+  );
+
+  expect((await covey('node1', 'floating-ip', 'set', dns.address)).stderr).toContain('Another machine');
+  const output = await must('node1', 'covey', 'floating-ip', 'set', floatingIp);
+  expect(output).toContain(`Holder: ${await holders()}\n`);
+  await expectFloatingIpServes();
+});
+
+it('a killed peer loses the floating IP, but its node stays in DNS', async () => {
+  const [node = ''] = await holders();
+  await must(node, 'docker', 'kill', 'covey-peer');
+  try {
+    await expect.poll(() => holders(without(node)), WAIT).toHaveLength(1);
+    expect(await holders([node])).toEqual([]);
+    await expectFloatingIpServes();
+    expect(await nodesInDns()).toEqual(NODES);
+  } finally {
+    await must(node, 'docker', 'start', 'covey-peer');
+  }
+  await expect.poll(async () => (await show(node, 'floating-ip')).standby, WAIT).toHaveLength(2);
+});
+
+it('a node without Caddy leaves DNS and hands over the floating IP', async () => {
+  const [node = ''] = await holders();
+  await must(node, 'docker', 'stop', 'covey-caddy');
+  try {
+    await expect.poll(nodesInDns, WAIT).toEqual(without(node));
+    await expect.poll(() => holders(without(node)), WAIT).toHaveLength(1);
+  } finally {
+    await must(node, 'docker', 'start', 'covey-caddy');
+  }
+  await expect.poll(nodesInDns, WAIT).toEqual(NODES);
+});
+
+it('a drain withdraws the node and waits for the TTL, and an uncordon brings it back', async () => {
+  const [node = ''] = await holders();
+  try {
+    const drained = must('node1', 'covey', 'drain', node, '--yes').then(() => performance.now());
+    const removed = expect
+      .poll(nodesInDns, WAIT)
+      .toEqual(without(node))
+      .then(() => performance.now());
+    const [drainedAt, removedAt] = await Promise.all([drained, removed]);
+    expect(drainedAt - removedAt).toBeGreaterThan(TTL_SECONDS * 1000 - 2 * WAIT.interval);
+    expect(await holders(without(node))).toHaveLength(1);
+  } finally {
+    await must('node1', 'covey', 'uncordon', node);
+  }
+  await expect.poll(nodesInDns, WAIT).toEqual(NODES);
+});
+
+it("removes a dead node within 15 s if it was the writer and Consul's leader", async () => {
+  const [, leader = ''] =
+    /^(\S+) .* leader /m.exec(await must('node1', 'consul', 'operator', 'raft', 'list-peers')) ?? [];
+  const makeWriter = async () => {
+    const { writer } = (await show(leader, 'dns')).zones[0];
+    if (writer !== leader)
+      await must(
+        leader,
+        'consul',
+        'kv',
+        'put',
+        `covey/role-leases/dns/${dns.zone}`,
+        JSON.stringify({ holder: leader }),
+      );
+    return writer;
+  };
+  await expect.poll(makeWriter, WAIT).toBe(leader);
+  await lab.kill(leader);
+  try {
+    const killedAt = performance.now();
+    await expect.poll(nodesInDns, WAIT).toEqual(without(leader));
+    const elapsed = performance.now() - killedAt;
+    console.log(`${leader} left DNS after ${Math.round(elapsed)} ms`);
+    expect(elapsed).toBeLessThan(15_000);
+    await expect.poll(() => holders(without(leader)), WAIT).toHaveLength(1);
+    await expectFloatingIpServes();
+  } finally {
+    await lab.start(leader);
+  }
+  await expect.poll(nodesInDns, WAIT).toEqual(NODES);
+});
+
+it('`off` leaves the address records, and removes the claims and the floating IP', async () => {
+  await must('node1', 'covey', 'dns', 'off', dns.zone);
+  await must('node1', 'covey', 'floating-ip', 'off');
+  expect(await nodesInDns()).toEqual(NODES);
+  expect(await dns.query('_covey.covey.test', 'TXT')).toEqual([]);
+  await expect.poll(holders, WAIT).toEqual([]);
+});
