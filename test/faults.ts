@@ -3,6 +3,7 @@
 // happened to the writes that the apps acknowledged.
 // `--of databases`, `--of postgres` or `--of mariadb` instead makes a clustered database lose its
 // leader once per round. `--strikes WORDS` selects the faults whose name contains WORDS.
+// `--of nodes` loses nodes and the DNS provider in a new lab of five nodes, and does not resume.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -10,6 +11,7 @@ import { parseArgs } from 'node:util';
 const [postgres, mariadb] = ['test/e2e/databases/postgres.test.ts', 'test/e2e/databases/mariadb.test.ts'];
 const TESTS = new Map([
   ['apps', ['test/full/faults.test.ts']],
+  ['nodes', ['test/full/node-loss/random-faults.test.ts']],
   ['databases', [postgres, mariadb]],
   ['postgres', [postgres]],
   ['mariadb', [mariadb]],

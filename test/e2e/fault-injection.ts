@@ -15,11 +15,7 @@ export interface ArmedPoint {
  * Arms a fault point. The next time that the node's peer reaches it, the peer fails the step, dies
  * or waits.
  */
-export async function arm(
-  node: NodeName,
-  point: string,
-  mode: 'fail' | 'kill' | 'wait',
-): Promise<ArmedPoint> {
+export async function arm(node: string, point: string, mode: 'fail' | 'kill' | 'wait'): Promise<ArmedPoint> {
   await must(node, 'mkdir', '-p', FAULTS_DIR);
   // Remove a stale marker first: a machine that lost power may still have one.
   const script = 'rm -f "$2.reached" && printf %s "$1" > "$2.new" && mv "$2.new" "$2"';

@@ -21,7 +21,7 @@ import {
   requestVia,
   runOn,
 } from './support.ts';
-import { WRITE_LOG_DIR } from './write-log.ts';
+import { loggingCommand, WRITE_LOG_DIR } from './write-log.ts';
 
 /** The pause between two writes of a client. */
 const WRITE_INTERVAL_MS = 1_000;
@@ -40,18 +40,7 @@ const compose = (name: string, hasFailover: boolean): string => `services:
         http://${name}.lab {
             reverse_proxy http://$CONTAINER:8000
         }
-    command:
-      - sh
-      - -c
-      - |
-        perl -MTime::HiRes=time,sleep -e '
-          for (;;) {
-            open my $$file, ">>", "/writes/${name}" or die "/writes: $$!";
-            printf $$file "%d\\n", time * 1e9;
-            close $$file;
-            sleep 0.2;
-          }' &
-        exec perl /srv/server.pl
+${loggingCommand(name)}
     volumes: ["data:/data", "${WRITE_LOG_DIR}:/writes"]
     networks: [cluster_default]
 volumes:
@@ -261,10 +250,7 @@ export async function createFleetApp(name: string, hasFailover: boolean) {
           (each.takeover || each.operation === 'restore' || each.errorMessage.includes(SAVED_BY_UNDO)),
       );
       if (missing.length === 0 || !mayBeInSnapshot) return { lost: missing, aside: 0 };
-      const script = 'for each in "$1"_data@*/notes; do [ ! -e "$each" ] || cat "$each"; done';
-      const path = `/var/lib/buttervolume/snapshots/${app.project}`;
-      const stored = await Promise.all(NODES.map((node) => must(node, 'sh', '-c', script, 'sh', path)));
-      const lost = missingRows(missing, stored.join('\n'));
+      const lost = missingRows(missing, await rowsInSnapshots(app.project, NODES));
       return { lost, aside: missing.length - lost.length };
     },
   };
@@ -278,7 +264,15 @@ async function isDeployedWith({ name }: Named, text: string): Promise<boolean> {
   return (await runOn(`${found.master}`, ['cat', path])).stdout === text;
 }
 
-function missingRows(rows: readonly string[], notes: string): string[] {
+/** Returns the notes in all snapshots of a project on these nodes. */
+export async function rowsInSnapshots(project: string, nodes: readonly string[]): Promise<string> {
+  const script = 'for each in "$1"_data@*/notes; do [ ! -e "$each" ] || cat "$each"; done';
+  const path = `/var/lib/buttervolume/snapshots/${project}`;
+  const stored = await Promise.all(nodes.map((node) => must(node, 'sh', '-c', script, 'sh', path)));
+  return stored.join('\n');
+}
+
+export function missingRows(rows: readonly string[], notes: string): string[] {
   const stored = new Set(notes.split('\n').map((line) => line.replace('text=', '')));
   return rows.filter((row) => !stored.has(row));
 }

@@ -49,9 +49,23 @@ x-covey:
 `;
 }
 
+/** Returns the `command` of a service that runs the test app and logs to `/writes/NAME` meanwhile. */
+export const loggingCommand = (name: string): string => `    command:
+      - sh
+      - -c
+      - |
+        perl -MTime::HiRes=time,sleep -e '
+          for (;;) {
+            open my $$file, ">>", "/writes/${name}" or die "/writes: $$!";
+            printf $$file "%d\\n", time * 1e9;
+            close $$file;
+            sleep 0.2;
+          }' &
+        exec perl /srv/server.pl`;
+
 /** A period in which a node's container was writing, in Unix milliseconds. */
 export interface WritePeriod {
-  node: NodeName;
+  node: string;
   from: number;
   to: number;
 }
@@ -76,7 +90,7 @@ async function writePeriodsOn(node: NodeName): Promise<WritePeriod[]> {
 }
 
 /** Returns the write periods on one node by log file. Each app has its own file. */
-export async function writePeriodsByFile(node: NodeName): Promise<Map<string, WritePeriod[]>> {
+export async function writePeriodsByFile(node: string): Promise<Map<string, WritePeriod[]>> {
   const script = `cd "$1" && [ -z "$(ls)" ] || awk '{ print FILENAME ":" $0 }' *`;
   const found = new Map<string, WritePeriod[]>();
   for (const line of (await must(node, 'sh', '-c', script, 'sh', WRITE_LOG_DIR)).split('\n')) {
