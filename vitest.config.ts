@@ -29,6 +29,7 @@ const LONG = [
   'cli/clusters',
   'cli/import',
   'cli/drain',
+  'cli/node-loss',
   'cli/drill',
   'cli/event',
   'cli/examples',

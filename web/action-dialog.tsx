@@ -36,6 +36,7 @@ export const ACTION_TITLES: Record<UiAction['kind'], string> = {
   follow: t('Automatic deploys'),
   destroy: t('Destroy'),
   drain: t('Drain'),
+  uncordon: t('Uncordon'),
   drill: t('Drill'),
   rollback: t('Roll back'),
   restore: t('Restore data'),
@@ -103,6 +104,10 @@ function describeAction(action: UiAction): string | undefined {
       return t(
         'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey drain --same-commit.',
       );
+    case 'uncordon':
+      return t(
+        'Lets covey choose this node for apps and replicas again, and restores its traffic. No app is moved back.',
+      );
     case 'maintenance':
       return action.app.maintenance
         ? t('Clients can reach the app again.')
@@ -146,8 +151,9 @@ export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
   const call = buildActionCall(action, fields);
   const { plan, error = startError, isLoading, requestPlan } = usePlan(call);
   const isToggle = action.kind === 'maintenance' || action.kind === 'follow';
-  /** Peers compute no plan for a toggle, or for a backup, which does not change the app. */
-  const isPlanned = !isToggle && action.kind !== 'back-up';
+  const isSingleCall = isToggle || action.kind === 'uncordon';
+  /** Peers compute no plan for a single call, or for a backup, which does not change the app. */
+  const isPlanned = !isSingleCall && action.kind !== 'back-up';
   const isReady = !isPlanned || plan !== undefined;
   const isBusy = isLoading || submission.isBusy;
   useEffect(() => {
@@ -170,7 +176,7 @@ export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
       // `from` makes the peer reject the rollback if the release has changed since the user saw the
       // plan.
       const from = method === 'Rollback' ? { from: plan?.plan?.from } : {};
-      if (isToggle) await callApi(method, request);
+      if (isSingleCall) await callApi(method, request);
       else await callApi('begin', { method, request: { ...request, ...from } });
       dialog.current?.close();
     } catch (thrown) {
@@ -193,7 +199,7 @@ export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
       >
         <option value="">{name === 'master' ? t('Choose a node') : t('None')}</option>
         {cluster?.nodes
-          .filter((node) => node.state === 'alive' && !node.silent && node.name !== excluded)
+          .filter((node) => node.state === 'alive' && !node.silent && !node.witness && node.name !== excluded)
           .filter((node) => allowed.length === 0 || allowed.includes(node.name))
           .map((node) => (
             <option key={node.name} value={node.name}>
@@ -229,7 +235,7 @@ export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
         <h2 id="act">
           {title}
           {app && <span class="soft"> {appTitleOf(app)}</span>}
-          {action.kind === 'drain' && <span class="soft"> {action.node}</span>}
+          {'node' in action && <span class="soft"> {action.node}</span>}
         </h2>
         {description && <p>{description}</p>}
         {action.kind === 'deploy' &&

@@ -6,6 +6,7 @@ import type { PastRelease__Output as PastRelease } from '../src/generated/covey/
 export type UiAction =
   | { kind: 'deploy' }
   | { kind: 'drain'; node: string }
+  | { kind: 'uncordon'; node: string }
   | { kind: 'again' | 'restart' | 'snapshot' | 'back-up' | 'maintenance' | 'destroy'; app: App }
   | { kind: 'drill' | 'migrate' | 'follow' | 'stop' | 'start'; app: App }
   /** With `isMasterLost`, the master is down and the move is a failover. */
@@ -30,6 +31,7 @@ export interface ActionCall {
     | 'Maintenance'
     | 'Follow'
     | 'Drain'
+    | 'Cordon'
     | 'Drill';
   request: Record<string, unknown>;
   command: readonly string[];
@@ -82,6 +84,12 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
     const command = ['drain', node, '--same-commit', ...(replicas ? ['--replicas'] : [])];
     return { method: 'Drain', request: { node, replicas }, command };
   }
+  if (action.kind === 'uncordon')
+    return {
+      method: 'Cordon',
+      request: { node: action.node, cordon: 'none' },
+      command: ['uncordon', action.node],
+    };
   const { app } = action;
   const origin = { repo: app.repo, branch: app.branch };
   switch (action.kind) {

@@ -198,6 +198,11 @@ export const FRENCH: Readonly<Record<string, string>> = {
   Destroy: 'Supprimer',
   Drain: 'Drainer',
   'Drain {}': 'Drainer {}',
+  Uncordon: 'Remettre en service',
+  'Uncordon {}': 'Remettre {} en service',
+  cordoned: 'exclu du placement',
+  'Lets covey choose this node for apps and replicas again, and restores its traffic. No app is moved back.':
+    'Autorise de nouveau covey à choisir ce nœud pour les applications et les répliques, et rétablit son trafic. Aucune application n’y est ramenée.',
   Drill: 'Exercice',
   'Roll back': 'Revenir en arrière',
   'Restore data': 'Restaurer les données',

@@ -26,12 +26,11 @@ export const filterAppsForTenant = ({ apps = [] }: AppsReply, view: TenantView):
 });
 
 export const filterNodesForTenant = ({ nodes = [] }: NodesReply, { apps }: TenantView): NodesReply => ({
-  nodes: nodes.map(({ name, state, silent, witness, cordon }) => ({
+  nodes: nodes.map(({ name, state, silent, witness }) => ({
     name,
     state,
     silent,
     witness,
-    cordon,
     masters: apps.filter(({ master }) => master === name).length,
     slaves: apps.filter(({ slave }) => slave === name).length,
   })),

@@ -70,6 +70,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     drain: async () => (await import('./nodes/drain.ts')).drain(),
     dns: async () => (await import('./ingress/dns.ts')).dnsCommand(),
     'floating-ip': async () => (await import('./ingress/floating-ip.ts')).floatingIpCommand(),
+    cordon: async () => (await import('./nodes/cordon.ts')).cordonCommand(),
+    uncordon: async () => (await import('./nodes/cordon.ts')).uncordonCommand(),
     leave: async () => (await import('./nodes/leave.ts')).leaveCommand(),
     remove: async () => (await import('./nodes/remove.ts')).removeCommand(),
   },

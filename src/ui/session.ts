@@ -83,6 +83,7 @@ const CALLS = [
   ...['WhoAmI', 'Apps', 'Nodes', 'Loads', 'Traffic', 'Status', 'Watch', 'History'],
   ...['App', 'Snapshots', 'Releases', 'Backups', 'Files', 'Steps', 'Logs', 'Plan', 'Maintenance', 'Follow'],
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
+  ...['Cordon', 'WithdrawTraffic'],
 ];
 
 /**

@@ -8,10 +8,12 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import type { Problem } from '../lib/problem.ts';
 import { createWarning, readProgressWarning } from '../lib/warnings.ts';
-import type { ClusterCalls } from './calls.ts';
+import { type ClusterCalls, isUnknownCall } from './calls.ts';
 import { type DrainMove, planDrain } from './drain-plan.ts';
 import { planWarningFields, warningAsProgress } from './warnings.ts';
+import { withdrawTraffic } from './withdraw-traffic.ts';
 
 interface DrainOptions {
   node: string;
@@ -29,6 +31,52 @@ export type DrainEvent = { move: DrainMove } & (
   | { kind: 'progress'; progress: Progress }
   | { kind: 'failed'; error: CoveyError }
 );
+
+/**
+ * Cordons the node and removes it from DNS. This precedes the moves, so that no rebuild chooses the
+ * node meanwhile.
+ * @param waits whether to wait for the DNS update and the TTL
+ */
+export async function* prepareDrain(
+  calls: Pick<ClusterCalls, 'call'>,
+  { node, waits }: { node: string; waits: boolean },
+  signal: AbortSignal,
+): AsyncGenerator<{ message: string } | { warning: Problem }> {
+  try {
+    await calls.call('Cordon', { node, cordon: 'drained' }, signal);
+  } catch (thrown) {
+    if (!isUnknownCall(thrown)) throw thrown;
+    // An upgrade drains nodes through older peers, which have neither cordons nor managed DNS.
+    return yield { message: `${node} is not cordoned, because the peer runs an older version of covey.` };
+  }
+  yield { message: `${node} is cordoned until you run \`covey uncordon ${node}\`.` };
+  yield* withdrawTraffic(calls, { node, waits }, signal);
+}
+
+/** The step of `prepareDrain`. No app can have its ID. */
+const preparationStep = (node: string) => ({
+  id: `cordon@${node}`,
+  node,
+  title: 'cordon the node and withdraw its traffic',
+});
+
+async function* preparationProgress(
+  calls: ClusterCalls,
+  node: string,
+  signal: AbortSignal,
+): AsyncGenerator<Progress> {
+  const update = (state: StepProgress['state'], detail = '') =>
+    ({ step: { ...preparationStep(node), state, detail } }) as Progress;
+  yield update('RUNNING');
+  try {
+    for await (const event of prepareDrain(calls, { node, waits: true }, signal))
+      yield 'warning' in event ? warningAsProgress('', event.warning) : update('RUNNING', event.message);
+  } catch (thrown) {
+    yield update('FAILED', asCoveyError(thrown).message);
+    throw thrown;
+  }
+  yield update('DONE');
+}
 
 /** Moves the apps one at a time. Continues after a failed move, and throws only after an abort. */
 export async function* runDrain(
@@ -125,7 +173,7 @@ export async function planDrainOperation(
       from: '',
       expected: null,
       summary: null,
-      steps,
+      steps: [{ ...preparationStep(node), afterCommit: false }, ...steps],
       ...planWarningFields(warnings),
     },
     moves,
@@ -153,6 +201,7 @@ export async function* runDrainOperation(
   const { plan, moves, unplaced } = await planDrainOperation(calls, request, signal);
   const node = plan.app;
   yield { plan } as Progress;
+  yield* preparationProgress(calls, node, signal);
   const failed = [...unplaced];
   for await (const event of runDrain(moves, {
     node,

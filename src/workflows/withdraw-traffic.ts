@@ -1,15 +1,14 @@
 import type { WithdrawTrafficReply__Output as WithdrawTrafficReply } from '../generated/covey/v1/WithdrawTrafficReply.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { formatElapsed } from '../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import type { ClusterCalls } from './calls.ts';
+import { type ClusterCalls, isUnknownCall } from './calls.ts';
 
 const WITHDRAWAL_TIMEOUT_MS = 60_000;
 const POLL_MS = 500;
-const GRPC_UNIMPLEMENTED = 12;
 
 /**
  * Removes a node from DNS, moves the floating IP away from it, and waits until cached records have
@@ -26,8 +25,7 @@ export async function* withdrawTraffic(
   const request = (): Promise<WithdrawTrafficReply> => call('WithdrawTraffic', { node }, signal);
   let reply = await request().catch((thrown: unknown) => {
     // Neither DNS nor a floating IP can be configured while the cluster has an older peer.
-    if ((asCoveyError(thrown).cause as { code?: unknown } | undefined)?.code === GRPC_UNIMPLEMENTED)
-      return undefined;
+    if (isUnknownCall(thrown)) return undefined;
     throw thrown;
   });
   if (reply === undefined) return;

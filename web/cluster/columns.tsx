@@ -72,6 +72,16 @@ export function NodeColumn({
             {t('Drain')}
           </button>
         )}
+        {onAction && node.cordon && (
+          <button
+            type="button"
+            class="quiet"
+            aria-label={t('Uncordon {}', name)}
+            onClick={() => onAction({ kind: 'uncordon', node: name })}
+          >
+            {t('Uncordon')}
+          </button>
+        )}
       </header>
       <p class="soft">
         {isUnreachable
@@ -79,6 +89,7 @@ export function NodeColumn({
             ? t('peer unreachable; apps may still be running')
             : t('unreachable')
           : formatCount(node.masters, 'app')}
+        {node.cordon && `, ${t('cordoned')}`}
       </p>
       {load && !isUnreachable && (
         <dl class="load">

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
-import { clusterMethods } from '../../rpc/proto.ts';
-import { type DrainEvent, runDrain } from '../../workflows/drain.ts';
+import { problemText } from '../../lib/problem.ts';
+import { clusterMethods, type RpcMethod } from '../../rpc/proto.ts';
+import { type DrainEvent, prepareDrain, runDrain } from '../../workflows/drain.ts';
 import {
   appsWithServicesOn,
   assertQuorumSurvives,
@@ -19,6 +20,7 @@ interface Options {
   replicas?: boolean;
   sameCommit?: boolean;
   wait?: boolean;
+  dnsWait: boolean;
   plan?: boolean;
   check?: boolean;
   yes?: boolean;
@@ -37,10 +39,13 @@ interface DrainReport {
 }
 
 const help = `
-Moves the apps one at a time, as \`covey move\` does. Each app moves to its slave
-if the slave is alive. Otherwise it moves to the \`--to\` node, or to the node
-that runs the fewest apps. If a move fails, covey continues with the other apps.
-Run the command again to move the remaining ones.
+Cordons the node, removes it from the DNS records that covey manages, and waits
+for their TTL. Both last until you run \`covey uncordon\`.
+
+Then moves the apps one at a time, as \`covey move\` does. Each app moves to its
+slave if the slave can run it. Otherwise it moves to the \`--to\` node, or to a
+node with enough memory and disk space. If a move fails, covey continues with
+the other apps. Run the command again to move the remaining ones.
 
 By default, the node stays a slave, and becomes the slave of each moved app that
 had one. This suits a reboot, because replication catches up afterwards. To
@@ -60,10 +65,11 @@ export function drain(): Command {
   return new Command('drain')
     .description('move all apps off a node')
     .argument('<node>', 'node to drain')
-    .option('--to <node>', 'move apps without a live slave to this node')
+    .option('--to <node>', 'target for the apps that cannot move to their slave')
     .option('--replicas', 'also move the replicas off the node')
     .option('--same-commit', "deploy each app's running commit instead of the newest commit of its branch")
     .option('--wait', 'wait if another operation has locked an app, instead of failing its move')
+    .option('--no-dns-wait', 'move the apps without waiting for the DNS update and its TTL')
     .option('--plan', 'print the planned moves without changing anything')
     .option('--check', 'check only that quorum services would survive a restart of the node or its Docker')
     .option('--yes', YES_HELP)
@@ -86,11 +92,13 @@ export function drain(): Command {
         }
         const plan = planDrain({ node, to, replicas }, { apps, nodes });
         const report = createReport(node, plan);
-        const isFinished = planOnly || plan.moves.length === 0;
         if (!json) print(planText(report));
-        else if (isFinished || !yes) printJson(report);
+        else if (planOnly || !yes) printJson(report);
         if (report.failed.length > 0) process.exitCode = EXIT_PROBLEMS;
-        if (isFinished || (!yes && !(await askForConfirmation('Move these apps?', session)))) return;
+        const hasMoves = plan.moves.length > 0;
+        const question = hasMoves ? 'Move these apps?' : `Cordon ${node} and withdraw its traffic?`;
+        if (planOnly || (!yes && !(await askForConfirmation(question, session)))) return;
+        await prepare(node, options.dnsWait, session);
         try {
           for await (const event of runDrain(plan.moves, {
             node,
@@ -105,10 +113,25 @@ export function drain(): Command {
         } finally {
           if (report.failed.length > 0) process.exitCode = EXIT_PROBLEMS;
           if (json) printJson(report);
-          else print(await session.shorten(resultText(report)));
+          else if (hasMoves) print(await session.shorten(resultText(report)));
         }
       });
     });
+}
+
+async function prepare(
+  node: string,
+  waits: boolean,
+  { connection, signal, json }: CliSession,
+): Promise<void> {
+  const call = <Reply>(name: string, request: object, until: AbortSignal) =>
+    connection.call(Reflect.get(clusterMethods, name) as RpcMethod<object, Reply>, request, {
+      signal: until,
+    });
+  for await (const event of prepareDrain({ call }, { node, waits }, signal)) {
+    if ('warning' in event) process.stderr.write(`warning: ${sanitizeLine(problemText(event.warning))}\n`);
+    else if (!json) print(sanitizeLine(event.message));
+  }
 }
 
 function createReport(

@@ -7,6 +7,7 @@ import { poll } from '../../lib/retry.ts';
 import { parseCordon } from '../../placement/cordon.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { ProblemSource } from '../feature.ts';
+import { restoreTraffic } from '../ingress/withdrawal.ts';
 
 /** The time to wait for this node's watch, so that the caller's next request sees the change. */
 const WATCH_TIMEOUT_MS = 2_000;
@@ -31,6 +32,7 @@ export function cordonHandler({
     const entry = await kv.get(key, { signal, consistent: true });
     const before = entry ? parseCordon(entry.value) : '';
     const cordon = requested === 'none' ? '' : requested;
+    if (cordon === '') await restoreTraffic(kv, node, signal);
     if (cordon === before || (cordon === 'drained' && before === 'cordoned'))
       return { node, cordon: before, changed: false };
     if (cordon === '') await kv.remove(key, undefined, signal);
@@ -53,8 +55,10 @@ export async function removeDepartedCordons(
   const remove = async () => {
     const cordons = ifAvailable(memory.view)?.cordons;
     for (const { name, state } of ifAvailable(memory.members) ?? [])
-      if (state === 'left' && cordons?.has(name))
+      if (state === 'left' && cordons?.has(name)) {
+        await restoreTraffic(kv, name, signal);
         await kv.remove(`${CORDON_PREFIX}${name}`, undefined, signal);
+      }
   };
   const onError = ({ message }: Error) =>
     logger.warn(`Cannot delete the cordon of a removed node: ${message}`);

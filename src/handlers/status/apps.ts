@@ -24,6 +24,7 @@ import { followProblems, toFollowingMessage } from '../follow/problems.ts';
 import { queryAppImages } from '../images/outdated-handlers.ts';
 import { toPastOperationMessage } from '../operations/history.ts';
 import { listAppReleases } from '../releases/releases.ts';
+import { failingSiteProblems } from '../sites/problems.ts';
 import { replicationProblems } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
 import {
@@ -58,7 +59,7 @@ export function appsHandler({
     const { apps: cachedApps, maintenance } = memory.view();
     // The records are cached on disk, so they are listed even before any node has reported.
     const health = ifAvailable(() => clusterHealth(memory));
-    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows(), allowedNodes) };
+    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows(), { memory, allowedNodes }) };
   };
 }
 
@@ -68,13 +69,20 @@ function appRows(
   inMaintenance: ReadonlySet<string>,
   health: ClusterHealth | undefined,
   follows: ReadonlyMap<string, Follow>,
-  allowedNodes: RiskDeps['allowedNodes'],
+  { memory, allowedNodes }: RiskDeps,
 ): AppRow[] {
   const sizes = appSizes(health?.nodes ?? []);
+  const withFailingSite = new Set(
+    failingSiteProblems(memory, records.readable, health?.nodes ?? []).map(({ app }) => app),
+  );
+  const stateOf = (app: ExistingRecord) => {
+    const state = health ? appHealthState(app, health) : 'unknown';
+    return state === 'live' && withFailingSite.has(app.name) ? 'degraded' : state;
+  };
   const readable = records.readable.map(({ name, record, index }) => ({
     ...balanceFieldsOf({ name, record, index }, health?.nodes),
     name,
-    state: health ? appHealthState({ name, record, index }, health) : 'unknown',
+    state: stateOf({ name, record, index }),
     repo: record.repo_url,
     branch: record.branch,
     source: sourceTextOf(record),
@@ -140,7 +148,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
     const records = recordsOf(apps.filter((each) => each.name === name));
     const health = clusterHealth(deps.memory);
     const follows = deps.follows();
-    const [row] = appRows(records, maintenance, health, follows, deps.allowedNodes);
+    const [row] = appRows(records, maintenance, health, follows, deps);
     if (row === undefined) throw appNotFoundError(name);
     const [existing] = records.readable;
     const [outdatedImages, retained, lock, last] = await Promise.all([
@@ -165,6 +173,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
         ({ app, severity }) => app === name && severity === 'error',
       ),
       ...siteCertificateProblems(deps.memory, health.nodes, { now: Date.now(), only: name }),
+      ...failingSiteProblems(deps.memory, records.readable, health.nodes),
       ...followProblems(records.readable, follows),
       ...queryProblem('releases-unknown', 'releases', problem || retained.error),
       ...queryProblem('lock-unknown', 'lock', lock.error),

@@ -48,9 +48,21 @@ export const commandCases: Record<string, Case> = {
     handlers: { Apps: async () => ({ apps: [{ name: 'shop', master: 'node1' }] }), Deploy: operation },
     lastLine: deployOutcome,
   },
+  cordon: {
+    args: ['n'],
+    handlers: { Cordon: async (request) => request },
+    lastLine: { node: 'n', cordon: 'cordoned' },
+  },
+  uncordon: {
+    args: ['n'],
+    handlers: { Cordon: async ({ node, cordon }) => ({ node, changed: cordon === 'none' }) },
+    lastLine: { node: 'n', changed: true },
+  },
   drain: {
     args: ['n', '--yes'],
     handlers: {
+      Cordon: async () => ({}),
+      WithdrawTraffic: async () => ({}),
       Apps: async () => ({}),
       Nodes: async () => ({ nodes: [{ name: 'n', state: 'alive' }] }),
     },

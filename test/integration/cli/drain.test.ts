@@ -46,6 +46,8 @@ async function startDrainPeer(fails: string[] = [], initialApps: App[] = all) {
   const served = await startFakePeer({
     Apps: async () => ({ apps }),
     Nodes: async () => ({ nodes }),
+    Cordon: async () => ({}),
+    WithdrawTraffic: async () => ({}),
     async *Deploy(request) {
       requests.push(request);
       const moved = apps.find(({ repo }) => repo === request.repo);
@@ -105,6 +107,7 @@ describe('covey drain', () => {
     expect(again.stdout.split('\n')).toEqual([
       'No apps to move off node1.',
       'node1 remains the slave of: other, shop',
+      'node1 is cordoned until you run `covey uncordon node1`.',
     ]);
   });
 
@@ -206,6 +209,8 @@ describe('covey drain', () => {
     const served = await startFakePeer({
       Apps: async () => ({ apps: all }),
       Nodes: async () => ({ nodes }),
+      Cordon: async () => ({}),
+      WithdrawTraffic: async () => ({}),
       async *Deploy(request, { signal }) {
         requests.push(request);
         signal.addEventListener('abort', () => cancelled.resolve(signal.reason));

@@ -26,3 +26,19 @@ test('drains a node from its column only after showing the plan', async () => {
   expect(calls).toMatchObject([{ method: 'Drain', request: { node: 'node2', replicas: true } }]);
   expect(errors).toEqual([]);
 });
+
+test('uncordons a drained node from its column', async () => {
+  const { page, nodes, told, byRole, waitForText } = await openUi();
+  const requests: object[] = [];
+  told.Cordon = (request) => {
+    requests.push(request);
+    return {};
+  };
+  await waitForText('node2');
+  Object.assign(nodes[1] ?? {}, { cordon: 'drained' });
+  await page.reload();
+  await byRole('button', 'Uncordon node2').click();
+  await waitForText('covey uncordon node2');
+  await page.locator('dialog button[type=submit]').click();
+  await expect.poll(() => requests).toEqual([{ node: 'node2', cordon: 'none' }]);
+});

@@ -1,6 +1,8 @@
+import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { fromServiceError } from '../../../src/rpc/status.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../../../src/workflows/drain.ts';
 import { nodeLoad } from '../../support/node-load.ts';
@@ -36,7 +38,12 @@ function cluster(fails: readonly string[] = [], hint = '') {
   }));
   const requests: Record<string, unknown>[] = [];
   const calls: ClusterCalls = {
-    call: async <Reply>(method: string) => (method === 'Apps' ? { apps } : { nodes }) as Reply,
+    call: async <Reply>(method: string) =>
+      (method === 'Apps'
+        ? { apps }
+        : method === 'Nodes'
+          ? { nodes }
+          : { pending: [], done: [], warnings: [], waitMs: 0 }) as Reply,
     deploy: async function* (request) {
       const { repo } = request as { repo: string };
       requests.push(request as Record<string, unknown>);
@@ -53,6 +60,7 @@ test('the plan of a drain lists the moves and warns about apps that stay', async
   const { calls, requests } = cluster();
   const { plan } = await planDrainOperation(calls, { node: 'n1' }, signal);
   expect(plan.steps.map(({ title, node }) => `${title} -> ${node}`)).toEqual([
+    'cordon the node and withdraw its traffic -> n1',
     'move blog from n1, replica on n1 -> n2',
     'move shop from n1 -> n3',
     'move wiki from n1, replica on n1 -> n2',
@@ -85,6 +93,7 @@ test('a drain moves apps in order, skips an app that was moved meanwhile, and co
   ]);
   const last = new Map(updates.flatMap(({ step }) => (step ? [[step.id, step.state]] : [])));
   expect([...last]).toEqual([
+    ['cordon@n1', 'DONE'],
     ['blog', 'DONE'],
     ['shop', 'FAILED'],
     ['wiki', 'DONE'],
@@ -101,4 +110,33 @@ test('the warning about a failed move includes its hint', async () => {
   })();
   await expect(draining).rejects.toMatchObject({ code: 'failed' });
   expect(warnings).toEqual(['shop is not moved: no way to git. Move them together.']);
+});
+
+/** Returns a cluster in which one call fails. */
+function clusterWithFailing(failing: string, error: Error) {
+  const { calls, requests } = cluster();
+  const called: string[] = [];
+  const call: ClusterCalls['call'] = (method, ...rest) => {
+    called.push(method);
+    return method === failing ? Promise.reject(error) : calls.call(method, ...rest);
+  };
+  const drain = () => Array.fromAsync(runDrainOperation({ ...calls, call }, { node: 'n1' }, signal));
+  return { drain, called, requests };
+}
+
+test('a drain cordons the node first, and moves nothing if its traffic cannot be withdrawn', async () => {
+  const { drain, called, requests } = clusterWithFailing('WithdrawTraffic', new CoveyError('refused', 'No.'));
+  await expect(drain()).rejects.toMatchObject({ code: 'refused' });
+  expect([called.slice(2), requests]).toEqual([['Cordon', 'WithdrawTraffic'], []]);
+});
+
+test('a drain moves the apps through an older peer that has no cordons', async () => {
+  const unimplemented = Object.assign(new Error(), {
+    code: status.UNIMPLEMENTED,
+    details: '',
+    metadata: new Metadata(),
+  });
+  const { drain, requests } = clusterWithFailing('Cordon', fromServiceError(unimplemented, 'n1'));
+  await drain();
+  expect(requests).toHaveLength(2);
 });
