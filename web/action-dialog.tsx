@@ -20,7 +20,7 @@ import {
   shellQuote,
 } from './format.ts';
 import { rich, t } from './i18n.ts';
-import type { ClusterState } from './state.ts';
+import { type ClusterState, refreshAll } from './state.ts';
 import { Warnings, warningsIn } from './warnings.tsx';
 
 export const ACTION_TITLES: Record<UiAction['kind'], string> = {
@@ -178,6 +178,8 @@ export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
       const from = method === 'Rollback' ? { from: plan?.plan?.from } : {};
       if (isSingleCall) await callApi(method, request);
       else await callApi('begin', { method, request: { ...request, ...from } });
+      // A cordon causes no cluster event that would update the page.
+      if (method === 'Cordon') refreshAll();
       dialog.current?.close();
     } catch (thrown) {
       setStartError(thrown as ApiError);
