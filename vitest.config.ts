@@ -107,6 +107,7 @@ const LONG = [
   'proxy/replicas',
   'proxy/shipped-caddy',
   'proxy/stream-names',
+  'proxy/wildcard-certificates',
   'proxy/wildcards',
   'ui/actions',
   'ui/drill',

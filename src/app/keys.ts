@@ -39,6 +39,9 @@ export const WITHDRAWN_PREFIX = 'covey/withdrawn/';
 /** The peers' current and renewed certificates. A peer validates a renewed one before using it. */
 export const CERTIFICATE_PREFIX = 'covey/certificates/';
 
+/** The orders of wildcard certificates, by the domain after `*.`. They contain no private key. */
+export const WILDCARD_ORDER_PREFIX = 'covey/wildcard-orders/';
+
 /** The list of each app's releases, by app name. */
 export const RELEASES_PREFIX = 'covey/releases/';
 

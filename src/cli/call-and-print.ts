@@ -13,6 +13,7 @@ const READ_ONLY = [
   'Outdated',
   'Releases',
   'Render',
+  'SiteCertificates',
   'Snapshots',
   'Volumes',
 ] as const;

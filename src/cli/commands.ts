@@ -32,6 +32,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     rename: async () => (await import('./apps/rename.ts')).renameCommand(),
     source: async () => (await import('./up/source-command.ts')).sourceCommand(),
     secret: async () => (await import('./secrets/secret.ts')).secretCommand(),
+    certificates: async () => (await import('./certificates/certificates.ts')).certificatesCommand(),
     preview: async () => (await import('./apps/preview.ts')).preview(),
     follow: async () => (await import('./apps/follow.ts')).followCommand(),
     releases: async () => (await import('./apps/releases.ts')).releasesCommand(),

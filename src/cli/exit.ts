@@ -57,6 +57,9 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
   ],
   dns: [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated' }],
   'floating-ip': [{ status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' }],
+  certificates: [
+    { status: EXIT_PROBLEMS, meaning: 'a certificate has a problem; with `--retry`, a rate limit applies' },
+  ],
   doctor: [
     { status: EXIT_PROBLEMS, meaning: 'a check reported an error; warnings do not affect the status' },
   ],

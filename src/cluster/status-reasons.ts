@@ -49,6 +49,7 @@ export const STATUS_REASONS = {
   'site-failing': error('site'),
   'certificate-missing': error('certificate'),
   'certificate-not-renewed': error('certificate'),
+  'certificate-order-failed': error('certificate'),
   'purge-paused': error('clock'),
   'volume-blocked': error('volume'),
   'volume-not-on-btrfs': error('volume'),

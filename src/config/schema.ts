@@ -9,6 +9,7 @@ import {
   durationSetting,
   flagSetting,
   groupRolesSetting,
+  nameServersSetting,
   nameSetting,
   networksSetting,
   pathSetting,
@@ -137,6 +138,11 @@ export const configSchema = settingsGroup({
      * `/etc/covey/acme`.
      */
     caRoot: pathSetting().optional(),
+    /**
+     * Authoritative DNS servers that must return the challenge of a wildcard certificate before the
+     * CA validates it, as `IP` or `IP:PORT`. If empty, covey queries the zone's name servers.
+     */
+    nameServers: nameServersSetting().default([]),
   }).prefault({}),
   /** Name of the HAProxy container. */
   haproxyContainer: nameSetting().default('covey-haproxy'),

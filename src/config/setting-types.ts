@@ -95,6 +95,26 @@ function isNetwork(value: string): boolean {
   return /^[1-9]\d{0,2}$/.test(bits) && Number(bits) <= (version === 4 ? 32 : 128);
 }
 
+const EXPECTED_NAME_SERVERS =
+  'IP addresses with optional ports, as a list or separated by commas, such as "192.0.2.7, [2001:db8::7]:5353"';
+
+/** A list of DNS servers, comma-separated in an environment variable. */
+export const nameServersSetting = () =>
+  z.preprocess(
+    splitAtCommas,
+    z.array(
+      z.string({ error: EXPECTED_NAME_SERVERS }).refine(isNameServer, { error: EXPECTED_NAME_SERVERS }),
+      {
+        error: EXPECTED_NAME_SERVERS,
+      },
+    ),
+  );
+
+function isNameServer(value: string): boolean {
+  const [, v4 = '', v6 = '', port] = /^(?:([\d.]+)|\[(.+)\]):([1-9]\d*)$/.exec(value) ?? [];
+  return isIP(value) !== 0 || ((isIP(v4) === 4 || isIP(v6) === 6) && Number(port) <= 65535);
+}
+
 const EXPECTED_SITES =
   'URLs without a path, such as https://covey.example.com, as a list or separated by commas';
 

@@ -19,7 +19,7 @@ import { withoutLoneBraces } from './caddyfile/braces.ts';
 import { withSiteDefaults } from './caddyfile/defaults.ts';
 import { withoutHealthChecks } from './caddyfile/health.ts';
 import { nameLoggers, renameLoggers } from './caddyfile/loggers.ts';
-import { onDemandOption, withOnDemandTls } from './caddyfile/on-demand.ts';
+import { acceptsWildcardCertificate, onDemandOption, withOnDemandTls } from './caddyfile/on-demand.ts';
 import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
 import { markStreams } from './caddyfile/streams.ts';
@@ -78,6 +78,9 @@ export const RELAY_VARIABLE = 'covey_relay';
  * `proxy/caddy/wildcards.ts` keeps their requests away from the site.
  */
 export const EXACT_HOSTS_VARIABLE = 'covey_exact_hosts';
+
+/** The Caddy variable in which a site names the wildcard whose certificate the peer may load. */
+export const WILDCARD_CERTIFICATE_VARIABLE = 'covey_wildcard_certificate';
 
 /**
  * The Caddy variable that identifies the app at the start of each site.
@@ -272,11 +275,14 @@ function renderSite(
       scheme === 'http' ? site.directives.filter(({ name }) => name.text !== 'tls') : site.directives;
     const substitute = site.relay ? [directive(['vars', RELAY_VARIABLE, site.relay])] : maintenance(paths);
     const own = isDown ? [...tlsOf(siteDirectives), ...substitute] : siteDirectives;
-    const served = isWildcard && scheme === 'https' ? withOnDemandTls(own, settings.internalCa) : own;
+    const isTlsWildcard = isWildcard && scheme === 'https';
+    const acceptsCertificate = isTlsWildcard && acceptsWildcardCertificate(own, settings.internalCa);
+    const served = isTlsWildcard ? withOnDemandTls(own, settings.internalCa) : own;
     const directives = [
       bind(paths[scheme], challengeHost(served)),
       ...(isDown ? [] : appMarkers(app)),
       ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
+      ...(acceptsCertificate ? [directive(['vars', WILDCARD_CERTIFICATE_VARIABLE, first.host])] : []),
       ...site.closing,
       ...withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca),
     ];

@@ -11,6 +11,8 @@ export interface CertificateCopyDeps {
   fetchCertificates: CopyCertificatesFromNode;
   /** Reloads Caddy's configuration, so that it uses the copied certificates. */
   reload: () => void;
+  /** Returns when a peer last ordered a host's certificate, which is then copied soon. */
+  issuedAt?: (host: string) => number | undefined;
   logger: Logger;
   times?: typeof TIMES_MS;
 }
@@ -39,10 +41,11 @@ export function certificateCopyJobs({
   node,
   fetchCertificates,
   reload,
+  issuedAt = () => undefined,
   logger,
   times = TIMES_MS,
 }: CertificateCopyDeps): JobKind {
-  /** The schedule of each copy. A different master or host list starts a new schedule. */
+  /** The schedule of each copy. Another master, host list or order starts a new schedule. */
   let next = new Map<string, { due: number; gap: number }>();
 
   async function copyCertificates(
@@ -61,7 +64,8 @@ export function certificateCopyJobs({
     failure: "Cannot copy the app's certificates from its master",
     concurrency: 1,
     jobs: (view) => {
-      const keyOf = ({ app, master, hosts }: CertificateCopy) => JSON.stringify([app, master, hosts]);
+      const keyOf = ({ app, master, hosts }: CertificateCopy) =>
+        JSON.stringify([app, master, hosts, ...hosts.flatMap((host) => issuedAt(host) ?? [])]);
       const keyed = certificateCopiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));
       const initialSchedule = () => ({ due: Date.now() + times.first, gap: times.first });
       // A clock that was set back must not postpone the copy. The capped time is stored, because a

@@ -4,6 +4,7 @@ import type { ConsulMembers } from '../../consul/members.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { Watched } from '../../lib/watched.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
@@ -13,6 +14,9 @@ import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
 import { createCertificateReissuer } from './reissue.ts';
 import { type RootFingerprints, readRootFingerprints, runInternalRootSync } from './root.ts';
+import type { WildcardOrderDeps } from './wildcards/order.ts';
+import { createWildcardCertificates, type WildcardCertificates } from './wildcards/wildcards.ts';
+import type { ChallengeZone } from './wildcards/zones.ts';
 
 /**
  * Manages the site certificates in this node's Caddy storage and exchanges them with other nodes.
@@ -22,16 +26,17 @@ export interface SiteCertificates {
   take: CopyCertificatesFromNode;
   /** Returns the root CA fingerprints of this node and of the cluster. Undefined without TLS. */
   roots: ((signal: AbortSignal) => Promise<RootFingerprints>) | undefined;
-  /**
-   * The jobs that copy the certificates of the apps whose slave this node is. Empty without TLS.
-   */
+  wildcards: WildcardCertificates;
+  /** The jobs that copy certificates from masters, if TLS is on, and that order wildcard ones. */
   jobKinds: JobKind[];
   run(signal: AbortSignal): Promise<void>;
 }
 
 export function createSiteCertificates(
   deps: PeerDirectory & {
-    config: Pick<Config, 'node' | 'caddyStorage'>;
+    config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'acme' | 'certificates'>;
+    zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
+    tenantDomains: WildcardOrderDeps['tenantDomains'];
     /** False without TLS, in which case this node neither sends nor requests private keys. */
     encrypted: boolean;
     kv: Kv;
@@ -46,11 +51,31 @@ export function createSiteCertificates(
   const storage = openCaddyStorage(config.caddyStorage);
   const client = createCertificateClient(deps);
   const take = createCertificateFetcher({ storage, client });
+  const wildcards = createWildcardCertificates({
+    config,
+    kv,
+    storage,
+    fetchCertificates: take,
+    zones: deps.zones,
+    tenantDomains: deps.tenantDomains,
+    internalCa: config.certificates === 'internal',
+    reload,
+    logger,
+    now: Date.now,
+  });
+  const copyJobs = certificateCopyJobs({
+    node,
+    fetchCertificates: take,
+    issuedAt: wildcards.issuedAt,
+    reload,
+    logger,
+  });
   return {
+    wildcards,
     here: { storage, encrypted },
     take,
     roots: encrypted ? (signal) => readRootFingerprints({ kv, storage }, signal) : undefined,
-    jobKinds: encrypted ? [certificateCopyJobs({ node, fetchCertificates: take, reload, logger })] : [],
+    jobKinds: encrypted ? [copyJobs, wildcards.jobKind] : [wildcards.jobKind],
     run: async (signal) => {
       await storage
         .sweep()

@@ -1,10 +1,17 @@
 import { certificateSteps } from '../../engine/actions/table.ts';
+import { createWatched } from '../../lib/watched.ts';
+import { proxyPathsOf } from '../../proxy/paths.ts';
+import type { DnsFeature } from '../dns/feature.ts';
 import type { Core, Feature } from '../feature.ts';
+import { loadTenantLimits } from '../tenants/node-tenants.ts';
 import { createSiteCertificates, type SiteCertificates } from './certificates.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
-import { certificateProblemSource } from './problems.ts';
+import { certificateProblemSource, wildcardCertificateProblems } from './problems.ts';
 import { runCertificateRenewal, tlsPathsOf } from './renewal.ts';
+import { retryCertificatesHandler, servedCertificatesHandler, siteCertificatesHandler } from './report.ts';
 import { CERTIFICATE_ACCESS_RULES } from './rules.ts';
+import { probeServedCertificate } from './served.ts';
+import { type ChallengeZone, createChallengeZone } from './wildcards/zones.ts';
 
 export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'roots'> {
   storage: SiteCertificates['here']['storage'];
@@ -13,31 +20,48 @@ export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'ro
 /**
  * The certificates of sites, the internal root CA, and the renewal of the peer's own certificate.
  */
-export function certificatesFeature({
-  config,
-  consul: { members },
-  peers,
-  proxies,
-  cluster,
-}: Core): CertificatesFeature {
+export function certificatesFeature(
+  { config, consul: { members }, peers, proxies, cluster }: Core,
+  dns: DnsFeature,
+): CertificatesFeature {
   const { node, kv, logger } = cluster;
   const { tls } = peers;
+  const zones = createWatched<readonly ChallengeZone[]>([]);
+  dns.zones.subscribe((all = []) =>
+    zones.set(all.map((zone) => createChallengeZone(zone, (signal) => dns.openProvider(zone, signal)))),
+  );
   const sites = createSiteCertificates({
     ...peers,
     config,
     encrypted: tls !== undefined,
     kv,
     members,
+    zones,
+    tenantDomains: async (tenant, signal) => (await loadTenantLimits(kv, tenant, signal)).domains,
     proxies,
     logger,
   });
+  const { orders } = sites.wildcards;
+  const sockets = { directory: config.run, link: proxyPathsOf(config).haproxy.caddyHttps };
   return {
     storage: sites.here.storage,
     roots: sites.roots,
     rules: CERTIFICATE_ACCESS_RULES,
     handlers: {
-      Cluster: { RootCertificate: rootCertificateHandler(cluster) },
-      Peer: { Certificates: certificatesHandler(sites.here), InternalRoot: internalRootHandler(sites.here) },
+      Cluster: {
+        RootCertificate: rootCertificateHandler(cluster),
+        SiteCertificates: siteCertificatesHandler({ ...cluster, orders }),
+        RetryCertificates: retryCertificatesHandler({ ...cluster, orders }),
+      },
+      Peer: {
+        Certificates: certificatesHandler(sites.here),
+        InternalRoot: internalRootHandler(sites.here),
+        ServedCertificates: servedCertificatesHandler({
+          node,
+          view: proxies.view,
+          probe: (host, signal) => probeServedCertificate(sockets, host, signal),
+        }),
+      },
     },
     steps: [certificateSteps.bind({ takeCertificates: sites.take })],
     jobs: () => sites.jobKinds,
@@ -49,7 +73,11 @@ export function certificatesFeature({
           signal,
         ),
       'site certificates': sites.run,
+      'wildcard certificate orders': sites.wildcards.watch,
     },
-    problems: certificateProblemSource,
+    problems: (status) => [
+      ...certificateProblemSource(status),
+      wildcardCertificateProblems(orders(status.view)),
+    ],
   };
 }

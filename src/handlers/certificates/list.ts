@@ -3,7 +3,7 @@ import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
 import { managedNameOf } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
-import { parseLeafCertificate } from '../../proxy/certificates/x509.ts';
+import { issuerNameOf, parseLeafCertificate } from '../../proxy/certificates/x509.ts';
 
 /**
  * Returns a function that lists the certificates that this node's Caddy stores for an app's sites.
@@ -19,7 +19,7 @@ export function createCertificateLister(deps: {
     return found.flatMap((each) => {
       const leaf = parseLeafCertificate(each);
       if (leaf === undefined) return [];
-      const [, issuer = ''] = /^O=(.*)$/m.exec(leaf.issuer) ?? /^CN=(.*)$/m.exec(leaf.issuer) ?? [];
+      const issuer = issuerNameOf(leaf);
       return [{ host: managedNameOf(each) ?? each.host, issuer, until: leaf.validToDate.getTime() }];
     });
   };

@@ -4,6 +4,8 @@ import { recordOf } from '../../cluster/view.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
+import type { WildcardFailure } from './wildcards/state.ts';
+import type { WildcardOrder } from './wildcards/wildcards.ts';
 
 /** Returns a problem for each site certificate that its master reports as missing or overdue. */
 export function siteCertificateProblems(
@@ -33,3 +35,35 @@ export function siteCertificateProblems(
 export const certificateProblemSource: ProblemSource = ({ memory, nodes, now }) => [
   siteCertificateProblems(memory, nodes, { now }),
 ];
+
+const WILDCARD_FAILURES: Readonly<Record<WildcardFailure['cause'], string>> = {
+  'not-allowed': "the app's owner may not use that domain",
+  'parent-wildcard': 'the wildcard needs DNS records of its own',
+  provider: 'a request to the DNS provider failed',
+  propagation: "the challenge record was not found on the zone's name servers",
+  'rate-limit': 'a rate limit was reached',
+  order: 'the order at the CA failed',
+};
+
+/** Describes the last failure in words that a tenant may see. Returns undefined if there is none. */
+export function wildcardFailureText({
+  app,
+  host,
+  state: { failure, issued },
+}: WildcardOrder): string | undefined {
+  const action = issued.length > 0 ? 'renew' : 'obtain';
+  return (
+    failure &&
+    `Cannot ${action} the wildcard certificate of ${host} (${app}): ${WILDCARD_FAILURES[failure.cause]}.`
+  );
+}
+
+/** Returns a problem for each wildcard whose last order failed. */
+export function wildcardCertificateProblems(orders: readonly WildcardOrder[]): Problem[] {
+  return orders.flatMap((order) => {
+    const { app, master: node, host: subject } = order;
+    const message = wildcardFailureText(order);
+    const fix = `Run \`covey certificates ${app}\` for details.`;
+    return message ? [statusProblem('certificate-order-failed', { app, node, subject, message, fix })] : [];
+  });
+}

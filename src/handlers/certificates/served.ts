@@ -3,11 +3,16 @@ import { connect as connectSocket } from 'node:net';
 import { basename, join } from 'node:path';
 import { connect } from 'node:tls';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { issuerNameOf } from '../../proxy/certificates/x509.ts';
 
 /** The validity period of a certificate, in unix milliseconds. */
 export interface ServedCertificateValidity {
   issuedAt: number;
   expiresAt: number;
+}
+
+export interface ServedCertificate extends ServedCertificateValidity {
+  issuer: string;
 }
 
 /** Each Caddy configuration listens on its own socket. */
@@ -20,7 +25,7 @@ interface CaddyTlsSockets {
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 
 /**
- * Returns the validity of the certificate that Caddy serves for a host, or null if it has none.
+ * Returns the certificate that Caddy serves for a host, or null if it has none.
  * Unlike Caddy's storage, a handshake also shows certificates that a CADDYFILE loads from files.
  * @throws CoveyError `unavailable` if Caddy does not respond
  */
@@ -28,7 +33,7 @@ export async function probeServedCertificate(
   sockets: CaddyTlsSockets,
   host: string,
   signal: AbortSignal,
-): Promise<ServedCertificateValidity | null> {
+): Promise<ServedCertificate | null> {
   try {
     const socket = join(sockets.directory, basename(await readlink(sockets.link)));
     return await handshake(socket, host, signal);
@@ -41,20 +46,22 @@ export async function probeServedCertificate(
   }
 }
 
-function handshake(
-  socket: string,
-  host: string,
-  signal: AbortSignal,
-): Promise<ServedCertificateValidity | null> {
+function handshake(socket: string, host: string, signal: AbortSignal): Promise<ServedCertificate | null> {
   const limit = AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS)]);
   const transport = connectSocket({ path: socket, signal: limit });
   // Nothing is sent over the connection, and an expired certificate must be readable.
   const tls = connect({ socket: transport, servername: host, rejectUnauthorized: false });
-  return new Promise<ServedCertificateValidity | null>((resolve, reject) => {
+  return new Promise<ServedCertificate | null>((resolve, reject) => {
     tls.once('secureConnect', () => {
       const leaf = tls.getPeerX509Certificate();
       resolve(
-        leaf ? { issuedAt: leaf.validFromDate.getTime(), expiresAt: leaf.validToDate.getTime() } : null,
+        leaf
+          ? {
+              issuer: issuerNameOf(leaf),
+              issuedAt: leaf.validFromDate.getTime(),
+              expiresAt: leaf.validToDate.getTime(),
+            }
+          : null,
       );
     });
     tls.on('error', (cause: NodeJS.ErrnoException) => {

@@ -1,16 +1,11 @@
-import { isIP } from 'node:net';
 import { parseDeployDate } from '../../app/record.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import { DAY_MS, MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { servedAddresses } from '../../render/caddyfile/address.ts';
-import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { argTexts, type CaddySite } from '../../render/caddyfile/ast.ts';
-import { hasCertificateSource } from '../../render/caddyfile/on-demand.ts';
-import { withoutSnippets } from '../../render/caddyfile/snippets.ts';
-import { isWildcardHost, probeHostOf } from '../../render/wildcards.ts';
+import { probeHostOf } from '../../render/wildcards.ts';
 import type { ServedCertificateValidity } from './served.ts';
+import { type TlsHost, tlsHostsOf } from './tls-hosts.ts';
 
 /** Time for a CA to issue the first certificate of a site. */
 const MISSING_GRACE_MS = 5 * MINUTE_MS;
@@ -19,8 +14,6 @@ const SHORT_LIVED_GRACE_MS = 15 * MINUTE_MS;
 /** Certificates of Caddy's internal CA are valid for 12 hours. */
 const SHORT_LIFETIME_MS = 2 * DAY_MS;
 const LONGEST_WARNING_MS = 14 * DAY_MS;
-/** By default Caddy renews a certificate when this part of its lifetime is left. */
-const DEFAULT_RENEWAL_RATIO = 1 / 3;
 const HEALTHY_RECHECK_MS = 10 * MINUTE_MS;
 
 export interface SiteCertificateState {
@@ -38,11 +31,6 @@ interface Probe extends SiteCertificateState {
   badSince: number | undefined;
 }
 
-interface TlsHost {
-  host: string;
-  renewalRatio: number;
-}
-
 /** Checks the certificates of the HTTPS sites of the apps whose master this node is. */
 export function createSiteCertificateMonitor(deps: {
   node: string;
@@ -51,7 +39,6 @@ export function createSiteCertificateMonitor(deps: {
   now?: () => number;
 }): (view: ClusterView, signal: AbortSignal) => Promise<SiteCertificateState[]> {
   const { node, probe, logger, now = Date.now } = deps;
-  const hosts = new WeakMap<RecordedApp, TlsHost[]>();
   let probes = new Map<string, Probe>();
   let isFirstScan = true;
 
@@ -77,9 +64,7 @@ export function createSiteCertificateMonitor(deps: {
   return async (view, signal) => {
     const next = new Map<string, Probe>();
     for (const app of recordedAppsIn(view).filter(({ record }) => record.master === node)) {
-      const sites = hosts.get(app) ?? tlsHostsOf(app.record.caddyfile);
-      hosts.set(app, sites);
-      for (const site of sites) {
+      for (const site of tlsHostsOf(app.record).filter(({ isOnDemand }) => !isOnDemand)) {
         const key = `${app.name} ${site.host}`;
         const last = probes.get(key);
         const result = await check(app, site, last, signal).catch((thrown: unknown) => {
@@ -116,33 +101,4 @@ function graceIfBad(
   if (validity.expiresAt - now > Math.min((lifetime * renewalRatio) / 2, LONGEST_WARNING_MS))
     return undefined;
   return lifetime <= SHORT_LIFETIME_MS ? SHORT_LIVED_GRACE_MS : 0;
-}
-
-/**
- * Returns the hosts that are served over HTTPS. It leaves out IP addresses, which a handshake
- * cannot name, and on-demand sites, for which a handshake would order a certificate. A wildcard
- * may be such a site unless it names the source of its certificate.
- */
-function tlsHostsOf(caddyfile: string): TlsHost[] {
-  let sites: readonly CaddySite[];
-  let addresses: ReturnType<typeof servedAddresses>;
-  try {
-    ({ sites } = withoutSnippets(readCaddyfile(caddyfile)));
-    addresses = servedAddresses(sites);
-  } catch {
-    return []; // An invalid CADDYFILE is reported as a quarantine.
-  }
-  const all = sites.flatMap(({ directives }, index) => {
-    const options = directives.flatMap(({ name, block = [] }) => (name.text === 'tls' ? block : []));
-    const option = (optionName: string) => options.find(({ name }) => name.text === optionName);
-    if (option('on_demand')) return [];
-    const ratio = option('renewal_window_ratio');
-    const renewalRatio = (ratio && Number(argTexts(ratio)[0])) || DEFAULT_RENEWAL_RATIO;
-    const hasOneCertificate = hasCertificateSource(directives);
-    return (addresses[index] ?? [])
-      .filter(({ host }) => hasOneCertificate || !isWildcardHost(host))
-      .filter(({ scheme, host }) => scheme === 'https' && isIP(host.replace(/^\[|\]$/g, '')) === 0)
-      .map(({ host }) => ({ host, renewalRatio }));
-  });
-  return [...new Map(all.map((site) => [site.host, site])).values()];
 }

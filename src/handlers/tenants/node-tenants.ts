@@ -24,11 +24,7 @@ export function createNodeTenants(deps: {
 }): NodeTenants & { disks: TenantDisks } {
   const { kv, view, containers, engine, networks, logger, cgroups = '/run/cgroup' } = deps;
 
-  /** A removed tenant has no limits, and their apps keep running. */
-  async function limits(tenant: string, signal: AbortSignal): Promise<TenantLimits> {
-    const found = await kv.get(`${USER_PREFIX}${tenant}`, { signal });
-    return (found && parseUser(tenant, found.value).limits) ?? NO_LIMITS;
-  }
+  const limits = (tenant: string, signal: AbortSignal) => loadTenantLimits(kv, tenant, signal);
 
   const ownedProjects = () =>
     recordedAppsIn(view() ?? { apps: [] }).flatMap(({ name, record: { owner } }) =>
@@ -60,4 +56,14 @@ export function createNodeTenants(deps: {
     assertWithinQuota: disks.assertWithinQuota,
     disks,
   };
+}
+
+/** A removed tenant has no limits and no domains, and their apps keep running. */
+export async function loadTenantLimits(
+  kv: Pick<Kv, 'get'>,
+  tenant: string,
+  signal: AbortSignal,
+): Promise<TenantLimits> {
+  const found = await kv.get(`${USER_PREFIX}${tenant}`, { signal });
+  return (found && parseUser(tenant, found.value).limits) ?? NO_LIMITS;
 }

@@ -12,6 +12,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { canonicalContainerName } from '../../engine/actions/container-names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { poll } from '../../lib/retry.ts';
 import { createApplier } from '../../proxy/applier.ts';
 import { haproxyBalance } from '../../proxy/balance.ts';
 import { createCaddy } from '../../proxy/caddy/caddy.ts';
@@ -20,6 +21,12 @@ import {
   createCertificatePermission,
   serveCertificatePermission,
 } from '../../proxy/certificates/on-demand.ts';
+import { openCaddyStorage } from '../../proxy/certificates/storage.ts';
+import {
+  createWildcardCertificateLoader,
+  WILDCARD_RECHECK_MS,
+  wildcardIssuerOf,
+} from '../../proxy/certificates/wildcards.ts';
 import { createDiversions } from '../../proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../proxy/cutover/hold-server.ts';
 import { createGoodPartsStore } from '../../proxy/good-parts.ts';
@@ -65,10 +72,16 @@ export async function startProxies(deps: {
   const savingParts = saveSoon(goodParts.save, ({ message }) =>
     logger.error(`Cannot save the last working proxy configuration to disk: ${message}`),
   );
+  const wildcardCertificates = createWildcardCertificateLoader({
+    storage: openCaddyStorage(config.caddyStorage),
+    issuer: wildcardIssuerOf(config.acme.ca),
+    logger,
+  });
   const caddy = createCaddy({
     paths: { ...paths.caddy, links: { http: paths.haproxy.caddyHttp, https: paths.haproxy.caddyHttps } },
     exec: execIn(config.caddyContainer),
     trusted: config.edge.trusted,
+    loadWildcardCertificates: wildcardCertificates.load,
     onLost: ({ message }) => {
       logger.error(`Reloading Caddy because it lost its configuration: ${message}`);
       routes.reapply();
@@ -139,6 +152,17 @@ export async function startProxies(deps: {
       logger,
     }),
     permissionSocket(config.run),
+  );
+
+  const refreshing = poll(
+    async () => {
+      if (await wildcardCertificates.isOutdated()) routes.reapply();
+    },
+    {
+      intervalMs: WILDCARD_RECHECK_MS,
+      onError: ({ message }) => logger.error(`Cannot check the loaded wildcard certificates: ${message}`),
+    },
+    signal,
   );
 
   const firstView = Promise.withResolvers<void>();
@@ -220,7 +244,7 @@ export async function startProxies(deps: {
       },
     },
     close: async () => {
-      await Promise.allSettled([following, watching]);
+      await Promise.allSettled([following, watching, refreshing]);
       await dnsServer.close();
       await holdServer.close();
       await permissionServer.close();

@@ -3,6 +3,7 @@ import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { defaultCaddyPaths } from '../../render/caddy.ts';
 import { restoreBraces } from '../../render/caddyfile/braces.ts';
 import { awaitBoth } from '../await-both.ts';
+import type { WildcardCertificateLoader } from '../certificates/wildcards.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
 import { type CaddyfileSections, createCaddyfileAdapter } from './adapter.ts';
@@ -20,6 +21,7 @@ import { serializeCaddyConfig } from './json.ts';
 import { withManagedCertificates } from './managed.ts';
 import { CADDY_UPSTREAMS_PATH, parseUpstreamRequests, type UpstreamRequests } from './requests.ts';
 import { type CaddySocketPaths, caddyNotListening, createCaddySockets, newSocketSlot } from './sockets.ts';
+import { wildcardsAcceptingCertificates, withLoadedCertificates } from './wildcards.ts';
 
 /** For comparison, Caddy loads a configuration with 2,000 sites in half a second. */
 const LOAD_TIMEOUT_MS = 30_000;
@@ -90,6 +92,8 @@ export interface CaddyDeps {
   pace?: ReloadThrottle;
   /** The addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
   trusted?: readonly string[];
+  /** Default: no wildcard certificates. */
+  loadWildcardCertificates?: WildcardCertificateLoader['load'];
   /** Overrides `SHUTDOWN_DELAY_MS` in tests. */
   leaving?: number;
   /**
@@ -104,6 +108,7 @@ export function createCaddy({
   exec,
   pace = createReloadThrottle(),
   trusted = [],
+  loadWildcardCertificates = async () => [],
   leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
   onLost = () => undefined,
 }: CaddyDeps): CaddyControl & CaddyDetour & CaddyRequests {
@@ -171,7 +176,9 @@ export function createCaddy({
       trusted,
     });
     const addresses = caddyListenAddresses(config);
-    const payload = { type: 'application/json', text: serializeCaddyConfig(withManagedCertificates(config)) };
+    const certificates = await loadWildcardCertificates(wildcardsAcceptingCertificates(desired));
+    const complete = withLoadedCertificates(withManagedCertificates(config), certificates);
+    const payload = { type: 'application/json', text: serializeCaddyConfig(complete) };
     const loadResponse = callCaddyAdmin(paths.admin, '/load', signal, payload).then(assertCaddyAccepted);
     const polling = new AbortController();
     let isSwitched = false;

@@ -1,6 +1,7 @@
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
-import { EXACT_HOSTS_VARIABLE } from '../../render/caddy.ts';
+import { EXACT_HOSTS_VARIABLE, WILDCARD_CERTIFICATE_VARIABLE } from '../../render/caddy.ts';
 import { isWildcardHost, wildcardFor } from '../../render/wildcards.ts';
+import type { KeyPair } from '../certificates/x509.ts';
 import { memo } from '../memo.ts';
 import type { CaddyConfig } from './config-schema.ts';
 
@@ -17,14 +18,36 @@ const hostsOf = memo((route: object): readonly string[] =>
 
 const isWildcardSite = (route: object): boolean => hostsOf(route).some(isWildcardHost);
 
-/** Returns the hosts of other apps that a wildcard site lists (`render/caddy.ts`). */
-function listedExactHosts(route: object): string[] {
+/** Returns the hosts that a wildcard site lists in a variable (`render/caddy.ts`). */
+function listedHosts(route: object, variable: string): string[] {
   return objectsIn(asObject(route).handle).flatMap((handler) => {
-    const listed = handler[EXACT_HOSTS_VARIABLE];
+    const listed = handler[variable];
     return typeof listed === 'string'
       ? listed.split(' ')
-      : objectsIn(handler.routes).flatMap(listedExactHosts);
+      : objectsIn(handler.routes).flatMap((inner) => listedHosts(inner, variable));
   });
+}
+
+const listedExactHosts = (route: object): string[] => listedHosts(route, EXACT_HOSTS_VARIABLE);
+
+/** Returns the wildcards whose sites accept a certificate from the peer. */
+export function wildcardsAcceptingCertificates({ apps }: CaddyConfig): string[] {
+  const sites = Object.values(apps?.http?.servers ?? {}).flatMap(({ routes }) =>
+    routes.filter(isWildcardSite),
+  );
+  // A CADDYFILE can set the variable too, so it applies only to the site's own host.
+  return sites.flatMap((site) =>
+    listedHosts(site, WILDCARD_CERTIFICATE_VARIABLE).filter((host) => hostsOf(site).includes(host)),
+  );
+}
+
+/** Adds certificates as text. With paths, a missing file would prevent Caddy from starting. */
+export function withLoadedCertificates(config: CaddyConfig, pairs: readonly KeyPair[]): CaddyConfig {
+  if (pairs.length === 0) return config;
+  const tls = asObject(config.apps?.tls);
+  const before = asObject(tls.certificates);
+  const certificates = { ...before, load_pem: [...objectsIn(before.load_pem), ...pairs] };
+  return { ...config, apps: { ...config.apps, tls: { ...tls, certificates } } };
 }
 
 /** Matches these hosts. Caddy would order certificates for the hosts of a plain host matcher. */

@@ -36,6 +36,8 @@ export interface CaddyStorage {
    * includes the certificates of the hosts under it, which Caddy orders on demand.
    */
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
+  /** Returns one issuer's certificate for exactly this host or wildcard, if it is complete. */
+  certificate(issuer: string, host: string): Promise<SiteCertificate | undefined>;
   /**
    * Stores a certificate, unless the existing one for that issuer and host is valid for at least as
    * long. Caddy uses it when it loads a configuration with that host, and does not request another
@@ -151,6 +153,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
       }
       return found;
     },
+    certificate: (issuer, host) => readConsistent(issuer, certificateDirectoryOf(host)),
     store: async (received) => {
       const { issuer, host, certificate, key, metadata } = received;
       const until = parseLeafCertificate(received)?.validToDate.getTime() ?? 0;

@@ -54,3 +54,8 @@ export function isSignedByRoot(chain: string, root: string): boolean {
     return false; // an invalid certificate chains to no root
   }
 }
+
+/** Returns the organization of a certificate's issuer, or else its common name. */
+export function issuerNameOf({ issuer }: X509Certificate): string {
+  return (/^O=(.*)$/m.exec(issuer) ?? /^CN=(.*)$/m.exec(issuer))?.[1] ?? '';
+}

@@ -26,9 +26,20 @@ export function hasCertificateSource(directives: readonly Directive[]): boolean 
   });
 }
 
+/** The options of `tls` that require another CA, account or key than those of the peer's orders. */
+const ORDER_OPTIONS: readonly string[] = ['ca', 'eab', 'key_type', 'reuse_private_keys'];
+
+/** Whether a wildcard site may be served with a certificate that the peer orders by DNS-01. */
+export function acceptsWildcardCertificate(directives: readonly Directive[], internalCa: boolean): boolean {
+  const own = directives.filter(isTls);
+  if (own.length === 0) return !internalCa;
+  const options = own.flatMap(({ block = [] }) => block);
+  return !hasCertificateSource(own) && !options.some(({ name }) => ORDER_OPTIONS.includes(name.text));
+}
+
 /**
- * Makes a wildcard site order one certificate per host, at the first handshake. A public CA issues
- * a wildcard certificate only after a DNS challenge, which the standard Caddy cannot perform.
+ * Makes a wildcard site order one certificate per host, at the first handshake, unless the peer has
+ * loaded a wildcard certificate. That needs a DNS challenge, which the standard Caddy cannot perform.
  * @param internalCa whether a site without `tls` uses the internal CA, which can issue wildcards
  */
 export function withOnDemandTls(directives: readonly Directive[], internalCa: boolean): readonly Directive[] {

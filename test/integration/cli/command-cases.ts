@@ -88,6 +88,15 @@ export const commandCases: Record<string, Case> = {
     handlers: { Maintenance: async () => ({}) },
     lastLine: { app: 'shop', maintenance: true },
   },
+  certificates: {
+    args: [],
+    handlers: {
+      SiteCertificates: async () => ({
+        certificates: [{ app: 'shop', host: '*.example.com', state: 'pending' }],
+      }),
+    },
+    lastLine: { certificates: [{ app: 'shop', host: '*.example.com', state: 'pending', problem: '' }] },
+  },
   outdated: {
     args: [],
     handlers: { Outdated: async () => ({ images: [{ app: 'shop', image: 'node:24' }] }) },

@@ -7,6 +7,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'app app': 'app APP',
   'backup app': 'backup APP',
   'backups app': 'backups APP',
+  'certificates app': 'certificates APP',
   'clone app': 'clone APP --volume data --to copy',
   'destroy app': 'destroy APP --yes',
   'domain add app': 'domain add APP a.example.com --yes',

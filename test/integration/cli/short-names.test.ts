@@ -45,6 +45,7 @@ async function run(
     Follow: call,
     Maintenance: call,
     Outdated: call,
+    SiteCertificates: call,
     Releases: call,
     Render: call,
     RemoveSecret: call,

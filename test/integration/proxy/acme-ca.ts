@@ -5,6 +5,7 @@ import { run, until } from '../../../lab/run.ts';
 import { images } from '../../../lab/settings.ts';
 import { type DnsLookup, serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
 import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
+import { freePort } from '../../support/free-port.ts';
 import { visitTls } from './http-client.ts';
 
 /** A private CA with an ACME server, like one that an operator runs inside a company. */
@@ -30,30 +31,58 @@ const MANAGEMENT_PORT = 15_000;
  */
 export async function startAcmeCa(network: string, lookup: DnsLookup): Promise<AcmeCa> {
   await using cleanup = new AsyncDisposableStack();
-  const dir = await mkdtemp(join(tmpdir(), 'covey-acme-'));
-  cleanup.defer(() => rm(dir, { recursive: true }));
-  const { cert: serverRoot } = await initCa({ dir });
-  await issueCertificate({ name: HOST, role: 'peer', dir, out: dir });
-  await writeFile(join(dir, 'pebble.json'), JSON.stringify({ pebble: settings }));
-
   const format = '{{(index .IPAM.Config 0).Gateway}}';
   const gateway = (await run(['docker', 'network', 'inspect', '--format', format, network])).trim();
   const dns = await serveContainerDns({ host: gateway, port: 0 }, lookup);
   cleanup.defer(() => dns.close());
+  const ca = await startPebble({ network, dnsServer: `${gateway}:${dns.port}` });
+  cleanup.defer(ca.dispose);
+  const resources = cleanup.move();
+  return { ...ca, dispose: () => resources.disposeAsync() };
+}
+
+/**
+ * Starts Pebble with a DNS server. On the network `host`, it listens on free loopback ports.
+ * @param options.address a fixed address on another network, for clients that cannot resolve its name
+ */
+export async function startPebble({
+  network,
+  dnsServer,
+  address,
+}: {
+  network: string;
+  dnsServer: string;
+  address?: string;
+}): Promise<AcmeCa> {
+  await using cleanup = new AsyncDisposableStack();
+  const dir = await mkdtemp(join(tmpdir(), 'covey-acme-'));
+  cleanup.defer(() => rm(dir, { recursive: true }));
+  const { cert: serverRoot } = await initCa({ dir });
+  await issueCertificate({ name: HOST, role: 'peer', dir, out: dir, san: address ? [address] : [] });
+  const loopback =
+    network === 'host'
+      ? {
+          listenAddress: `127.0.0.1:${await freePort()}`,
+          managementListenAddress: `127.0.0.1:${await freePort()}`,
+        }
+      : undefined;
+  await writeFile(join(dir, 'pebble.json'), JSON.stringify({ pebble: { ...settings, ...loopback } }));
 
   const id = await run([
-    ...['docker', 'run', '--detach', '--network', network, '--network-alias', HOST],
+    ...['docker', 'run', '--detach', '--network', network, ...(address ? ['--ip', address] : [])],
     ...['--user', `${process.getuid?.()}:${process.getgid?.()}`, '--volume', `${dir}:/etc/pebble:ro`],
-    ...['--publish', `127.0.0.1::${MANAGEMENT_PORT}`],
+    ...(loopback ? [] : ['--network-alias', HOST, '--publish', `127.0.0.1::${MANAGEMENT_PORT}`]),
     // Validate without a delay, and require a new challenge for each certificate.
     ...['--env', 'PEBBLE_VA_NOSLEEP=1', '--env', 'PEBBLE_AUTHZREUSE=0'],
-    ...[images.pebble, '-config', '/etc/pebble/pebble.json', '-dnsserver', `${gateway}:${dns.port}`],
+    ...[images.pebble, '-config', '/etc/pebble/pebble.json', '-dnsserver', dnsServer],
   ]);
   cleanup.defer(async () => {
     await run(['docker', 'rm', '--force', '--volumes', id]);
   });
-  const published = await run(['docker', 'port', id, `${MANAGEMENT_PORT}/tcp`]);
+  const published =
+    loopback?.managementListenAddress ?? (await run(['docker', 'port', id, `${MANAGEMENT_PORT}/tcp`]));
   const port = Number(/:(\d+)$/m.exec(published)?.[1]);
+  const endpoint = loopback?.listenAddress ?? `${address ?? HOST}:${PORT}`;
   const ca = await readFile(serverRoot, 'utf8');
   // The CA is not up yet, and `until` retries.
   const fetchRoot = () => getManagement(port, '/roots/0', ca).catch(() => undefined);
@@ -64,7 +93,7 @@ export async function startAcmeCa(network: string, lookup: DnsLookup): Promise<A
   });
   const resources = cleanup.move();
   return {
-    directory: `https://${HOST}:${PORT}/dir`,
+    directory: `https://${endpoint}/dir`,
     serverRoot,
     root,
     issued: async () => (await run(['docker', 'logs', id])).split('Issued certificate serial').length - 1,

@@ -6,6 +6,7 @@ import { run } from '../../../lab/run.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import {
   type CaddyControl,
+  type CaddyDeps,
   type CaddyDetour,
   type CaddyRequests,
   createCaddy,
@@ -99,6 +100,7 @@ export async function startNode({
   haproxyRun = [],
   pace = { haproxy: noPace, caddy: noPace },
   leaving = OLD_SERVER_GRACE_MS,
+  loadWildcardCertificates = async () => [],
 }: {
   publish?: readonly number[];
   network?: string;
@@ -107,6 +109,7 @@ export async function startNode({
   haproxyRun?: readonly string[];
   pace?: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   leaving?: number;
+  loadWildcardCertificates?: CaddyDeps['loadWildcardCertificates'];
 } = {}): Promise<Node> {
   const dir = await mkdtemp(path.join(tmpdir(), 'covey-proxy-'));
   const outside = (name: string) => path.join(dir, name);
@@ -164,6 +167,7 @@ export async function startNode({
     pace: pace.caddy,
     trusted,
     leaving,
+    loadWildcardCertificates,
   });
 
   const ports = new Map<number, number>();

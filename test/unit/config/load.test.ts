@@ -62,7 +62,7 @@ describe('loadConfig', () => {
       run: '/run/covey',
       git: { ssh: '/etc/covey/ssh' },
       certificates: 'acme',
-      acme: {},
+      acme: { nameServers: [] },
       haproxyContainer: 'covey-haproxy',
       caddyContainer: 'covey-caddy',
       caddyStorage: '/data/caddy',

@@ -76,6 +76,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     "Cannot back up Consul's data",
     'Cannot verify the newest backup',
     "Cannot copy the app's certificates from its master",
+    'Cannot check the wildcard certificate',
     'Cannot run a scheduled job',
     "Cannot sync this node's copy of the pushed commits",
     'Cannot apply the `follow` setting of the compose file',

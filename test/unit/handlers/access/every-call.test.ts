@@ -29,7 +29,7 @@ const viewerCalls = [
   'FloatingIp',
   'Failover',
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
-  ...['Events', 'Records', 'Doctor', 'RootCertificate', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
+  ...['Events', 'Records', 'Doctor', 'RootCertificate', 'SiteCertificates', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
   ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite', 'PreviousLogs'],
 ];
 const adminCalls = [
@@ -60,7 +60,7 @@ const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
-  ...['Traffic', 'Steps', 'Outdated'],
+  ...['Traffic', 'Steps', 'Outdated', 'SiteCertificates'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover'],
   ...['ChangeSource', 'RestoreInto'],
   ...['CopyIn', 'CopyOut'],

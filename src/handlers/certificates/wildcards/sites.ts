@@ -1,0 +1,35 @@
+import { type ViewedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import { acceptsWildcardCertificate } from '../../../render/caddyfile/on-demand.ts';
+import { isWildcardHost } from '../../../render/wildcards.ts';
+import { tlsHostsOf } from '../tls-hosts.ts';
+import { type ChallengeZone, challengeZoneOf } from './zones.ts';
+
+/** A wildcard of an app for which its master orders a certificate. */
+export interface WildcardSite {
+  app: string;
+  master: string;
+  /** The tenant who owns the app. */
+  owner: string | undefined;
+  host: string;
+  zone: ChallengeZone;
+}
+
+/** Matches the wildcards that a CA accepts. */
+const ORDERABLE_WILDCARD = /^\*(?:\.[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?){2,}$/;
+
+/** Returns the HTTPS wildcards that are in one of the zones and have no other certificate source. */
+export function wildcardSitesOf(
+  view: { apps: readonly ViewedApp[] },
+  zones: readonly ChallengeZone[],
+  internalCa: boolean,
+): WildcardSite[] {
+  return recordedAppsIn(view)
+    .filter(({ record }) => record.domains.some(isWildcardHost))
+    .flatMap(({ name: app, record }) =>
+      tlsHostsOf(record).flatMap(({ host, directives }) => {
+        const zone = ORDERABLE_WILDCARD.test(host) ? challengeZoneOf(host, zones) : undefined;
+        if (zone === undefined || !acceptsWildcardCertificate(directives, internalCa)) return [];
+        return [{ app, master: record.master, owner: record.owner || undefined, host, zone }];
+      }),
+    );
+}

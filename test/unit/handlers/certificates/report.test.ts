@@ -1,0 +1,112 @@
+import { expect, it } from 'vitest';
+import { wildcardCertificateProblems } from '../../../../src/handlers/certificates/problems.ts';
+import {
+  retryCertificatesHandler,
+  servedCertificatesHandler,
+  siteCertificatesHandler,
+} from '../../../../src/handlers/certificates/report.ts';
+import { wildcardSitesOf } from '../../../../src/handlers/certificates/wildcards/sites.ts';
+import {
+  parseWildcardOrderState,
+  wildcardOrderKey,
+} from '../../../../src/handlers/certificates/wildcards/state.ts';
+import type { ChallengeZone } from '../../../../src/handlers/certificates/wildcards/zones.ts';
+import { DAY_MS } from '../../../../src/lib/durations.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
+import { fakeMemory } from '../../../support/memory.ts';
+import { fakePeers } from '../../../support/peers.ts';
+import { recordOnFirstNode } from '../../../support/records.ts';
+import { callAs, foreignApps, guardedCluster, ownApp } from '../../../support/tenants.ts';
+
+const call = { signal: new AbortController().signal, caller: { name: 'anna', role: 'admin' } } as const;
+const tomorrow = Date.now() + DAY_MS;
+
+const record = (master: string, domains: string[]) =>
+  JSON.stringify({
+    ...recordOnFirstNode('app'),
+    master,
+    domains,
+    caddyfile: `${domains.join(', ')} {\nrespond x\n}`,
+  });
+
+function setUp(): Parameters<typeof siteCertificatesHandler>[0] {
+  const hosts = ['a.example.com', '*.a.example.com', '*.b.example.com', '*.c.example.com', '*.example.org'];
+  const memory = fakeMemory({
+    records: { shop: record('n1', hosts), wiki: record('n2', ['wiki.example.com']) },
+  });
+  const kv = fakeKv();
+  const fail = (host: string, cause: string) =>
+    kv.write(
+      wildcardOrderKey(host),
+      JSON.stringify({ retryAt: tomorrow, failure: { cause, detail: 'hook output' } }),
+    );
+  fail('*.a.example.com', 'rate-limit');
+  fail('*.b.example.com', 'provider');
+  const served = servedCertificatesHandler({
+    node: 'n1',
+    view: memory.view,
+    probe: async (host) =>
+      host.endsWith('a.example.com') ? { issuer: 'CA', issuedAt: 0, expiresAt: tomorrow } : null,
+  });
+  return {
+    kv,
+    memory,
+    timeouts: { acknowledge: 1, hold: 1, observe: 1, examine: 1, undo: 1 },
+    peer: fakePeers({
+      ServedCertificates: (node, { app = '' }) =>
+        node === 'n1' ? served({ app }, call) : Promise.reject(new CoveyError('unavailable', 'No route.')),
+    }),
+    orders: (view) =>
+      wildcardSitesOf(view, [{ name: 'example.com' } as ChallengeZone], false).map((site) => ({
+        ...site,
+        index: 0,
+        state: parseWildcardOrderState(kv.entries.get(wildcardOrderKey(site.host))),
+      })),
+  };
+}
+
+it('lists the state of each host, also if a master is unreachable', async () => {
+  const { certificates } = await siteCertificatesHandler(setUp())({ app: '' }, call);
+  expect(certificates).toMatchObject([
+    { host: 'a.example.com', state: 'valid', issuer: 'CA', expiresAt: tomorrow, problem: '' },
+    { host: '*.a.example.com', state: 'not-renewed' },
+    { host: '*.b.example.com', state: 'failed', detail: 'hook output', retryAt: tomorrow },
+    { host: '*.c.example.com', state: 'pending', dnsChallenge: true },
+    { host: '*.example.org', state: 'on-demand' },
+    { app: 'wiki', state: 'unknown', detail: 'No route.' },
+  ]);
+});
+
+it('rejects an unknown app', async () => {
+  await expect(siteCertificatesHandler(setUp())({ app: 'none' }, call)).rejects.toMatchObject({
+    code: 'not-found',
+  });
+});
+
+it('a retry cancels a backoff, but not a rate limit', async () => {
+  const deps = setUp();
+  expect(await retryCertificatesHandler(deps)({ app: 'shop' }, call)).toEqual({
+    hosts: ['*.b.example.com'],
+    rateLimited: ['*.a.example.com'],
+  });
+  expect(deps.orders(deps.memory.view()).map(({ state }) => state.retryAt)).toEqual([tomorrow, 0, 0]);
+});
+
+it("a failed order is a status problem of its app, without the provider's output", () => {
+  const { orders, memory } = setUp();
+  const problems = wildcardCertificateProblems(orders(memory.view()));
+  expect(problems).toMatchObject([
+    { reason: 'certificate-order-failed', app: 'shop', subject: '*.a.example.com' },
+    { message: expect.stringContaining('DNS provider') },
+  ]);
+  expect(JSON.stringify(problems)).not.toContain('hook output');
+});
+
+it("a tenant sees only their own certificates, without the provider's output", async () => {
+  const certificates = [ownApp, ...foreignApps].map((app) => ({ app, detail: 'hook output' }));
+  const cluster = guardedCluster({ SiteCertificates: { certificates } });
+  expect(await callAs('agency', cluster, 'SiteCertificates', { app: '' })).toEqual([
+    { certificates: [{ app: ownApp, detail: '' }] },
+  ]);
+});
