@@ -1,4 +1,4 @@
-import { type ViewedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import { recordedAppsIn, type ViewedApp } from '../../../cluster/view.ts';
 import { acceptsWildcardCertificate } from '../../../render/caddyfile/on-demand.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { tlsHostsOf } from '../tls-hosts.ts';

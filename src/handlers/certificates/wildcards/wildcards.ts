@@ -110,7 +110,10 @@ export function createWildcardCertificates(
         );
         for (const host of checks.keys()) if (!own.has(host)) checks.delete(host);
         const unused = [...states].filter(([host]) => !all.some((each) => each.host === host));
-        return [...Array.from(own.values(), orderJob), ...unused.map(([host, stored]) => removalJob(host, stored))];
+        return [
+          ...Array.from(own.values(), orderJob),
+          ...unused.map(([host, stored]) => removalJob(host, stored)),
+        ];
       },
     },
     watch: async (signal) => {

@@ -29,7 +29,17 @@ const viewerCalls = [
   'FloatingIp',
   'Failover',
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
-  ...['Events', 'Records', 'Doctor', 'RootCertificate', 'SiteCertificates', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
+  ...[
+    'Events',
+    'Records',
+    'Doctor',
+    'RootCertificate',
+    'SiteCertificates',
+    'WhoAmI',
+    'Loads',
+    'Traffic',
+    'Steps',
+  ],
   ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite', 'PreviousLogs'],
 ];
 const adminCalls = [
