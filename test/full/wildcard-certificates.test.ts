@@ -183,7 +183,7 @@ it('after a failover, the slave serves its copy without a new order', async () =
     (members) => /node3 .* failed/.test(members),
   );
   await eventually(
-    () => deploy('node2', app.http, '--master', 'node2', '--slave', 'node1', '--yes'),
+    () => deploy('node2', app.http, '--master', 'node2', '--from-replica', '--yes'),
     () => true,
     45_000,
     2_000,

@@ -8,6 +8,9 @@ import { type BackoffRange, backoffDelay } from '../../../lib/retry.ts';
 /** Allows four attempts in the first hour. Let's Encrypt allows five failed validations. */
 const ORDER_BACKOFF: BackoffRange = { first: 5 * MINUTE_MS, longest: 6 * HOUR_MS };
 
+/** Missing address records cost no request to the CA, and `covey dns` may be about to add them. */
+const MISSING_RECORDS_BACKOFF: BackoffRange = { first: 30_000, longest: HOUR_MS };
+
 /** The time limit of one order, including the wait for DNS. */
 export const ORDER_TIMEOUT_MS = 15 * MINUTE_MS;
 
@@ -95,7 +98,8 @@ export function withOrderFailure(
   retryAfter = now + RATE_LIMIT_WAIT_MS,
 ): WildcardOrderState {
   const limitEnd = failure.cause === 'rate-limit' ? Math.min(retryAfter, now + CA_LIMIT_PERIOD_MS) : 0;
-  const retryAt = Math.max(limitEnd, now + backoffDelay(state.attempts, ORDER_BACKOFF));
+  const backoff = failure.cause === 'parent-wildcard' ? MISSING_RECORDS_BACKOFF : ORDER_BACKOFF;
+  const retryAt = Math.max(limitEnd, now + backoffDelay(state.attempts, backoff));
   return { ...state, isOrdering: false, failure, retryAt };
 }
 

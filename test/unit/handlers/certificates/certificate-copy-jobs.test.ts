@@ -115,3 +115,19 @@ it.each([
   await expect.poll(() => world.asked.length, { interval: 5 }).toBeGreaterThan(3);
   expect(world.reloads).toBe(reloads);
 });
+
+it('a new wildcard certificate restarts the schedule of the copy', async () => {
+  let issuedAt = 1;
+  const { jobs } = certificateCopyJobs({
+    node: 'node2',
+    fetchCertificates: async () => [],
+    issuedAt: () => issuedAt,
+    reload: () => undefined,
+    logger: createLogger({ level: 'silent' }),
+  });
+  const job = async () => (await jobs(viewWith(shop())))[0];
+  for (let run = 0; run < 5; run++) await (await job())?.run(new AbortController().signal);
+  expect((await job())?.due).toBeGreaterThan(Date.now() + 60_000);
+  issuedAt = 2;
+  expect((await job())?.due).toBeLessThanOrEqual(Date.now() + 15_000);
+});

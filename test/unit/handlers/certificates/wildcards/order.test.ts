@@ -12,12 +12,15 @@ import {
   parseWildcardOrderState,
   wildcardOrderKey,
 } from '../../../../../src/handlers/certificates/wildcards/state.ts';
+import { createWildcardCertificates } from '../../../../../src/handlers/certificates/wildcards/wildcards.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../../src/lib/durations.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
+import { createWatched } from '../../../../../src/lib/watched.ts';
 import { openCaddyStorage } from '../../../../../src/proxy/certificates/storage.ts';
 import { createSiteCa } from '../../../../support/certificates.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
+import { recordOnFirstNode, viewOfRecords } from '../../../../support/records.ts';
 
 const HOST = '*.shop.example.com';
 const ca = await createSiteCa();
@@ -63,6 +66,7 @@ async function setUp() {
     issue,
     zone,
     site,
+    depsOf,
     ensure: (node = 'n1', signal = new AbortController().signal) =>
       ensureWildcardCertificate(depsOf(node), site, signal),
     state: () => parseWildcardOrderState(kv.entries.get(wildcardOrderKey(HOST))),
@@ -217,4 +221,35 @@ it('an unreadable state in Consul does not prevent an order', async () => {
   kv.write(wildcardOrderKey(HOST), '{');
   await ensure();
   expect(await stored('n1')).toHaveLength(1);
+});
+
+it('only the master has a job, which renews when due, and the state of an unused wildcard is removed', async () => {
+  const { depsOf, zone, kv, clock, order, state } = await setUp();
+  const { signal } = new AbortController();
+  kv.watch = async function* (prefix) {
+    yield { index: 1, entries: await kv.list(prefix) };
+  };
+  const wildcards = createWildcardCertificates({
+    ...depsOf('n1'),
+    zones: createWatched([zone]),
+    internalCa: false,
+  });
+  const shop = { ...recordOnFirstNode('shop'), domains: [HOST], caddyfile: `${HOST} {\nrespond x\n}` };
+  /** Runs the due jobs, and returns their number. */
+  const runDue = async (changes: object = {}) => {
+    await wildcards.watch(signal);
+    const jobs = await wildcards.jobKind.jobs(viewOfRecords(new Map([['shop', { ...shop, ...changes }]])));
+    return (await Promise.all(jobs.filter(({ due }) => due <= clock.now).map(({ run }) => run(signal))))
+      .length;
+  };
+  expect(await runDue({ master: 'n2' })).toBe(0);
+  expect([await runDue(), await runDue(), await runDue()]).toEqual([1, 1, 0]);
+  expect(order).toHaveBeenCalledOnce();
+  clock.now = state().issued[0]?.renewAt ?? 0;
+  await runDue();
+  expect(order).toHaveBeenCalledTimes(2);
+  expect(await runDue({ domains: [] })).toBe(0);
+  clock.now += 800 * DAY_MS;
+  await runDue({ domains: [] });
+  expect(kv.entries.size).toBe(0);
 });
