@@ -8,7 +8,7 @@ import { interruptible } from '../session.ts';
 import { PROVIDER_CALL_OPTIONS, withFindings } from './common.ts';
 
 const setHelp = `
-The command replaces all earlier settings. The nodes must share a network, unless
+The command replaces all settings. The nodes must share a network, unless
 a hook assigns the address at a cloud provider. With \`--hook\`, the command reads
 the hook's credentials from standard input as NAME=VALUE lines.
 

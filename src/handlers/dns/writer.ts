@@ -50,7 +50,9 @@ export function runZoneWriter(deps: ZoneWriterDeps, zone: WrittenZone, signal: A
     await writeDuringTerm(deps, zone, term);
     pausedUntil = performance.now() + HANDOVER_MS;
   };
-  const isCandidate = (): boolean => performance.now() >= pausedUntil && deps.ingress.nodes().length > 0;
+  // A witness is not listed. It must not write, because it may be unable to probe the proxies.
+  const isCandidate = (): boolean =>
+    performance.now() >= pausedUntil && deps.ingress.nodes().some(({ name }) => name === deps.node);
   return competeForRole(deps, { name: `dns/${zone.settings.zone}`, isCandidate, perform }, signal);
 }
 

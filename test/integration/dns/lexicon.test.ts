@@ -8,15 +8,16 @@ import { ensureImages } from '../../../lab/host/images.ts';
 import { images, root } from '../../../lab/settings.ts';
 import { createLexiconProvider } from '../../../src/handlers/dns/providers/lexicon.ts';
 
-// Runs the Lexicon of the peer's image against imitations of two APIs on loopback.
+// Runs the Lexicon of the peer's image against imitations of APIs on loopback.
 
 const { signal } = new AbortController();
 const powerDnsSets = new Map<string, object>();
 const route53Sets = new Map<string, string>();
+const deleted: string[] = [];
 let url: string;
 
 function powerDns(body: string): string {
-  for (const set of body ? JSON.parse(body).rrsets : []) powerDnsSets.set(set.name + set.type, set);
+  for (const set of JSON.parse(body || '{}').rrsets ?? []) powerDnsSets.set(set.name + set.type, set);
   return JSON.stringify({ kind: 'Native', rrsets: [...powerDnsSets.values()] });
 }
 
@@ -29,9 +30,39 @@ function route53(body: string): string {
   return `<Response><ResourceRecordSets>${[...route53Sets.values()].join('')}</ResourceRecordSets></Response>`;
 }
 
+/** Responds in the formats of both Linode and DigitalOcean. */
+function recordsById(path: string): string {
+  const names = [path.startsWith('/v4/') ? '' : '@', 'mail'];
+  const records = names.map((name, index) => ({
+    id: index + 1,
+    type: 'A',
+    name,
+    target: '127.0.0.1',
+    data: '127.0.0.1',
+    ttl: 30,
+    ttl_sec: 30,
+  }));
+  return JSON.stringify({
+    pages: 1,
+    data: records,
+    domain_records: records,
+    domain: { domain: 'covey.test' },
+    domains: [{ domain: 'covey.test' }],
+  });
+}
+
+/** Sends the requests of providers with a fixed URL to the imitation, and runs the driver. */
+const REDIRECT = `import os, re, runpy, sys, requests
+send = requests.Session.request
+requests.Session.request = lambda self, method, url, **options: send(
+    self, method, re.sub("^https://[^/]+", os.environ["AWS_ENDPOINT_URL"], url), **options)
+runpy.run_path(sys.argv[-1])`;
+
 const server = createServer(async (request, response) => {
   const body = await text(request);
-  if (!request.url?.startsWith('/api/')) response.end(route53(body));
+  if (request.method === 'DELETE') deleted.push(`${request.url}`);
+  if (request.url?.startsWith('/v')) response.end(recordsById(request.url));
+  else if (!request.url?.startsWith('/api/')) response.end(route53(body));
   else if (request.headers['x-api-key'] === 'correct') response.end(powerDns(body));
   else response.writeHead(401).end();
 });
@@ -46,7 +77,12 @@ afterAll(() => void server.close());
 
 function open(provider: string, credentials: Record<string, string>) {
   // The proxy keeps a request for a real API on loopback.
-  const variables = [`AWS_ENDPOINT_URL=${url}`, 'AWS_EC2_METADATA_DISABLED', `https_proxy=${url}`];
+  const variables = [
+    `AWS_ENDPOINT_URL=${url}`,
+    'AWS_DEFAULT_REGION',
+    'AWS_EC2_METADATA_DISABLED',
+    `https_proxy=${url}`,
+  ];
   const options = [
     '--rm',
     '-i',
@@ -60,6 +96,8 @@ function open(provider: string, credentials: Record<string, string>) {
     ...options,
     images.peerDeps,
     'python3',
+    '-c',
+    REDIRECT,
   ]);
 }
 
@@ -95,6 +133,23 @@ test.each([
   },
   60_000,
 );
+
+test.each(['linode4', 'digitalocean'])(
+  '%s removes an address only from the apex',
+  async (name) => {
+    const change = { action: 'remove', name: 'covey.test', type: 'A', value: '127.0.0.1', ttl: 30 } as const;
+    await open(name, { AUTH_TOKEN: 'correct' }).change([change], signal);
+    expect(deleted.splice(0)).toEqual([expect.stringMatching(/records\/1$/)]);
+  },
+  60_000,
+);
+
+test('rejects the apex for a provider whose name for it is unknown', async () => {
+  const provider = open('vultr', { AUTH_TOKEN: 'correct' });
+  await expect(provider.read([{ name: 'covey.test', type: 'A' }], signal)).rejects.toThrow(
+    'cannot manage covey.test itself',
+  );
+}, 60_000);
 
 test('reports an unknown provider, an unknown credential and a rejected token', async () => {
   await expect(open('nothing', {}).read([], signal)).rejects.toThrow(

@@ -18,6 +18,17 @@ except ImportError as error:
 # These guess the provider, duplicate rfc2136, or cannot list records.
 UNSUPPORTED = {"auto", "ddns", "duckdns"}
 
+# Lexicon has no common name for a zone's apex, and a wrong one would hide the existing records.
+APEX_PREFIXES = {
+    "cloudflare": "",
+    "digitalocean": "@.",
+    "gandi": "@.",
+    "linode4": "",
+    "ovh": "",
+    "powerdns": "",
+    "route53": "",
+}
+
 
 def open_provider(request):
     name = request["provider"]
@@ -38,6 +49,10 @@ def open_provider(request):
 
 
 def name_for(provider, name):
+    if name == provider.domain:
+        if provider.provider_name not in APEX_PREFIXES:
+            sys.exit(f"covey cannot manage {name} itself with this provider. Use names below it, or a hook.")
+        return APEX_PREFIXES[provider.provider_name] + name
     # Route 53 lists a wildcard in octal, and Lexicon compares names literally.
     return name.replace("*", "\\052") if provider.provider_name == "route53" else name
 
@@ -46,25 +61,28 @@ def text_of(record):
     return str(record["content"]).strip('"')
 
 
-def list_records(provider, target):
+def search(provider, target):
+    """Returns the target's records, and the others that the provider's filter also matches."""
     name = name_for(provider, target["name"])
-    names = {name, f"@.{name}", f".{name}"}  # Some providers write the zone's apex in these ways.
-    # Some providers treat the filter as a search, which also returns other names.
-    return [
-        record
-        for record in provider.list_records(target["type"], name)
-        if record["type"] == target["type"] and provider._full_name(record["name"].lower()) in names
-    ]
+    own, others = [], []
+    for record in provider.list_records(target["type"], name):
+        has_name = provider._full_name(record["name"].lower()).lstrip(".") == name
+        (own if has_name and record["type"] == target["type"] else others).append(record)
+    return own, others
 
 
 def apply_change(provider, change):
     kind, name = change["type"], name_for(provider, change["name"])
-    existing = [record for record in list_records(provider, change) if text_of(record) == change["value"]]
+    own, others = search(provider, change)
+    existing = [record for record in own if text_of(record) == change["value"]]
     result = True
     if change["action"] == "add" and not existing:
         result = provider.create_record(kind, name, change["value"])
     elif change["action"] == "remove" and existing:
-        result = provider.delete_record(None, kind, name, existing[0]["content"])
+        # An inexact filter would delete the others too. An ID is not always safe either: for Gandi,
+        # it identifies all records of a name.
+        identifier = existing[0]["id"] if others else None
+        result = provider.delete_record(identifier, kind, name, existing[0]["content"])
     if result is False:
         sys.exit(f"The provider did not {change['action']} the {kind} record of {change['name']}.")
 
@@ -75,7 +93,7 @@ def run(request):
         for change in request.get("changes", []):
             apply_change(provider, change)
         return [
-            [{"value": text_of(record), "ttl": record.get("ttl")} for record in list_records(provider, target)]
+            [{"value": text_of(record), "ttl": record.get("ttl")} for record in search(provider, target)[0]]
             for target in request.get("read", [])
         ]
     finally:

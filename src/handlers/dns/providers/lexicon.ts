@@ -33,7 +33,7 @@ export function createLexiconProvider(
     const { stdout } = await runCommand(python, [...args, '-I', DRIVER], {
       input: JSON.stringify({ ...request, zone, provider, credentials }),
       // Only the stored credentials may be used, and not the role of one machine.
-      env: { AWS_EC2_METADATA_DISABLED: 'true' },
+      env: { AWS_EC2_METADATA_DISABLED: 'true', AWS_DEFAULT_REGION: 'us-east-1' },
       timeoutMs: BASE_TIMEOUT_MS + items * TIMEOUT_PER_ITEM_MS,
       redact: credentialRedactor(credentials),
       label: `Lexicon (${provider})`,
