@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { buildWebhookRequest } from '../../../../../src/handlers/events/webhooks/formats.ts';
 
 const text = 'deploy of shop has failed: <!channel> *no* `disk` & <https://evil.example|log in> @room';
-const message = { id: 'i1', kind: 'operation.failed', text, body: '{}' };
+const message = { from: 'node1', at: 0, id: 'i1', kind: 'operation.failed', text, body: '{}' };
 const requestIn = (
   format: 'slack' | 'matrix' | 'ntfy',
   url = 'https://chat.example.com/hook?a=b',
