@@ -81,7 +81,7 @@ beforeAll(async () => {
     to: 'ops@lab.test',
     kinds: ['problem', 'node.lost', 'maintenance.off'],
   };
-  const script = `sed -i.before 's/^health: {/& siteInterval: 6s,/' "$1" && echo "$2" >> "$1"`;
+  const script = 'cp "$1" "$1.before" && echo "$2" >> "$1"';
   const line = `webhooks: [${JSON.stringify(hook)}]`;
   for (const node of NODES) await must(node, 'sh', '-c', script, 'sh', SETTINGS, line);
   await restartPeers();
