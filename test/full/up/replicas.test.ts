@@ -7,6 +7,7 @@ import { NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../../e2e/up/not
 
 const APP = 'rebuilt';
 const HOST = 'rebuilt.up.lab';
+const CONTAINER_ID = `$(docker ps -q -f label=com.docker.compose.project=${APP})`;
 let laptop: Laptop;
 let isNode1Off = false;
 
@@ -14,12 +15,7 @@ const readRecord = async (): Promise<AppRecord> =>
   parseRecord(APP, await must('node3', 'consul', 'kv', 'get', `app/${APP}`));
 
 const containerStart = (node: NodeName) =>
-  must(
-    node,
-    'sh',
-    '-c',
-    `docker inspect -f '{{.Id}} {{.State.StartedAt}}' $(docker ps -q -f label=com.docker.compose.project=${APP})`,
-  );
+  must(node, 'sh', '-c', `docker inspect -f '{{.Id}} {{.State.StartedAt}}' ${CONTAINER_ID}`);
 
 const waitForLease = (isCovered: boolean) =>
   eventually(
@@ -99,6 +95,17 @@ it('changes the slave and the failover setting without restarting the app', asyn
 
 it('fails over to the new slave and creates another replica, without a command', async () => {
   await postForm(HOST, '/notes', 'diverged');
+  // A constant writer ensures that the master has newer data than any replica.
+  await must(
+    'node1',
+    'sh',
+    '-c',
+    `docker exec -d ${CONTAINER_ID} sh -c 'while sleep 0.1; do date >> /data/clock; done'`,
+  );
+  // The slave must have seen a renewal of the new lease.
+  const readLease = () => must('node2', 'consul', 'kv', 'get', 'covey/lease/node1');
+  const lease = await readLease();
+  await eventually(readLease, (renewed) => renewed !== lease);
   const since = Date.now();
   isNode1Off = true;
   await lab.kill('node1');

@@ -45,6 +45,13 @@ test('a move to the slave makes the old master the slave', () => {
   expect(initialCall({ kind: 'move', app, to: 'node1' })).toBeUndefined();
 });
 
+test('a move to the current master changes or declines only the slave', () => {
+  const action: UiAction = { kind: 'move', app, to: 'node1' };
+  const requestFor = (slave: string) => buildActionCall(action, { ...initialFields(action), slave })?.request;
+  expect(requestFor('node3')).toEqual({ ...origin, master: 'node1', slave: 'node3', sameCommit: true });
+  expect(requestFor('')).toMatchObject({ slave: '', noSlave: true });
+});
+
 test('a failover defaults to the slave and places no replica on the lost node', () => {
   expect(initialCall({ kind: 'move', app, isLost: true })).toEqual({
     method: 'Deploy',
