@@ -71,7 +71,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const releases = releasesFeature(core, secrets, tenants, volumes, push);
   const images = imagesFeature(core, access, tenants, volumes, releases);
   const apps = appsFeature(core, operations, secrets, volumes);
-  const up = upFeature(core, operations, secrets, push);
+  const up = upFeature(core, operations, secrets, push, ingress, floatingIp);
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);

@@ -1,5 +1,7 @@
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { FloatingIpFeature } from '../floating-ip/feature.ts';
+import type { IngressFeature } from '../ingress/feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
 import type { PushFeature } from '../push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
@@ -19,13 +21,19 @@ export function upFeature(
   { withProgressLog }: OperationsFeature,
   { vault, variables }: SecretsFeature,
   { git }: PushFeature,
+  ingress: IngressFeature,
+  floatingIp: FloatingIpFeature,
 ): UpFeature {
   const resolveHost = createHostResolver();
+  const publicAddresses = () => [
+    ...floatingIp.addresses(),
+    ...ingress.publicAddresses().map(({ address }) => address),
+  ];
   return {
     rules: UP_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost })),
+        Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost, publicAddresses })),
         Settings: settingsHandler(cluster),
         BaseDomain: baseDomainHandler(cluster),
       },

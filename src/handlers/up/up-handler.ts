@@ -37,6 +37,8 @@ export interface UpDeps extends DeployDeps {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
   git: Pick<Git, 'resolve'>;
   resolveHost: ResolveHost;
+  /** Returns the floating IPs and the nodes' public addresses. */
+  publicAddresses(): string[];
 }
 
 /** A valid request, with the release that it results in. Its variables are not stored yet. */
@@ -107,9 +109,10 @@ async function deployWithSettings(
     const { members = [], warnings = [] } = resolved ?? {};
     const hosts = recordUpdateOf(change)?.record.domains ?? [];
     const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
-    const addresses = reportedPeers(deps.gossip, members).flatMap(({ member, peer }) =>
+    const nodeAddresses = reportedPeers(deps.gossip, members).flatMap(({ member, peer }) =>
       peer?.witness ? [] : member.address,
     );
+    const addresses = [...new Set([...deps.publicAddresses(), ...nodeAddresses])];
     const dnsWarnings = await domainDnsWarnings(deps.resolveHost, newHosts, addresses);
     const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
     const { tenant, dryRun, signal } = operation;

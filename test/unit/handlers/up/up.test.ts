@@ -116,6 +116,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     gossip: { states: () => states, contacts: () => new Map() },
     variables: { change: async () => ({ ...variables, version: 'v2' }) },
     resolveHost: async () => [],
+    publicAddresses: () => [],
   } as unknown as UpDeps;
   const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '' };
   return {
