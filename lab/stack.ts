@@ -31,12 +31,14 @@ type Probe = (node: string) => Promise<string | undefined>;
 /** Returns a probe that passes if the node sees a Consul leader and all of `nodes` as alive. */
 function consulProbe(nodes: readonly string[]): Probe {
   return async (node) => {
-    const argv = ['consul-api', 'health/service/consul?passing'];
+    const argv = ['consul-api', 'health/state/passing'];
     const { stdout, stderr, exitCode } = await execIn(names.machine(node), argv);
     if (exitCode !== 0) return stderr.trim();
     if (!stdout.startsWith('[')) return stdout.trim().split('\n')[0] ?? 'no leader';
     const alive = new Set(
-      (JSON.parse(stdout) as { Node: { Node: string } }[]).map((entry) => entry.Node.Node),
+      (JSON.parse(stdout) as { Node: string; CheckID: string }[])
+        .filter(({ CheckID }) => CheckID === 'serfHealth')
+        .map(({ Node }) => Node),
     );
     const absent = nodes.filter((name) => !alive.has(name));
     return absent.length === 0 ? undefined : `not alive: ${absent.join(', ')}`;

@@ -25,7 +25,7 @@ export interface NodeLease {
  */
 export async function startLease(deps: {
   config: Pick<Config, 'node' | 'state'>;
-  kv: Kv;
+  kv: Pick<Kv, 'get' | 'transaction'>;
   engine: Engine;
   logger: Logger;
 }): Promise<NodeLease> {

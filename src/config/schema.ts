@@ -96,6 +96,16 @@ export const configSchema = settingsGroup({
      * File that contains the Consul ACL token. `install.sh` writes it if Consul requires a token.
      */
     tokenFile: pathSetting().default('/etc/covey/consul/token'),
+    /**
+     * The Consul agent's data directory, as mounted in the peer's container. Without it, covey
+     * neither changes the agent's role nor recovers the cluster.
+     */
+    dataDir: pathSetting().default('/consul/data'),
+    /**
+     * In a cluster of more than five nodes, how long a Consul voter must be down before another
+     * node replaces it. Use the same value on all nodes.
+     */
+    replaceVoterAfter: durationSetting().prefault('5m'),
   }).prefault({}),
   docker: settingsGroup({
     /** Path of the Docker socket. */

@@ -71,6 +71,8 @@ export interface ConsulClient {
     path: string,
     options: { query: Record<string, string>; signal: AbortSignal },
   ): Promise<ConsulResponse>;
+  /** Makes the running blocking queries fail with `unavailable`, so that their watches start over. */
+  interruptBlockingQueries(): void;
   close(): void;
 }
 
@@ -87,6 +89,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
   const raw = new Consul({ host, port, agent });
   const address = `${host}:${port}`;
   const slots = createSemaphore(MAX_CONCURRENT_CALLS);
+  const blockingQueries = new Set<() => void>();
 
   // The token is read for each call: ACLs can be enabled while the peer runs, and without the token
   // Consul returns empty lists instead of an error. The read is synchronous, because in the thread
@@ -106,6 +109,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
       ctx.emit('cancel');
     };
     signal?.addEventListener('abort', cancel, { once: true });
+    if (isBlocking) blockingQueries.add(cancel);
     try {
       currentToken = token();
       const callOptions = {
@@ -117,9 +121,12 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
       return { headers: response.headers, body };
     } catch (error) {
       if (signal?.aborted) throw cancelledError(address, signal);
+      if (ctx.canceled)
+        throw new CoveyError('unavailable', `Consul at ${address} has lost one of its servers.`);
       throw translateConsulError(error, address, timeoutMs, currentToken !== undefined);
     } finally {
       signal?.removeEventListener('abort', cancel);
+      blockingQueries.delete(cancel);
       releaseSlot?.();
     }
   };
@@ -159,6 +166,9 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
     putJson: (path, body, options) => send('PUT', path, body, options),
     getJson: async (path, options) => (await send('GET', path, undefined, options)).body,
     deletePath: (path, options) => send('DELETE', path, undefined, options),
+    interruptBlockingQueries: () => {
+      for (const cancel of blockingQueries) cancel();
+    },
     close: () => agent.destroy(),
   };
 }

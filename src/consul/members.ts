@@ -3,7 +3,14 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
-import { hasLeader, hostOfRaftAddress, raftAddress, raftPeers, raftServerNames } from './raft.ts';
+import {
+  hasLeader,
+  hostOfRaftAddress,
+  raftAddress,
+  raftPeers,
+  raftServerNames,
+  removeRaftServer,
+} from './raft.ts';
 
 export interface Member {
   name: string;
@@ -12,7 +19,10 @@ export interface Member {
    * A node that is leaving is already `left`. A node that disappeared without leaving is `failed`.
    */
   state: 'alive' | 'failed' | 'left';
-  /** Whether the node is a Consul server, and so part of the quorum. */
+  /**
+   * Whether the node is a voter: a Consul server, and so part of the quorum. False for a client
+   * agent, and for a failed server that another node has replaced.
+   */
   server: boolean;
 }
 
@@ -90,12 +100,16 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
   }
 
   /** Returns the Raft servers that are missing from gossip, by Raft address. */
-  async function forgottenServers(listed: readonly GossipMember[], signal: AbortSignal | undefined) {
+  async function forgottenServers(
+    listed: readonly GossipMember[],
+    peers: readonly string[],
+    signal: AbortSignal | undefined,
+  ) {
     const servers = new Map(
       listed.flatMap(({ Name, Addr, Tags }) => (Tags?.port ? [[raftAddress(Addr, Tags.port), Name]] : [])),
     );
     for (const [address, name] of servers) names.set(address, name);
-    const missing = (await raftPeers(consul, signal)).filter((address) => !servers.has(address));
+    const missing = peers.filter((address) => !servers.has(address));
     if (missing.some((address) => !names.has(address)))
       for (const [address, name] of await raftServerNames(consul, signal)) names.set(address, name);
     const forgotten = missing.map((raft): [string, Member] => {
@@ -108,8 +122,14 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
 
   const list: ConsulMembers['list'] = async (signal) => {
     const listed = await gossipMembers(signal);
-    const forgotten = (await forgottenServers(listed, signal)).map(([, server]) => server);
-    return [...listed.map(toMember), ...forgotten].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const peers = await raftPeers(consul, signal);
+    const isReplaced = ({ Addr, Status, Tags }: GossipMember) =>
+      SERF_STATES[Status] === 'failed' &&
+      peers.length > 0 &&
+      !peers.includes(raftAddress(Addr, Tags?.port ?? ''));
+    const members = listed.map((each) => ({ ...toMember(each), ...(isReplaced(each) && { server: false }) }));
+    const forgotten = (await forgottenServers(listed, peers, signal)).map(([, server]) => server);
+    return [...members, ...forgotten].toSorted((a, b) => (a.name < b.name ? -1 : 1));
   };
 
   const self: ConsulMembers['self'] = async (signal) => {
@@ -158,11 +178,15 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     );
 
   const forceLeave: ConsulMembers['forceLeave'] = async (node, { forget, signal }) => {
-    const forgotten = await forgottenServers(await gossipMembers(signal), signal);
+    const forgotten = await forgottenServers(
+      await gossipMembers(signal),
+      await raftPeers(consul, signal),
+      signal,
+    );
     const [address] = forgotten.find(([, { name }]) => name === node) ?? [];
     // The agent rejects force-leave for a node that it does not list.
     if (address !== undefined) {
-      await consul.deletePath('/operator/raft/peer', { query: { address }, signal });
+      await removeRaftServer(consul, address, signal);
       return;
     }
     // The library's `forceLeave` cannot send `prune`.

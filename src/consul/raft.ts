@@ -1,6 +1,9 @@
 import { z } from 'zod';
 import { asCoveyError } from '../lib/errors.ts';
-import type { ConsulClient } from './client.ts';
+import type { ConsulClient, ConsulErrorCause } from './client.ts';
+
+/** Each write waits for a majority of the voters, so more of them make the cluster slower. */
+export const MAX_VOTERS = 5;
 
 /** These queries run inside a poll, so they must not wait for an election. */
 const QUERY_TIMEOUT_MS = 2_000;
@@ -48,6 +51,53 @@ export async function raftServerNames(
       .parse(body)
       .map(({ Node, Address, ServicePort }) => [raftAddress(Address, ServicePort), Node]);
   });
+}
+
+/** An entry of Raft's configuration. */
+export interface RaftServer {
+  address: string;
+  isVoter: boolean;
+  isLeader: boolean;
+  /** Whether the server is in contact with the leader and has a current log. */
+  isHealthy: boolean;
+}
+
+const configurationSchema = z.object({
+  Servers: z.array(
+    z.object({ ID: z.string(), Address: z.string(), Voter: z.boolean(), Leader: z.boolean() }),
+  ),
+});
+const healthSchema = z.object({
+  Servers: z.array(z.object({ ID: z.string(), Healthy: z.boolean() })).nullish(),
+});
+
+/** Returns Raft's configuration according to the leader. */
+export async function raftServers(consul: ConsulClient, signal: AbortSignal): Promise<RaftServer[]> {
+  const report = await consul.getJson('/operator/autopilot/health', { signal }).catch((thrown: unknown) => {
+    const cause = asCoveyError(thrown).cause as ConsulErrorCause | undefined;
+    // If any server is unhealthy, the report has status 429 and may lack its content type.
+    if (cause?.status !== 429) throw thrown;
+    return typeof cause.body === 'string' ? JSON.parse(cause.body) : cause.body;
+  });
+  const health = healthSchema.parse(report).Servers ?? [];
+  const { Servers } = configurationSchema.parse(
+    await consul.getJson('/operator/raft/configuration', { signal }),
+  );
+  return Servers.map(({ ID, Address, Voter, Leader }) => ({
+    address: Address,
+    isVoter: Voter,
+    isLeader: Leader,
+    isHealthy: health.some((each) => each.ID === ID && each.Healthy),
+  }));
+}
+
+/** Removes a server from Raft's configuration. The node stays a member. */
+export async function removeRaftServer(
+  consul: ConsulClient,
+  address: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await consul.deletePath('/operator/raft/peer', { query: { address }, signal });
 }
 
 async function unlessUnavailable<T>(

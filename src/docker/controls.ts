@@ -8,6 +8,8 @@ import { runPreStop } from './pre-stop.ts';
 
 /** Docker API calls on existing containers. Errors: as `Engine`. */
 export interface ContainerControls {
+  /** Starts a container, unless it is running. */
+  startContainer(id: string, options?: DockerCallOptions): Promise<void>;
   /** Sends SIGTERM, and SIGKILL after `graceSeconds` (default: the container's own, usually 10). */
   stopContainer(id: string, options?: DockerCallOptions & { graceSeconds?: number }): Promise<void>;
   /** Runs the container's `pre_stop` hooks, and returns why one failed, or undefined. */
@@ -86,6 +88,11 @@ const event = z.looseObject({
 
 export function createContainerControls(docker: Docker, call: RunDockerRequest): ContainerControls {
   return {
+    async startContainer(id, options) {
+      const start = (abortSignal: AbortSignal) => docker.getContainer(id).start({ abortSignal });
+      await ignoreDockerStatus(call(`start container ${id}`, options, start), [304]);
+    },
+
     async stopContainer(id, options) {
       const graceSeconds = options?.graceSeconds;
       const container = docker.getContainer(id);

@@ -1,6 +1,7 @@
 import { lockKey } from '../app/keys.ts';
 import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
+import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
 import type { ClusterView, ViewSources } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
@@ -14,6 +15,9 @@ import { remotePerformer } from '../engine/operations/remote-steps.ts';
 import { tlsPathsOf } from '../handlers/certificates/renewal.ts';
 import type { AssembledPeer, Core } from '../handlers/feature.ts';
 import { createMetrics, type PeerMetrics } from '../handlers/metrics/metrics.ts';
+import { withExcludedAsLeft } from '../handlers/nodes/recovery/excluded-nodes.ts';
+import { type NodeRecovery, openNodeRecovery } from '../handlers/nodes/recovery/node-recovery.ts';
+import { createRelayedLeaseKv } from '../handlers/nodes/voters/lease-relay.ts';
 import { createAppStopper } from '../lease/stopping.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { faultsIn } from '../lib/faults.ts';
@@ -27,6 +31,7 @@ import { openLiveTls } from '../rpc/tls.ts';
 import { openVolumeStore } from '../volumes/store.ts';
 import { checkConfiguredAddress, createAddressResolver } from './address.ts';
 import { createNodeConsul, destroyStaleSessions } from './consul.ts';
+import { exitAsExcluded } from './excluded.ts';
 import { createNodeGossip } from './gossip/gossip.ts';
 import { createClusterMemory } from './gossip/memory.ts';
 import { startProxies } from './proxies/proxies.ts';
@@ -37,6 +42,7 @@ const TIMEOUTS_MS = { acknowledge: 15_000, hold: 5_000, observe: 3_000, examine:
 /** The core, with the parts that only src/peer uses. */
 export interface PeerCore extends Core {
   uncommitted: UncommittedGuard;
+  recovery: NodeRecovery;
   /** Counts the gRPC calls for the metrics. */
   watchCall: PeerMetrics['watchCall'];
   /** Sets the result of `assembled`. */
@@ -56,7 +62,19 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
   const consul = createNodeConsul(config);
   const { members, locks } = consul;
   const docker = createDockerEngine({ socket: config.docker.socket });
-  const lease = await startLease({ config, kv: consul.urgentKv, engine: docker, logger });
+  const channels = createPeerChannels({ tls });
+  // The lease starts before gossip.
+  let cachedMembers: NodeGossip['members'] = () => undefined;
+  const leaseKv = createRelayedLeaseKv({
+    node,
+    local: consul.urgentKv,
+    members: () => cachedMembers(),
+    connect: ({ name, address }) => channels.to({ name, address, port }),
+  });
+  const lease = await startLease({ config, kv: leaseKv, engine: docker, logger });
+  const onExcluded = exitAsExcluded({ config, docker }, logger);
+  const recovery = await openNodeRecovery({ config, docker, consul: consul.client, tls, logger, onExcluded });
+  const recoveryCheck = recovery.checkAll(signal);
   const store = await openVolumeStore(config.store);
   await sweepReleaseDirs(config.deploy);
   await destroyStaleSessions(consul.client, node, { logger, signal });
@@ -72,7 +90,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     memory: createWatched<void>(undefined),
   };
   const view = watched.view.get;
-  const peers = { channels: createPeerChannels({ tls }), port, address: createAddressResolver(members), tls };
+  const peers = { channels, port, address: createAddressResolver(members), tls };
   const gossip = createNodeGossip({
     node,
     members,
@@ -85,6 +103,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     counter: counters.gossip,
     onClock: watched.clock.set,
   });
+  cachedMembers = gossip.members;
   let sources: ViewSources | undefined;
   const proxies = await startProxies({
     config,
@@ -127,6 +146,9 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     lockIndex: async (app) => (await kv.get(lockKey(app), { consistent: true }))?.modifyIndex,
     logger,
   });
+
+  // No volume may be mounted and no app started if the cluster was recovered without this node.
+  await recoveryCheck;
 
   let assembledPeer: AssembledPeer | undefined;
   function assembled(): AssembledPeer {
@@ -172,6 +194,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     cluster,
     engine: {
       ...cluster,
+      members: async () => withExcludedAsLeft(await members.list(), recovery.excluded()),
       gossip,
       acquire: locks.acquire,
       fenceWithoutLock: locks.fenceWithoutLock,
@@ -182,6 +205,7 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
     },
     assembled,
     uncommitted,
+    recovery,
     watchCall: counters.watchCall,
     setAssembled: (peer) => {
       assembledPeer = peer;

@@ -3,6 +3,7 @@ import { loadCliEnvironment } from '../config/cli-environment.ts';
 import { loadConfig } from '../config/load.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogger } from '../lib/logger.ts';
+import { waitWhileExcluded } from './excluded.ts';
 import { startPeer } from './peer.ts';
 import { exitWithin, hostMountedPaths, waitForStaleMount } from './stale-mounts.ts';
 import { clearStartFailure, recordStartFailure } from './start-failure.ts';
@@ -21,7 +22,11 @@ async function main(): Promise<void> {
   const finished = new AbortController();
   // Watch from the start, because Docker may restart while the peer is still starting.
   const staleMount = waitForStaleMount(hostMountedPaths(config), finished.signal);
+  const interrupted = new AbortController();
+  void Promise.race([stopping, staleMount]).then(() => interrupted.abort());
   try {
+    await waitWhileExcluded(config, logger, interrupted.signal);
+    if (interrupted.signal.aborted) return;
     const peer = await startPeer(config, logger).catch(async (thrown: unknown) => {
       await recordStartFailure(config.state, asCoveyError(thrown));
       throw thrown;

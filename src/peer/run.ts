@@ -2,6 +2,7 @@ import type { AccessFeature } from '../handlers/access/feature.ts';
 import type { Feature } from '../handlers/feature.ts';
 import type { FollowFeature } from '../handlers/follow/feature.ts';
 import type { MetricsFeature } from '../handlers/metrics/feature.ts';
+import { rejectExcludedNodes } from '../handlers/nodes/recovery/excluded-nodes.ts';
 import type { WebUiFeature } from '../handlers/web-ui/feature.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -37,9 +38,8 @@ export async function runPeer(
     ...access.admission,
     config,
     tls: peers.tls,
-    handlers,
+    ...rejectExcludedNodes({ handlers, protocols }, core.recovery.excluded),
     logger,
-    protocols,
     onBrowser: webUi.server.accept,
     takesWebhooks: follow.takesWebhooks,
     watchCall: core.watchCall,

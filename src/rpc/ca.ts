@@ -195,7 +195,7 @@ export function certificatePem(cert: x509.X509Certificate): string {
   return `${cert.toString('pem')}\n`;
 }
 
-async function privatePem(key: webcrypto.CryptoKey): Promise<string> {
+export async function privatePem(key: webcrypto.CryptoKey): Promise<string> {
   const der = await webcrypto.subtle.exportKey('pkcs8', key);
   return `${x509.PemConverter.encode(der, 'PRIVATE KEY')}\n`;
 }

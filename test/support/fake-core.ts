@@ -48,6 +48,7 @@ export function fakeCore(directory: string): PeerCore {
     watched: Object.fromEntries(watched.map((name) => [name, createWatched(undefined)])),
     guards: { lease: {} },
     uncommitted: {},
+    recovery: {},
     cluster: context,
     engine: context,
     assembled: () => assembled,

@@ -3,17 +3,20 @@ import { listSavedClusters, selectedClusterName, setDefaultCluster } from '../cl
 import { isJson } from '../options.ts';
 import { formatTable, print, printJson } from '../output.ts';
 import { interruptible } from '../session.ts';
+import type { RecoverOptions } from './recover.ts';
 import type { NodeSetupAction, NodeSetupOptions } from './set-up.ts';
 
 /** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
 export function clusterCommand(): Command {
   return new Command('cluster')
-    .description('set up and upgrade nodes over SSH, and switch clusters')
+    .description('set up and upgrade nodes, recover and switch clusters')
     .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster add root@server2')
     .addCommand(initCommand())
     .addCommand(addNodeCommand())
     .addCommand(upgradeCommand())
     .addCommand(secureCommand())
+    .addCommand(recoverCommand())
+    .addCommand(rejoinCommand())
     .addCommand(useCommand())
     .addCommand(listCommand());
 }
@@ -33,10 +36,12 @@ function initCommand(): Command {
 }
 
 function addNodeCommand(): Command {
-  return addNewNodeOptions(machineCommand('add', 'add a machine to the cluster as a node')).addHelpText(
-    'after',
-    '\nExample:\n  covey cluster add root@server2',
-  );
+  return addNewNodeOptions(machineCommand('add', 'add a machine to the cluster as a node'))
+    .option('--witness', 'add a small node that votes in Consul, but gets no apps and no traffic')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  covey cluster add root@server2 --zone rack2\n  covey cluster add root@server3 --witness',
+    );
 }
 
 function upgradeCommand(): Command {
@@ -65,6 +70,46 @@ function secureCommand(): Command {
     });
 }
 
+const recoverHelp = `
+Use this command only if the lost nodes are off and cannot be started. It forms
+a cluster from the nodes that are running, after saving Consul's data on each.
+It first prints the effect on each app, and you confirm by typing the names of
+the lost nodes. Run it on a survivor, or as an admin from your own machine.
+
+Examples:
+  covey cluster recover --plan
+  covey cluster recover`;
+
+function recoverCommand(): Command {
+  return new Command('recover')
+    .description('restore the cluster after most voters were lost for good')
+    .option('--plan', 'print the lost nodes and the effect on each app without changing anything')
+    .option('--confirm-lost <nodes>', 'skip the prompt by naming all lost nodes, separated by commas')
+    .addHelpText('after', recoverHelp)
+    .action(async (options: RecoverOptions, command: Command) => {
+      const { recoverCluster } = await import('./recover.ts');
+      await recoverCluster(options, command);
+    });
+}
+
+const rejoinHelp = `
+Run this command on a node that \`covey cluster recover\` has excluded. The node
+starts the apps of which it is still the master. It retains its data of the
+apps that have failed over as diverged snapshots.
+
+Example:
+  covey cluster rejoin`;
+
+function rejoinCommand(): Command {
+  return new Command('rejoin')
+    .description('make this node join the cluster again after a recovery')
+    .addHelpText('after', rejoinHelp)
+    .action(async (_: object, command: Command) => {
+      const { rejoinCluster } = await import('./rejoin.ts');
+      await interruptible((signal) => rejoinCluster({ json: isJson(command) }, signal));
+    });
+}
+
 function addNewNodeOptions(command: Command): Command {
   return command
     .option('--name <name>', "set the node's name (default: the machine's host name)")
@@ -72,9 +117,10 @@ function addNewNodeOptions(command: Command): Command {
       '--address <ip>',
       'set the address at which the other nodes reach the node (default: the address that SSH connected to)',
     )
+    .option('--zone <name>', "set the node's failure zone, such as a rack or a data center")
     .option(
       '--store-size <size>',
-      'set the size of the volume store (default: 50G, or less if the disk is too small)',
+      'set the size of the volume store (default: 50G, or less if the disk is too small; 256M for a witness)',
     );
 }
 

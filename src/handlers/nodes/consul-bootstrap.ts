@@ -9,6 +9,11 @@ import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 
 const POLL_INTERVAL_MS = 5_000;
+const JOIN_FILE = 'join.json';
+
+/** Returns the directory of the Consul settings that the peer writes. Consul reads it last. */
+export const consulClusterDirectory = ({ consul }: Pick<Config, 'consul'>): string =>
+  join(dirname(consul.tokenFile), 'cluster');
 
 /**
  * Writes Consul settings that disable bootstrapping and list the other servers. The file is outside
@@ -29,12 +34,15 @@ export async function updateJoinConfig(
   const self = await createConsulMembers(consul).self(signal);
   const others = servers
     .map((server) => server.slice(0, server.lastIndexOf(':')))
-    .filter((address) => address !== self.address)
-    .toSorted();
-  const file = join(directory, 'join.json');
-  if (others.length === 0) return await rm(file, { force: true });
-  const settings = { bootstrap_expect: 0, retry_join: others };
-  await writeIfChanged(file, `${JSON.stringify(settings, null, 2)}\n`, { sync: true });
+    .filter((address) => address !== self.address);
+  if (others.length === 0) await rm(join(directory, JOIN_FILE), { force: true });
+  else await writeJoinConfig(directory, others);
+}
+
+/** Writes the file of `updateJoinConfig` with these addresses. */
+export async function writeJoinConfig(directory: string, addresses: readonly string[]): Promise<void> {
+  const settings = { bootstrap_expect: 0, retry_join: addresses.toSorted() };
+  await writeIfChanged(join(directory, JOIN_FILE), `${JSON.stringify(settings, null, 2)}\n`, { sync: true });
 }
 
 /** Keeps the file of `updateJoinConfig` current until the signal aborts. */
@@ -42,7 +50,7 @@ export async function maintainJoinConfig(
   deps: { consul: ConsulClient; config: Pick<Config, 'consul'>; logger: Logger },
   signal: AbortSignal,
 ): Promise<void> {
-  const directory = join(dirname(deps.config.consul.tokenFile), 'cluster');
+  const directory = consulClusterDirectory(deps.config);
   // docker-compose.yml mounts it. Without it, this peer uses a Consul that covey does not run.
   if ((await ifExists(stat(directory))) === undefined) return;
   await poll(

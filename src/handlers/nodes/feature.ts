@@ -1,20 +1,39 @@
+import { reportedPeers } from '../../cluster/node-support.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { version } from '../../lib/version.ts';
 import type { DoctorFeature } from '../doctor/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { TenantsFeature } from '../tenants/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
-import { maintainJoinConfig } from './consul-bootstrap.ts';
+import { consulClusterDirectory, maintainJoinConfig } from './consul-bootstrap.ts';
 import { gossipHandler } from './gossip-handler.ts';
 import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './leave.ts';
 import { nodesHandler } from './list.ts';
 import { createMembership } from './membership.ts';
 import { createNodeObserver } from './node-observer.ts';
+import { recoverClusterHandler, recoveryPeerHandlers } from './recovery/handlers.ts';
+import type { NodeRecovery } from './recovery/node-recovery.ts';
 import { NODE_ACCESS_RULES } from './rules.ts';
+import { relayLeaseHandler } from './voters/lease-relay.ts';
+import { detectLostServer } from './voters/lost-server.ts';
+import { manageVoters, setConsulRoleHandler, VOTER_STABLE_AFTER_MS } from './voters/manager.ts';
 
-/** Lists and removes nodes, and publishes the state of this node through gossip. */
+/**
+ * Lists and removes nodes, maintains Consul's voters, recovers from a lost majority, and publishes
+ * the state of this node through gossip.
+ */
 export function nodesFeature(
-  { config, consul, docker, store, gossip, proxies, watched, cluster }: Core,
+  {
+    config,
+    consul,
+    docker,
+    store,
+    gossip,
+    proxies,
+    watched,
+    cluster,
+    recovery,
+  }: Core & { recovery: NodeRecovery },
   volumes: VolumesFeature,
   { diskUsage }: TenantsFeature,
   { allPeriodicChecks }: DoctorFeature,
@@ -43,12 +62,17 @@ export function nodesFeature(
   watched.containers.subscribe(observer.containers);
   watched.clock.subscribe(observer.volumes);
   volumes.replicationChanges.subscribe(observer.volumes);
+  const onMembers = detectLostServer(node, consul.client.interruptBlockingQueries);
+  watched.memory.subscribe(() => onMembers(gossip.members() ?? []));
+  const recoveryDeps = { config, consul: consul.client, recovery, view: watched.view.get, logger };
+  const agentDeps = { node, members: consul.members, agent: recovery.agent };
   return {
     rules: NODE_ACCESS_RULES,
     handlers: {
       Cluster: {
         Nodes: nodesHandler({ memory }),
         Leave: leaveHandler({ ...cluster, membership }),
+        RecoverCluster: recoverClusterHandler(recoveryDeps),
         RemoveNode: removeNodeHandler({ ...cluster, membership }),
       },
       Peer: {
@@ -57,10 +81,27 @@ export function nodesFeature(
         Gossip: gossipHandler({ handleRequest: gossip.handleRequest }),
         Leave: nodeLeaveHandler({ node, membership }),
         Forget: forgetHandler({ ...cluster, membership }),
+        SetConsulRole: setConsulRoleHandler({ ...agentDeps, directory: consulClusterDirectory(config) }),
+        RelayLease: relayLeaseHandler(consul.kv, cluster.insecure),
+        ...recoveryPeerHandlers(recoveryDeps),
       },
     },
     tasks: {
       'node status': observer.run,
+      'cluster recovery': recovery.run,
+      "Consul's voters": (signal) =>
+        manageVoters(
+          {
+            ...agentDeps,
+            consul: consul.client,
+            cachedMembers: gossip.members,
+            reports: (members) => reportedPeers(gossip, members),
+            peer: cluster.peer,
+            delays: { replaceAfterMs: config.consul.replaceVoterAfter, stableAfterMs: VOTER_STABLE_AFTER_MS },
+            logger,
+          },
+          signal,
+        ),
       "Consul's list of servers": (signal) =>
         maintainJoinConfig({ consul: consul.client, config, logger }, signal),
     },

@@ -56,6 +56,14 @@ export function assertNodeMayLeave(node: string, members: readonly Member[]): vo
   const servers = others.filter((other) => other.server);
   const liveServers = liveMemberNames(servers);
   if (!server || liveServers.length > servers.length / 2) return;
+  if (servers.length === 0)
+    throw new CoveyError(
+      'refused',
+      `${node} cannot leave the cluster, because it is the only Consul voter.`,
+      {
+        hint: 'Wait until `covey nodes` shows another voter.',
+      },
+    );
   const failed = servers.filter(({ state: otherState }) => otherState !== 'alive').map(({ name }) => name);
   const hint = 'Bring the failed nodes back first, or remove them with `covey remove`.';
   throw new CoveyError(

@@ -1,5 +1,6 @@
 import type { ConsulExposure } from '../../../consul/exposure.ts';
 import type { Member } from '../../../consul/members.ts';
+import { MAX_VOTERS } from '../../../consul/raft.ts';
 import {
   type Check,
   combineFindings,
@@ -44,7 +45,7 @@ export function checkConsulLeader(leader: string | undefined): Finding {
   return errorFinding(
     'Consul has no leader, so nothing can be deployed or changed',
     'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +
-      'See docs/guides/failures.md.',
+      'If they are lost for good, run `covey cluster recover`. See docs/guides/failures.md.',
   );
 }
 
@@ -79,6 +80,12 @@ export function checkConsulMembers(members: readonly Pick<Member, 'name' | 'stat
 /** Checks how many servers can fail. Consul needs a majority of them. */
 export function checkConsulServers(members: readonly Pick<Member, 'state' | 'server'>[]): Finding {
   const count = members.filter(({ state, server }) => server && state !== 'left').length;
+  const hasSpare = members.some(({ state, server }) => !server && state === 'alive');
+  if (count > MAX_VOTERS || (count > 0 && count < MAX_VOTERS && hasSpare))
+    return warningFinding(
+      `the number of Consul voters is ${count}, and covey aims for ${MAX_VOTERS}`,
+      'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/guides/voters.md.',
+    );
   const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';
   if (count === 0)
     return errorFinding('no member is a Consul server', 'Run `docker start covey-consul` on each node.');

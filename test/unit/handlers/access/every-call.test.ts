@@ -53,6 +53,7 @@ const adminCalls = [
   'MakeToken',
   'RemoveToken',
   'RestoreCluster',
+  'RecoverCluster',
 ];
 const allowedCalls: Record<string, readonly string[]> = {
   monitor: ['Status', 'WhoAmI'],

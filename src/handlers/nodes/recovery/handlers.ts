@@ -1,0 +1,173 @@
+import { randomUUID } from 'node:crypto';
+import { APP_PREFIX } from '../../../app/keys.ts';
+import type { ClusterView } from '../../../cluster/view.ts';
+import type { Config } from '../../../config/schema.ts';
+import type { ConsulClient } from '../../../consul/client.ts';
+import { createKv } from '../../../consul/kv.ts';
+import { hasLeader, raftPeers } from '../../../consul/raft.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { sleepOrThrow } from '../../../lib/sleep.ts';
+import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { peerMethods } from '../../../rpc/proto.ts';
+import { isMachineReachable } from '../../../rpc/reachability.ts';
+import { recoveryBackupDirectory } from '../consul-agent.ts';
+import { describeRecoveredApp } from './app-effects.ts';
+import { generateConsulKeys } from './consul-keys.ts';
+import type { NodeRecovery } from './node-recovery.ts';
+import {
+  includesNode,
+  joinNodeNames,
+  type NodeAddress,
+  parseRecoveryRecord,
+  type RecoveryRecord,
+} from './record.ts';
+import { chooseRecoveryVoters, hasLeaderError, type Survivor, surveyNodes } from './survey.ts';
+
+const ADOPT_TIMEOUT_MS = 120_000;
+const ELECTION_TIMEOUT_MS = 90_000;
+const ELECTION_POLL_MS = 500;
+const RESUME_HINT =
+  'The survivors keep trying. Check `docker logs covey-peer` and `docker logs covey-consul` on them, then run `covey cluster recover` again.';
+
+interface RecoveryHandlerDeps {
+  config: Pick<Config, 'node' | 'state' | 'listen'>;
+  consul: ConsulClient;
+  recovery: NodeRecovery;
+  /** Returns the last known records. */
+  view: () => Pick<ClusterView, 'apps'> | undefined;
+  logger: Logger;
+}
+
+/** Forms a cluster from the nodes that are running, after a majority of the voters was lost. */
+export function recoverClusterHandler(deps: RecoveryHandlerDeps): RpcHandlers['Cluster']['RecoverCluster'] {
+  const { config, consul, recovery, logger } = deps;
+  return async ({ planOnly, lost: confirmed }, { signal, caller }) => {
+    await recovery.agent.finishChange();
+    if (await hasLeader(consul, signal)) throw hasLeaderError(config.node, recovery.agent.recovery());
+    const { survivors, lost } = await surveyNodes(recovery, signal);
+    const voters = chooseRecoveryVoters(config.node, survivors);
+    const names = survivors.map(({ name }) => name);
+    const responds = await Promise.all(
+      lost.map(({ address }) => isMachineReachable(address, config.listen.port)),
+    );
+    const describe = () => ({
+      survivors: names,
+      lost: lost.map(({ name }) => name),
+      responding: lost.filter((_, index) => responds[index]).map(({ name }) => name),
+      apps: (deps.view()?.apps ?? []).map((app) => describeRecoveredApp(app, names)),
+    });
+    if (planOnly) return describe();
+    assertLostNodesConfirmed(lost, confirmed);
+    const record = await createRecoveryRecord(survivors, lost, voters);
+    logger.warn({ by: caller.name, recovery: record.id, lost: confirmed }, 'Recovering the cluster');
+    await Promise.all(survivors.map((survivor) => requestAdoption(recovery, survivor, record, signal)));
+    await waitForConsistentRead(consul, signal);
+    return { ...describe(), backupDirectory: recoveryBackupDirectory(config.state, record) };
+  };
+}
+
+function assertLostNodesConfirmed(lost: readonly NodeAddress[], confirmed: readonly string[]): void {
+  if (new Set(confirmed).size === lost.length && lost.every(({ name }) => confirmed.includes(name))) return;
+  throw new CoveyError(
+    'refused',
+    `The confirmed nodes differ from the lost ones, which are: ${joinNodeNames(lost) || 'none'}.`,
+    {
+      hint: 'Nothing was changed. Run `covey cluster recover` again and name exactly these nodes.',
+    },
+  );
+}
+
+async function createRecoveryRecord(
+  survivors: readonly Survivor[],
+  lost: readonly NodeAddress[],
+  voters: RecoveryRecord['voters'],
+): Promise<RecoveryRecord> {
+  const previous = survivors.flatMap(({ recovery }) => recovery ?? []);
+  const everLost = [...previous.flatMap((each) => each.lost), ...lost].filter(
+    ({ name }) => !includesNode(survivors, name),
+  );
+  return parseRecoveryRecord({
+    id: randomUUID(),
+    earlier: [...new Set(previous.flatMap(({ id, earlier }) => [...earlier, id]))],
+    at: new Date().toISOString(),
+    survivors,
+    lost: [...new Map(everLost.map((each) => [each.name, each])).values()],
+    voters,
+    ...(await generateConsulKeys()),
+  });
+}
+
+async function requestAdoption(
+  recovery: NodeRecovery,
+  survivor: NodeAddress,
+  record: RecoveryRecord,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    await recovery.call(
+      survivor,
+      peerMethods.AdoptRecovery,
+      { recovery: record },
+      { signal, deadline: ADOPT_TIMEOUT_MS },
+    );
+  } catch (thrown) {
+    const { message } = asCoveyError(thrown);
+    throw new CoveyError('failed', `The recovery is not complete on ${survivor.name}: ${message}`, {
+      cause: thrown,
+      hint: RESUME_HINT,
+    });
+  }
+}
+
+async function waitForConsistentRead(consul: ConsulClient, signal: AbortSignal): Promise<void> {
+  const deadline = performance.now() + ELECTION_TIMEOUT_MS;
+  for (;;) {
+    try {
+      await createKv(consul).list(APP_PREFIX, { consistent: true, signal });
+      return;
+    } catch (thrown) {
+      if (performance.now() > deadline)
+        throw new CoveyError(
+          'timeout',
+          `Consul does not work yet after the recovery: ${asCoveyError(thrown).message}`,
+          {
+            cause: thrown,
+            hint: RESUME_HINT,
+          },
+        );
+    }
+    await sleepOrThrow(ELECTION_POLL_MS, signal);
+  }
+}
+
+/** The calls with which the peers carry out a recovery and find out about one. */
+export function recoveryPeerHandlers({
+  config: { node },
+  consul,
+  recovery,
+}: RecoveryHandlerDeps): Pick<RpcHandlers['Peer'], 'LastRecovery' | 'ConsulAgent' | 'AdoptRecovery'> {
+  return {
+    LastRecovery: async () => ({ recovery: recovery.agent.recovery() ?? null }),
+    ConsulAgent: async (_request, { signal }) => {
+      const { agent } = recovery;
+      // During a change, the running agent may still belong to the cluster from before it.
+      const leader = agent.isChanging() ? undefined : await hasLeader(consul, signal);
+      return {
+        node,
+        id: (await agent.id()) ?? '',
+        server: (await agent.role()) === 'server',
+        responds: leader !== undefined,
+        hasLeader: leader === true,
+        raftPeers: await raftPeers(consul, signal),
+      };
+    },
+    AdoptRecovery: async (request) => {
+      const record = parseRecoveryRecord(request.recovery);
+      if (!includesNode(record.survivors, node))
+        throw new CoveyError('invalid', `The recovery does not list ${node} as a survivor.`);
+      await recovery.adopt(record, includesNode(record.voters, node) ? 'recover' : 'join');
+      return {};
+    },
+  };
+}

@@ -1,0 +1,136 @@
+import type { Config } from '../../../config/schema.ts';
+import type { ConsulClient } from '../../../consul/client.ts';
+import { createConsulMembers, type Member } from '../../../consul/members.ts';
+import { hasLeader } from '../../../consul/raft.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
+import { poll } from '../../../lib/retry.ts';
+import { connectToPeer } from '../../../rpc/connection.ts';
+import { peerMethods, type RpcMethod } from '../../../rpc/proto.ts';
+import type { TlsMaterial } from '../../../rpc/tls.ts';
+import { type ConsulAgent, type ConsulAgentDeps, openConsulAgent } from '../consul-agent.ts';
+import { openStoredNodeList } from './node-list.ts';
+import {
+  includesNode,
+  type NodeAddress,
+  parseRecoveryRecord,
+  type RecoveryRecord,
+  supersedes,
+} from './record.ts';
+
+const CHECK_INTERVAL_MS = 2_000;
+/** A node that is off delays the start of a peer by at most this time. */
+const QUERY_TIMEOUT_MS = 3_000;
+
+/** This node's part in `covey cluster recover`. It works without Consul. */
+export interface NodeRecovery {
+  agent: ConsulAgent;
+  /** Returns the nodes of the cluster, including this one. */
+  nodes(): readonly NodeAddress[];
+  /** Returns the nodes that a recovery has excluded and that have not rejoined. */
+  excluded(): NodeAddress[];
+  /** Returns Consul's members, or none if the agent cannot list them. */
+  members(signal: AbortSignal): Promise<Member[]>;
+  /** Calls a peer by its address. */
+  call<Request, Reply>(
+    node: NodeAddress,
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    options: { signal: AbortSignal; deadline: number },
+  ): Promise<Reply>;
+  /** Returns a node's last recovery, or undefined if it has none or does not respond. */
+  recoveryOf(node: NodeAddress, signal: AbortSignal): Promise<RecoveryRecord | undefined>;
+  adopt: ConsulAgent['adopt'];
+  /** Queries all nodes for a recovery that this node has missed, and acts on it. Never throws. */
+  checkAll(signal: AbortSignal): Promise<void>;
+  /** Does the same periodically for the nodes that Consul does not reach. */
+  run(signal: AbortSignal): Promise<void>;
+}
+
+export interface NodeRecoveryDeps extends ConsulAgentDeps {
+  config: ConsulAgentDeps['config'] & Pick<Config, 'listen'>;
+  consul: ConsulClient;
+  tls: TlsMaterial | undefined;
+  /** Is called if the cluster was recovered without this node. */
+  onExcluded(record: RecoveryRecord): Promise<void>;
+}
+
+export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeRecovery> {
+  const { config, consul, tls, logger } = deps;
+  const agent = await openConsulAgent(deps);
+  const list = await openStoredNodeList(config, logger);
+  const logFailure = (thrown: unknown) =>
+    logger.error(`Cannot update this node's Consul agent: ${asCoveyError(thrown).message}`);
+
+  // Without a leader, an agent with ACLs may reject the query. The stored list covers that case.
+  const members: NodeRecovery['members'] = (signal) =>
+    createConsulMembers(consul)
+      .list(AbortSignal.any([signal, AbortSignal.timeout(QUERY_TIMEOUT_MS)]))
+      .catch(() => []);
+
+  const call: NodeRecovery['call'] = async ({ name, address }, method, request, { signal, deadline }) => {
+    const target = { host: address, port: config.listen.port, ...(name !== address && { name }) };
+    const connection = connectToPeer(target, { tls });
+    try {
+      return await connection.call(method, request, { signal, deadline });
+    } finally {
+      connection.close();
+    }
+  };
+
+  const recoveryOf: NodeRecovery['recoveryOf'] = async (node, signal) => {
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(QUERY_TIMEOUT_MS)]);
+    const options = { signal: limit, deadline: QUERY_TIMEOUT_MS };
+    // A node that is off or has an older version is a normal case, and is queried again later.
+    const reply = await call(node, peerMethods.LastRecovery, {}, options).catch(() => undefined);
+    return reply?.recovery ? parseRecoveryRecord(reply.recovery) : undefined;
+  };
+
+  const adopt: NodeRecovery['adopt'] = async (record, mode) => {
+    const isRepeated = agent.recovery()?.id === record.id;
+    await agent.adopt(record, mode);
+    if (isRepeated) return;
+    await list.set(record.survivors);
+    logger.warn({ recovery: record.id }, 'Restarted Consul as a part of the recovered cluster');
+  };
+
+  async function checkNode(other: NodeAddress, signal: AbortSignal): Promise<void> {
+    const record = await recoveryOf(other, signal);
+    if (!record || !supersedes(record, agent.recovery())) return;
+    if (list.isNew()) return await adopt(record, 'join');
+    if (!includesNode(record.survivors, config.node)) return await deps.onExcluded(record);
+    // The command was interrupted before it reached this node. If the other survivors have
+    // continued meanwhile, this node's log must not compete with theirs.
+    const state = await call(other, peerMethods.ConsulAgent, {}, { signal, deadline: 2 * QUERY_TIMEOUT_MS });
+    await adopt(record, includesNode(record.voters, config.node) && !state.hasLeader ? 'recover' : 'join');
+  }
+
+  async function checkExcept(alive: readonly Member[], signal: AbortSignal): Promise<void> {
+    const others = list.nodes().filter(({ name }) => name !== config.node && !includesNode(alive, name));
+    await Promise.all(others.map((other) => checkNode(other, signal)));
+  }
+
+  async function refresh(signal: AbortSignal): Promise<void> {
+    await agent.finishChange();
+    const before = agent.recovery();
+    const isCurrent = await hasLeader(consul, signal);
+    const present = (await members(signal)).filter(({ state }) => state !== 'left');
+    if (isCurrent && present.length > 0 && agent.recovery() === before) await list.set(present);
+    await checkExcept(
+      present.filter(({ state }) => state === 'alive'),
+      signal,
+    );
+  }
+
+  return {
+    agent,
+    nodes: list.nodes,
+    excluded: () => agent.recovery()?.lost.filter(({ name }) => !includesNode(list.nodes(), name)) ?? [],
+    members,
+    call,
+    recoveryOf,
+    adopt,
+    checkAll: (signal) => checkExcept([], signal).catch(logFailure),
+    run: (signal) =>
+      poll(() => refresh(signal), { intervalMs: CHECK_INTERVAL_MS, onError: logFailure }, signal),
+  };
+}

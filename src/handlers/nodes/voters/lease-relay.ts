@@ -1,0 +1,85 @@
+import type { Kv } from '../../../consul/kv.ts';
+import type { Member } from '../../../consul/members.ts';
+import { randomSample } from '../../../gossip/gossip.ts';
+import { leaseKey, parseLease } from '../../../lease/value.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import type { PeerConnection } from '../../../rpc/connection.ts';
+import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { peerMethods } from '../../../rpc/proto.ts';
+import { hasNonVoters } from './manager.ts';
+
+/** Two of five voters may be down. */
+const RELAYS_PER_READ = 3;
+/** A restarted agent lists only itself at first, and a new server needs time to catch up. */
+const RELAY_MEMORY_MS = 120_000;
+
+type LeaseKv = Pick<Kv, 'get' | 'transaction'>;
+
+/**
+ * Returns the store for this node's lease. In a cluster with non-voters, the local agent can be
+ * unavailable for longer than the lease: it restarts to change its role, and a client keeps using a
+ * dead server until gossip detects the failure. A read therefore also goes to the peers of some
+ * voters, and writes follow the route that responded first. The lease keeper reads after every
+ * failed write. Each write is a compare-and-set, so the route has no effect on safety.
+ */
+export function createRelayedLeaseKv(deps: {
+  node: string;
+  local: LeaseKv;
+  members: () => readonly Member[] | undefined;
+  connect: (member: Member) => Pick<PeerConnection, 'call'>;
+}): LeaseKv {
+  const { node, local } = deps;
+  let relays: { voters: Member[]; until: number } = { voters: [], until: 0 };
+  let route: Member | undefined;
+
+  function currentRelays(): Member[] {
+    const members = deps.members() ?? [];
+    const voters = members.filter(({ name, server, state }) => server && state === 'alive' && name !== node);
+    if (hasNonVoters(members) && voters.length > 0)
+      relays = { voters, until: performance.now() + RELAY_MEMORY_MS };
+    return performance.now() < relays.until ? relays.voters : [];
+  }
+
+  return {
+    get: async (key, options) => {
+      const limits = options?.signal && { signal: options.signal };
+      const direct = local.get(key, options).then((entry) => ({ entry, via: undefined }));
+      const relayed = randomSample(currentRelays(), RELAYS_PER_READ, Math.random).map(async (via) => {
+        const { index, value } = await deps.connect(via).call(peerMethods.RelayLease, {}, limits);
+        // The keeper does not use `createIndex`.
+        return { entry: index === 0 ? undefined : { key, value, modifyIndex: index, createIndex: 0 }, via };
+      });
+      // If all routes fail, the local agent's error is the one to report.
+      const { entry, via } = await Promise.any([direct, ...relayed]).catch(() => direct);
+      route = via;
+      return entry;
+    },
+    transaction: async (ops, signal) => {
+      const [write] = ops;
+      if (currentRelays().length === 0 || !route || write?.op !== 'cas' || ops.length > 1)
+        return await local.transaction(ops, signal);
+      const request = { value: write.value, index: write.index };
+      const { index } = await deps.connect(route).call(peerMethods.RelayLease, request, signal && { signal });
+      return index === 0 ? { ok: false, failures: [] } : { ok: true, indexes: new Map([[write.key, index]]) };
+    },
+  };
+}
+
+/** Reads or renews the caller's own lease through this node's Consul agent. */
+export function relayLeaseHandler(
+  kv: Pick<Kv, 'get' | 'cas'>,
+  insecure: boolean,
+): RpcHandlers['Peer']['RelayLease'] {
+  return async ({ value, index }, { caller, signal }) => {
+    if (insecure)
+      throw new CoveyError('refused', 'Cannot relay a lease without TLS, which identifies the calling node.');
+    const key = leaseKey(caller.name);
+    if (value === '') {
+      const entry = await kv.get(key, { consistent: true, signal });
+      return { value: entry?.value ?? '', index: entry?.modifyIndex ?? 0 };
+    }
+    if (parseLease(value) === undefined)
+      throw new CoveyError('invalid', `The lease of ${caller.name} is invalid.`);
+    return { index: (await kv.cas(key, value, index, signal)) ?? 0 };
+  };
+}
