@@ -23,6 +23,8 @@ const LONG = [
   'handlers/replicas/change',
   'handlers/replicas/rebuild',
   'handlers/events/webhooks/email',
+  'handlers/nodes/recovery',
+  'handlers/nodes/voters',
   'cli/access',
   'cli/app',
   'cli/cluster',

@@ -19,6 +19,9 @@
 #                       (default: the same as the nodes to join, otherwise closed)
 #   --bundle FILE       read the settings above and the certificates from a file that
 #                       `covey ca bundle` created. Later options override the file
+#   --zone NAME         set the node's failure zone, such as a rack or a data center
+#   --witness           make the node a witness, which votes in Consul but gets no apps and no
+#                       traffic. The default size of its volume store is 256M
 #   --start             build the peer image if it is missing, and start the node's services
 #   --certificates acme|internal
 #                       choose the issuer of site certificates (default: acme)
@@ -29,7 +32,7 @@
 #                       (default: 50G, or 70% of the free space if that is less)
 #   --storage-only      set up only the directories and the volume store, without Docker
 #
-# The settings are saved in /etc/covey/node.env, so later runs do not need them again.
+# The settings are saved in /etc/covey, so later runs do not need them again.
 set -eu
 
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
@@ -42,7 +45,7 @@ die() {
 }
 
 NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE=''
-storage_only='' start='' bundle='' join_only=''
+storage_only='' start='' bundle='' join_only='' zone='' witness=''
 # Read a bundle. It contains the settings, followed by each file under a line `== NAME`.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
 part() { awk -v head="== $1" '/^== / { on = ($0 == head); next } on' "$bundle"; }
@@ -56,6 +59,7 @@ while [ $# -gt 0 ]; do
     --insecure) INSECURE=true ;;
     --storage-only) storage_only=true ;;
     --start) start=true ;;
+    --witness) witness=true ;;
     --help | -h)
       sed -n '2,/^set /{/^#/s/^# \{0,1\}//p}' "$0"
       exit 0
@@ -74,6 +78,12 @@ while [ $# -gt 0 ]; do
           [ "$(setting CONSUL)" != closed ] || CONSUL=closed
           ;;
         --name) NAME=$2 ;;
+        --zone)
+          zone=$2
+          case $zone in '' | [!A-Za-z0-9]* | *[!A-Za-z0-9] | *[!A-Za-z0-9._-]*) zone='' ;; esac
+          [ -n "$zone" ] && [ ${#zone} -le 63 ] ||
+            die '`--zone` must be 1 to 63 letters, digits, ".", "_" and "-", with a letter or digit at both ends.'
+          ;;
         --address) ADDRESS=$2 ;;
         --interface) INTERFACE=$2 ;;
         --join) JOIN=$2 ;;
@@ -92,6 +102,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 ENCRYPT=${ENCRYPT:-${COVEY_ENCRYPT-}}
+[ -z "$witness" ] || STORE_SIZE=${STORE_SIZE:-256M}
 for value in "$NAME" "$ADDRESS" "$INTERFACE" "$JOIN" "$EXPECT" "$ENCRYPT" "$CONSUL" "$GOSSIP" "$CERTIFICATES" "$INSECURE" "$STORE_FILE" "$STORE_SIZE"; do
   case $value in
     *[!A-Za-z0-9._:,/+=-]*) die "Invalid value \"$value\". Use only letters, digits and these characters: . _ : , / + = -" ;;
@@ -409,6 +420,18 @@ END
       [ -z "$INSECURE" ] || echo 'insecure: true'
     } | write $etc/covey.yml 600
   fi
+  [ -z "$zone" ] || peer_setting zone "\"$zone\""
+  [ -z "$witness" ] || peer_setting witness true
+}
+
+# peer_setting KEY VALUE: sets a top-level key in covey.yml, and keeps the other lines. The marker
+# makes a later run restart the peer if this one is interrupted.
+restart_marker=/run/covey/peer-settings-changed
+peer_setting() {
+  ! grep -qxF "$1: $2" $etc/covey.yml || return 0
+  : > $restart_marker
+  other_lines=$(sed "/^$1 *:/d" $etc/covey.yml)
+  printf '%s\n' "$other_lines" "$1: $2" | write $etc/covey.yml 600
 }
 
 defaults() {
@@ -526,9 +549,11 @@ fi
 consul() { docker inspect --format '{{.State.StartedAt}}' covey-consul 2> /dev/null || true; }
 settled() { [ "$(docker exec covey-consul cat /tmp/settings 2> /dev/null)" = "$(cksum < $etc/consul/node.json)" ]; }
 started=$(consul)
+[ -n "$started" ] || rm -f $restart_marker
 if [ -z "$start" ]; then
   say 'The host is ready. Run `docker compose up -d` to start the node.'
   [ -z "$started" ] || settled || say 'Consul is running with outdated settings. Also run `docker restart covey-consul` to apply the new ones.'
+  [ ! -e $restart_marker ] || say 'The settings of the peer have changed. Run `docker restart covey-peer` to apply them.'
   exit 0
 fi
 image
@@ -538,5 +563,9 @@ docker compose --project-directory "$here/.." up --detach --quiet-pull
 if [ "$started" = "$(consul)" ] && ! settled; then
   say 'Restarting Consul and the peer because their settings changed'
   docker restart covey-consul covey-peer > /dev/null
+elif [ -e $restart_marker ]; then
+  say 'Restarting the peer because its settings changed'
+  docker restart covey-peer > /dev/null
 fi
+rm -f $restart_marker
 say 'Started the node. Run `covey doctor` to check it, and `covey nodes` to list the nodes.'

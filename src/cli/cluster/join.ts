@@ -26,15 +26,22 @@ export async function fetchClusterNodes(
   peers: readonly string[],
   tls: TlsMaterial,
   signal: AbortSignal,
-): Promise<(NamedNodeAddress & { isAlive: boolean })[]> {
+): Promise<(NamedNodeAddress & { isAlive: boolean; isVoter: boolean })[]> {
   const failures: string[] = [];
   for (const peer of peers) {
     const connection = connectToPeer(parsePeerTarget(peer), { tls });
     try {
       const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
+      // An older peer does not report the voters.
+      const reportsVoters = nodes.some(({ voter }) => voter);
       return nodes
         .filter(({ state }) => state !== 'left')
-        .map(({ name, address, state }) => ({ name, address, isAlive: state === 'alive' }));
+        .map(({ name, address, state, voter }) => ({
+          name,
+          address,
+          isAlive: state === 'alive',
+          isVoter: voter || !reportsVoters,
+        }));
     } catch (thrown) {
       signal.throwIfAborted();
       failures.push(asCoveyError(thrown).message);

@@ -9,8 +9,10 @@ export interface PreflightOptions {
   address: string | undefined;
   /** In bytes. If undefined, the size depends on the free disk space. */
   storeSize: number | undefined;
+  zone?: string | undefined;
+  isWitness?: boolean | undefined;
   /** The current nodes of the cluster. */
-  nodes: readonly { name: string; address: string }[];
+  nodes: readonly { name: string; address: string; isVoter?: boolean }[];
   /**
    * The digest of the cluster's CA certificate, as look.sh computes it. Undefined if there is no CA
    * yet.
@@ -33,6 +35,10 @@ export interface PreflightResult {
 
 /** The space for images and Docker's own data, in addition to the volume store. */
 const DOCKER_SPACE_BYTES = 4 * GIB;
+/** A witness has only covey's own images. */
+const WITNESS_DOCKER_SPACE_BYTES = 3 * GIB;
+/** The default of `install.sh --witness`, and the smallest store that it creates. */
+export const WITNESS_STORE_BYTES = GIB / 4;
 /** With this much free space, the volume store gets 7 GiB. */
 const MIN_FREE_BYTES = 10 * GIB;
 /** The same limit that `covey doctor` applies to the clocks of nodes. */
@@ -53,6 +59,7 @@ export function runPreflightChecks(facts: MachineFacts, options: PreflightOption
     membership,
     nameProblem(name, address, options),
     addressProblem(name, address, facts, options),
+    zoneProblem(options),
     clockProblem(facts, options),
     isUnused ? diskProblem(facts, options) : undefined,
     facts.hasBtrfs
@@ -62,6 +69,11 @@ export function runPreflightChecks(facts: MachineFacts, options: PreflightOption
     // A machine that rejoins the cluster may itself be the unreachable node.
     ...facts.unreached
       .filter((endpoint) => !endpoint.startsWith(`${address}:`))
+      // Only a voter listens on Consul's server port.
+      .filter(
+        (endpoint) =>
+          !options.nodes.some((node) => node.isVoter === false && endpoint === `${node.address}:8300`),
+      )
       .map(
         (endpoint) =>
           `The machine cannot reach the node at ${endpoint}. Open that port in the firewalls (docs/guides/network.md).`,
@@ -119,6 +131,11 @@ function nameProblem(name: string, address: string, { nodes }: PreflightOptions)
   );
 }
 
+function zoneProblem({ zone }: PreflightOptions): Problem {
+  if (zone === undefined || NODE_NAME.test(zone)) return undefined;
+  return `${JSON.stringify(zone)} is not a valid zone. Set \`--zone\` to at most 63 letters, digits, ".", "_" and "-".`;
+}
+
 function addressProblem(
   name: string,
   address: string,
@@ -145,12 +162,10 @@ function clockProblem(
   return `The machine's clock is ${Math.round(Math.abs(ahead))} s ${direction} the local clock. Run \`timedatectl set-ntp true\` on the machine whose clock is wrong.`;
 }
 
-function diskProblem({ free, hasStore }: MachineFacts, { storeSize }: PreflightOptions): Problem {
-  const needed = hasStore
-    ? DOCKER_SPACE_BYTES
-    : storeSize === undefined
-      ? MIN_FREE_BYTES
-      : storeSize + DOCKER_SPACE_BYTES;
+function diskProblem({ free, hasStore }: MachineFacts, { storeSize, isWitness }: PreflightOptions): Problem {
+  const forDocker = isWitness ? WITNESS_DOCKER_SPACE_BYTES : DOCKER_SPACE_BYTES;
+  const forStore = storeSize ?? (isWitness ? WITNESS_STORE_BYTES : MIN_FREE_BYTES - DOCKER_SPACE_BYTES);
+  const needed = forDocker + (hasStore ? 0 : forStore);
   if (free >= needed) return undefined;
   const [freeGib, neededGib] = [free, needed].map((bytes) => (bytes / GIB).toFixed(1));
   return `/var/lib has ${freeGib} GiB free, but the node needs ${neededGib} GiB. Free up disk space, or set a smaller \`--store-size\`.`;

@@ -9,7 +9,7 @@ import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './
 import { type MachineFacts, parseMachineFacts } from './facts.ts';
 import { archiveNodeFiles } from './files.ts';
 import { fetchClusterNodes, findReachableAddress } from './join.ts';
-import { type PreflightResult, runPreflightChecks } from './preflight.ts';
+import { type PreflightResult, runPreflightChecks, WITNESS_STORE_BYTES } from './preflight.ts';
 import { createSetupReporter } from './reporter.ts';
 import { createSshMachine, resolveSshHost, sshHostOf } from './ssh.ts';
 import { isRunningNode, planNodeSetup } from './steps.ts';
@@ -19,6 +19,8 @@ export interface NodeSetupOptions {
   name?: string;
   address?: string;
   storeSize?: string;
+  zone?: string;
+  witness?: boolean;
   certificates?: 'acme' | 'internal';
   cluster?: string;
   dryRun?: boolean;
@@ -42,7 +44,8 @@ export async function setUpNode(
 ): Promise<void> {
   const machine = createSshMachine(target);
   const reporter = createSetupReporter(options.json);
-  const storeSize = options.storeSize === undefined ? undefined : parseStoreSize(options.storeSize);
+  const storeSize =
+    options.storeSize === undefined ? undefined : parseStoreSize(options.storeSize, options.witness);
   const cluster = (await selectedClusterName(options.cluster)) ?? 'default';
   const dir = clusterCaDir(cluster);
   const existingCa = await openClusterCa(dir);
@@ -62,6 +65,8 @@ export async function setUpNode(
     name: options.name,
     address: options.address,
     storeSize,
+    zone: options.zone,
+    isWitness: options.witness,
     nodes,
     caDigest: existingCa?.digest,
     inspectionStartedAt,
@@ -106,6 +111,8 @@ export async function setUpNode(
     peers: [...new Set([...existingPeers, `${cliAddress}:${DEFAULT_PEER_PORT}`])],
     isUpgrade: action === 'upgrade',
     storeSize: options.storeSize,
+    zone: options.zone,
+    isWitness: options.witness,
   });
   if (options.dryRun) {
     if (problems.length > 0) process.exitCode = EXIT_PROBLEMS;
@@ -143,15 +150,15 @@ export const unreachableApiProblem = (candidateAddresses: readonly string[]): st
   `The CLI cannot reach the API port ${DEFAULT_PEER_PORT} at ${candidateAddresses.join(' or ')}. ` +
   'Open the port in the firewalls, connect through a VPN, or run the command from a machine in the same network that will not be a node.';
 
-/** `covey doctor` always reports a smaller store as too full. */
+/** `covey doctor` always reports a smaller store as too full, except on a witness. */
 const MIN_STORE_BYTES = 2 * 1024 ** 3;
 
 /** Parses a size such as `200G` into bytes, as `truncate` does. Errors: `invalid`. */
-export function parseStoreSize(text: string): number {
+export function parseStoreSize(text: string, isWitness = false): number {
   const bytes = /^[1-9]\d{0,5}[MGT]$/.test(text) ? parseSize(text) : 0;
-  if (bytes >= MIN_STORE_BYTES) return bytes;
+  if (bytes >= (isWitness ? WITNESS_STORE_BYTES : MIN_STORE_BYTES)) return bytes;
   throw new CoveyError('invalid', `"${text}" is not a valid size for the volume store.`, {
-    hint: 'Set `--store-size` to a whole number with M, G or T, such as 200G. The minimum is 2G.',
+    hint: 'Set `--store-size` to a whole number with M, G or T, such as 200G. The minimum is 2G, or 256M for a witness.',
   });
 }
 

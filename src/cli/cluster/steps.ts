@@ -36,6 +36,8 @@ export interface NodeSetup {
   isUpgrade: boolean;
   /** In the format of `install.sh --store-size`. */
   storeSize: string | undefined;
+  zone?: string | undefined;
+  isWitness?: boolean | undefined;
   signal: AbortSignal;
 }
 
@@ -62,11 +64,15 @@ export function planNodeSetup({
   files,
   isUpgrade,
   storeSize,
+  zone,
+  isWitness,
   signal,
 }: NodeSetup): Step[] {
   const hasFiles = facts.files === files.digest;
   // After an interrupted upgrade, the files are current but the running version is older.
   const isInstalled = isRunningNode(facts) && !isUpgrade;
+  const settings = [...(zone === undefined ? [] : ['--zone', zone]), ...(isWitness ? ['--witness'] : [])];
+  const keepsIdentity = isUpgrade || isInstalled;
   return [
     {
       name: 'files',
@@ -79,19 +85,22 @@ export function planNodeSetup({
     },
     {
       name: 'node',
-      about: `install ${facts.docker === '' ? 'Docker and other ' : ''}missing packages, build the peer's image and start the node`,
-      isDone: isInstalled,
+      about:
+        isInstalled && settings.length > 0
+          ? "apply the node's settings"
+          : `install ${facts.docker === '' ? 'Docker and other ' : ''}missing packages, build the peer's image and start the node`,
+      isDone: isInstalled && settings.length === 0,
       run: async (ca, onProgress) => {
         const options = [
           // The first node of a cluster elects itself leader.
           ...(otherAddresses.length === 0 ? ['--expect', '1'] : []),
           ...(storeSize === undefined ? [] : ['--store-size', storeSize]),
         ];
-        const installArgs = isUpgrade ? ['--same'] : options;
+        const installArgs = [...(keepsIdentity ? ['--same'] : options), ...settings];
         await machine.run(['sh', `${NODE_INSTALL_DIR}/node/join.sh`, ...installArgs, '--start'], {
           label: '`node/install.sh`',
           signal,
-          input: isUpgrade ? '' : await ca.bundle({ ...node, cliAddress }, otherAddresses),
+          input: keepsIdentity ? '' : await ca.bundle({ ...node, cliAddress }, otherAddresses),
           onLine: (line) => {
             const [, message] = /^install: (.*)$/.exec(line) ?? [];
             if (message !== undefined) onProgress(message);

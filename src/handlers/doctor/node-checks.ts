@@ -33,7 +33,7 @@ export function createNodeCheckRunner(
   extraChecks: () => readonly Check[] = () => [],
 ): RunNodeChecks {
   const checks = [
-    ...storeChecks(createStoreSource(deps)),
+    ...storeChecks(createStoreSource(deps), deps.config.witness),
     ...hostDiskChecks(() => listHostDisks(deps)),
     ...accountChecks(createAccountSource(deps)),
     ...certificateChecks(createCertificateSource(deps)),
@@ -61,7 +61,7 @@ export function periodicNodeChecks(
   const { config, tls, store: volumeStore } = deps;
   const tlsChecks = tls === undefined ? [] : certificateChecks(createCertificateSource({ config, tls }));
   const disks = [
-    ...storeChecks(createStoreSource({ store: volumeStore })),
+    ...storeChecks(createStoreSource({ store: volumeStore }), config.witness),
     ...hostDiskChecks(() => listHostDisks({ config })),
   ];
   const names = serviceNameChecks(createServiceNameSource(deps));

@@ -190,3 +190,17 @@ it('a host without Docker data has every directory that is mounted with propagat
   `);
   expect({ all, exitCode }).toEqual({ all: expect.stringContaining('/var/lib/containerd'), exitCode: 0 });
 });
+
+it('install.sh sets up a witness with a small store, and restarts the peer only if its zone changes', async () => {
+  const { all, exitCode } = await onMachine(`
+    /mnt/covey/node/install.sh --name a --address 127.0.0.1 --consul open --witness --zone a --start
+    install --zone 1 --start
+    install --zone 1 --start
+    install --zone 'a"b' || echo rejected
+    cat /etc/covey/covey.yml
+  `);
+  expect(all).toContain('Created a BTRFS volume store of 256 MiB');
+  expect(all?.match(/Restarting the peer/g)).toHaveLength(1);
+  expect(all).toMatch(/rejected\n#.*\nnode: a\naddress: 127.0.0.1\nwitness: true\nzone: "1"$/);
+  expect(exitCode).toBe(0);
+});

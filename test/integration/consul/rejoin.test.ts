@@ -3,23 +3,16 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { execa } from 'execa';
-import { load } from 'js-yaml';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { createConsulClient } from '../../../src/consul/client.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 import { updateJoinConfig } from '../../../src/handlers/nodes/consul-bootstrap.ts';
-import { consulCommand } from '../../support/consul.ts';
+import { createNodeConsulProcess } from '../../support/node-consul.ts';
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
 
 const KEY = randomBytes(32).toString('base64');
-/** Each server has its own loopback address, and Consul's default ports as on a real node. */
 const SUBNET = `127.${randomInt(1, 255)}.${randomInt(1, 255)}`;
-const composeFile = z.object({
-  services: z.object({ consul: z.object({ command: z.tuple([z.string()]) }) }),
-});
 const signal = new AbortController().signal;
 const eventually = <T>(check: () => Promise<T> | T) => vi.waitFor(check, { timeout: 90_000, interval: 200 });
 
@@ -27,58 +20,21 @@ let root: string;
 let nodes: [Server, Server, Server];
 type Server = Awaited<ReturnType<typeof createServer>>;
 
-/**
- * Returns a server with the configuration of `covey cluster` and the command of docker-compose.yml.
- */
 async function createServer(number: number) {
-  const address = `${SUBNET}.${number}`;
-  const home = join(root, `node${number}`);
-  const [etc, data] = [join(home, 'etc'), join(home, 'data')];
-  for (const directory of [join(etc, 'cluster'), data]) await mkdir(directory, { recursive: true });
-  const env = {
-    NAME: `node${number}`,
-    ADDRESS: address,
-    JOIN: Array.from({ length: number - 1 }, (_, index) => `${SUBNET}.${index + 1}`).join(','),
-    EXPECT: number === 1 ? '1' : '2',
-    ENCRYPT: KEY,
-    CONSUL: 'closed',
-    GOSSIP: '',
-  };
-  await writeFile(join(etc, 'node.json'), (await execa('sh', ['node/consul.sh', etc], { env })).stdout);
-  await writeFile(join(etc, 'fast.json'), '{"autopilot": {"server_stabilization_time": "1s"}}');
-  const [command] = composeFile.parse(load(await readFile('docker-compose.yml', 'utf8'))).services.consul
-    .command;
-  const script = command
-    .replaceAll('/tmp/', `${home}/`)
-    .replaceAll('/etc/covey/consul', etc)
-    .replaceAll('/consul/data', data)
-    .replace('127.0.0.1', address)
-    .replace('exec consul', 'exec "$@"');
-  const { args } = (await consulCommand())(home);
-  const client = createConsulClient({ host: address, port: 8500, tokenFile: join(etc, 'token') });
+  const agent = await createNodeConsulProcess(root, SUBNET, number, KEY);
+  const { client, etc, data } = agent;
   const raftServers = async () => z.array(z.string()).parse(await client.getJson('/status/peers'));
-  let stop = async () => {};
-  let log = '';
   return {
-    data,
-    client,
+    ...agent,
     raftServers,
     joinFile: join(etc, 'cluster/join.json'),
-    log: () => log,
     updateJoinConfig: () => updateJoinConfig(client, join(etc, 'cluster'), signal),
-    stop: () => stop(),
     wipe: async () => {
       await rm(data, { recursive: true });
       await mkdir(data);
     },
     start: async () => {
-      const child = execa('sh', ['-c', script, 'sh', ...args], { reject: false });
-      log = '';
-      child.stdout.on('data', (bytes) => (log += bytes));
-      stop = async () => {
-        child.kill();
-        await child;
-      };
+      await agent.start();
       await eventually(raftServers);
     },
   };

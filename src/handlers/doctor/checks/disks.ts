@@ -34,14 +34,15 @@ export interface BackingFile {
 const MOUNT_HINT =
   "In covey's directory, run `node/install.sh --storage-only && docker restart covey-peer` to mount the volume store.";
 
-export function storeChecks(source: StoreSource): Check[] {
+export function storeChecks(source: StoreSource, isWitness = false): Check[] {
   const { root } = source;
   return defineChecks(MOUNT_HINT, {
     store: async () => {
       const filesystem = await source.filesystem();
       return checkVolumeStore(root, filesystem, filesystem !== undefined && (await source.writable()));
     },
-    'store space': async () => checkStoreSpace((await source.filesystem()) ?? { size: 0, free: 0 }),
+    'store space': async () =>
+      checkStoreSpace((await source.filesystem()) ?? { size: 0, free: 0 }, isWitness),
     'store file': async () => checkBackingFile(await source.backingFile()),
     'store subvolume': async () => checkStoreSubvolume(root, await source.supportsIncremental()),
     'store leftovers': async (signal) => checkStoreLeftovers(root, await source.leftovers(signal)),
@@ -65,12 +66,13 @@ export function checkVolumeStore(
   );
 }
 
-export function checkStoreSpace(disk: { size: number; free: number }): Finding {
+export function checkStoreSpace(disk: { size: number; free: number }, isWitness = false): Finding {
   const hint =
     'Enlarge the volume store, or delete old snapshots. See docs/guides/disk-space.md. ' +
     'Keep the newest snapshot of each volume and every snapshot with "@+" in its name: ' +
     'they may be the only copy.';
-  return checkFreeSpace(disk, '', hint);
+  // The store of a witness is small on purpose, and stays empty.
+  return checkFreeSpace(disk, '', hint, isWitness ? 0 : GIB);
 }
 
 /** @param location text to insert after "are free" */
@@ -78,10 +80,11 @@ export function checkFreeSpace(
   { size, free }: { size: number; free: number },
   location: string,
   hint: string,
+  minFreeBytes = GIB,
 ) {
   const share = size === 0 ? 0 : free / size;
   const found = `${formatGib(free)} of ${formatGib(size)} GiB are free${location} (${(share * 100).toFixed(0)} %)`;
-  if (share < 0.02 || free < GIB) return errorFinding(found, hint);
+  if (share < 0.02 || free < minFreeBytes) return errorFinding(found, hint);
   return share < 0.1 ? warningFinding(found, hint) : okFinding(found);
 }
 

@@ -143,3 +143,25 @@ it.each([
 ])('reports no problem for %s', (_, facts, overrides) => {
   expect(runPreflightChecks({ ...fresh, ...facts }, { ...options, ...overrides }).problems).toEqual([]);
 });
+
+it('a witness needs less disk space than another node', () => {
+  const problems = (free: number, isWitness: boolean) =>
+    runPreflightChecks({ ...fresh, free }, { ...options, isWitness }).problems;
+  expect(problems(4 * GIB, true)).toEqual([]);
+  expect(problems(4 * GIB, false)).toEqual([expect.stringContaining('needs 10.0 GiB')]);
+  expect(problems(3 * GIB, true)).toEqual([expect.stringContaining('needs 3.3 GiB')]);
+});
+
+it.each(['', 'a b', '-a', 'a\nwitness: true', 'z'.repeat(64)])('rejects the zone %j', (zone) => {
+  expect(runPreflightChecks(fresh, { ...options, zone }).problems).toEqual([
+    expect.stringContaining('is not a valid zone'),
+  ]);
+});
+
+it("does not require Consul's server port on a node that is not a voter", () => {
+  const facts = { ...fresh, unreached: ['10.0.0.9:8300', '10.0.0.9:8301'] };
+  const nodes = [{ name: 'server0', address: '10.0.0.9', isVoter: false }];
+  expect(runPreflightChecks(facts, { ...options, nodes }).problems).toEqual([
+    expect.stringContaining(':8301'),
+  ]);
+});

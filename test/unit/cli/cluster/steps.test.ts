@@ -121,3 +121,14 @@ it('the problem for an unreachable API port lists the addresses that were tried'
     'The CLI cannot reach the API port 7700 at 10.0.0.1 or 203.0.113.1. Open the port',
   );
 });
+
+it('passes the zone and the witness option to the installer, also on a running node', async () => {
+  const settings = { zone: 'rack2', isWitness: true, otherAddresses: ['10.0.0.2'] };
+  expect((await planAndInstall({ ...settings, facts: { ...running, containers: [] } })).calls).toEqual([
+    [joinScript, '--zone rack2 --witness --start', 'the bundle'],
+  ]);
+  expect(await planAndInstall(settings)).toEqual({
+    done: ['files'],
+    calls: [[joinScript, '--same --zone rack2 --witness --start', '']],
+  });
+});
