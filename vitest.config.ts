@@ -28,6 +28,7 @@ const LONG = [
   'cli/access',
   'cli/app',
   'cli/cluster',
+  'cli/recover',
   'cli/clusters',
   'cli/import',
   'cli/drain',

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { RecoverClusterReply__Output as RecoveryReply } from '../../generated/covey/v1/RecoverClusterReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { print, printJson, sanitizeLine } from '../output.ts';
+import { print, printJson, sanitizeText } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 
 /** Longer than the sum of the peer's own timeouts. */
@@ -38,7 +38,7 @@ async function show(
   { json, shorten }: CliSession,
 ): Promise<void> {
   if (json) printJson(reply);
-  else print(await shorten(lines.map(sanitizeLine).join('\n')));
+  else print(await shorten(lines.map(sanitizeText).join('\n')));
 }
 
 async function promptForLostNodes({ signal }: CliSession): Promise<string> {

@@ -80,10 +80,9 @@ export function checkConsulMembers(members: readonly Pick<Member, 'name' | 'stat
 /** Checks how many servers can fail. Consul needs a majority of them. */
 export function checkConsulServers(members: readonly Pick<Member, 'state' | 'server'>[]): Finding {
   const count = members.filter(({ state, server }) => server && state !== 'left').length;
-  const hasSpare = members.some(({ state, server }) => !server && state === 'alive');
-  if (count > MAX_VOTERS || (count > 0 && count < MAX_VOTERS && hasSpare))
+  if (count > MAX_VOTERS)
     return warningFinding(
-      `the number of Consul voters is ${count}, and covey aims for ${MAX_VOTERS}`,
+      `${count} Consul servers, which covey has not yet reduced to ${MAX_VOTERS}`,
       'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/guides/voters.md.',
     );
   const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';

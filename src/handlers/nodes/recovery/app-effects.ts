@@ -32,7 +32,7 @@ function withMaster({ name, record }: RecordedApp, survivors: readonly string[])
   return {
     state: 'replica-lost',
     effect: `${effect} Its replica on ${slave} is lost.`,
-    fix: `Give it a new replica with \`covey move ${shellQuote(name)} --to ${master} --slave NODE\`.`,
+    fix: `Unless covey rebuilds it, add a new replica with \`covey move ${shellQuote(name)} --to ${master} --slave NODE\`.`,
   };
 }
 

@@ -124,7 +124,10 @@ export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeReco
   return {
     agent,
     nodes: list.nodes,
-    excluded: () => agent.recovery()?.lost.filter(({ name }) => !includesNode(list.nodes(), name)) ?? [],
+    excluded: () =>
+      agent
+        .recovery()
+        ?.lost.filter(({ name }) => name !== config.node && !includesNode(list.nodes(), name)) ?? [],
     members,
     call,
     recoveryOf,

@@ -59,6 +59,14 @@ describe('the Consul checks', () => {
     });
   });
 
+  it('warn of more than five servers', () => {
+    const members = Array.from({ length: 6 }, () => ({ state: 'alive', server: true }) as const);
+    expect(checkConsulServers(members)).toMatchObject({
+      state: 'warning',
+      hint: expect.stringContaining('voters.md'),
+    });
+  });
+
   it.each([
     [0, 'error', 'no member'],
     [1, 'warning', '1 Consul server:'],
