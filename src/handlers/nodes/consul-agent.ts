@@ -21,7 +21,7 @@ const agentStateSchema = z.object({
 });
 type AgentState = z.output<typeof agentStateSchema>;
 
-export type ConsulRole = 'server' | 'client';
+type ConsulRole = 'server' | 'client';
 
 /**
  * Makes the changes to this node's Consul agent that require a restart. Each change is stored

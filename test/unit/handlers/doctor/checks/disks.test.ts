@@ -105,3 +105,10 @@ it('reports only the full one of several host disks', async () => {
     found: '0.0 of 100.0 GiB are free on the disk of /var/lib/covey (0 %)',
   });
 });
+
+it('a small store is an error, except on a witness that has not filled it', () => {
+  const small = { size: 256 * 2 ** 20, free: 170 * 2 ** 20 };
+  expect(checkStoreSpace(small).state).toBe('error');
+  expect(checkStoreSpace(small, true).state).toBe('ok');
+  expect(checkStoreSpace({ ...small, free: 0 }, true).state).toBe('error');
+});
