@@ -45,7 +45,7 @@ export function checkConsulLeader(leader: string | undefined): Finding {
   return errorFinding(
     'Consul has no leader, so nothing can be deployed or changed',
     'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +
-      'If they are lost for good, run `covey cluster recover`. See docs/guides/failures.md.',
+      'If they are permanently lost, run `covey cluster recover`. See docs/guides/failures.md.',
   );
 }
 
