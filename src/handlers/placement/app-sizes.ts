@@ -44,7 +44,7 @@ export function createAppSizeMeter(
   const memory = new Map<string, Measurement>();
   const data = new Map<string, Measurement>();
 
-  /** Services that already run on the slave need no more memory after a failover. */
+  /** Services that already run on the slave need no extra memory after a failover. */
   async function memoryOf({ name, record }: RecordedApp, signal: AbortSignal): Promise<number> {
     const onSlave = record.slave ? balancedServicesOn(record.slave, record) : [];
     const own = projectOf(name);
