@@ -236,3 +236,14 @@ export async function openLiveTls(options: {
   await refresh();
   return live;
 }
+
+/**
+ * Prevents keys from leaving the node without TLS.
+ * @throws CoveyError `refused`
+ */
+export function assertPeersUseTls(encrypted: boolean): void {
+  if (encrypted) return;
+  throw new CoveyError('refused', 'Cannot send keys to another node, because the peers do not use TLS.', {
+    hint: 'Set up node certificates. See docs/guides/node-certificates.md.',
+  });
+}

@@ -4,6 +4,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { assertPeersUseTls } from '../../rpc/tls.ts';
 
 export interface CertificateHandlerDeps {
   storage: Pick<CaddyStorage, 'certificates' | 'root'>;
@@ -35,17 +36,6 @@ export function internalRootHandler({
       `This node has no root certificate with the fingerprint ${fingerprint}.`,
     );
   };
-}
-
-/**
- * Prevents keys from leaving the node without TLS.
- * @throws CoveyError `refused`
- */
-export function assertPeersUseTls(encrypted: boolean): void {
-  if (encrypted) return;
-  throw new CoveyError('refused', 'Cannot send keys to another node, because the peers do not use TLS.', {
-    hint: 'Set up node certificates. See docs/guides/node-certificates.md.',
-  });
 }
 
 /**

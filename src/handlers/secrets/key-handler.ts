@@ -1,6 +1,6 @@
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { assertPeersUseTls } from '../certificates/handlers.ts';
+import { assertPeersUseTls } from '../../rpc/tls.ts';
 import type { SecretKey } from './vault/cipher.ts';
 
 export interface SecretKeyDeps {
