@@ -255,8 +255,8 @@ describe('the connection to a node', () => {
     const nodes = [member('1', 'alive'), member('2', 'failed'), member('3', 'left')];
     const { port } = await startFakePeer({ Nodes: async () => ({ nodes }) });
     expect(await fetchClusterNodes([`127.0.0.1:${port}`], await operator('frank'), signal)).toEqual([
-      { name: '1', address: '10.0.0.1', isAlive: true },
-      { name: '2', address: '10.0.0.2', isAlive: false },
+      { name: '1', address: '10.0.0.1', isAlive: true, isVoter: true },
+      { name: '2', address: '10.0.0.2', isAlive: false, isVoter: true },
     ]);
   });
 
