@@ -3,7 +3,12 @@ import { z } from 'zod';
 
 /** A directory that `covey up` uploaded, or a branch on a git server. */
 const sourceSchema = z.discriminatedUnion('kind', [
-  z.looseObject({ kind: z.literal('upload'), commit: z.string() }),
+  z.looseObject({
+    kind: z.literal('upload'),
+    commit: z.string(),
+    /** The commit of the same files without the data that filled new volumes, if there was any. */
+    without_data: z.string().optional(),
+  }),
   z.looseObject({ kind: z.literal('git'), repo: z.string(), branch: z.string() }),
 ]);
 export type AppSource = z.output<typeof sourceSchema>;

@@ -68,6 +68,7 @@ export async function upFromDirectory(
       ...placement,
       app: target.name,
       source: { upload },
+      uploadWithoutData: await commitWithoutData(source.root, analysis, stored?.volumes ?? [], signal),
       paths: pathChoicesOf(analysis),
       variables: variables.changes,
       update: flags.update ?? false,
@@ -176,6 +177,25 @@ async function uploadSource(
         `Local changes in ./${sanitizeLine(path)} are not uploaded: the app's volume has that data.`,
       );
   return commit;
+}
+
+/**
+ * Returns the commit that the same directory will have once its data is in volumes. Returns an empty
+ * string if this upload contains no data.
+ */
+async function commitWithoutData(
+  root: string,
+  analysis: DirectoryAnalysis,
+  existing: readonly string[],
+  signal: AbortSignal,
+): Promise<string> {
+  const paths = analysis.result.summary?.paths ?? [];
+  const seeded = paths.flatMap(({ seed, volume = '' }) =>
+    seed && !existing.includes(volume) ? [volume] : [],
+  );
+  if (seeded.length === 0) return '';
+  const selection = await uploadPathsOf(root, analysis, [...existing, ...seeded]);
+  return (await prepareUpload(root, selection, signal)).commit;
 }
 
 /** A directory that only a container's user can read has data too. */

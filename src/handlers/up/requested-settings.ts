@@ -2,7 +2,7 @@ import { changeSettings } from '../../app/settings/change.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import { appNotFoundError, type ExistingRecord } from '../../cluster/records.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { assertBranch, assertRepo } from '../../git/names.ts';
+import { assertBranch, assertCommit, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
@@ -22,7 +22,12 @@ export function requestedRelease(
   const settings = request.adopt ? { ...changed, adopted: true } : changed;
   const { source } = settings;
   if (!request.source || !source) return { settings, commit: existing?.record.commit ?? '' };
-  if (source.kind === 'upload') return { settings, commit: source.commit };
+  if (source.kind === 'upload') {
+    const { uploadWithoutData } = request;
+    if (uploadWithoutData) assertCommit(uploadWithoutData);
+    const upload = { ...source, ...(uploadWithoutData && { without_data: uploadWithoutData }) };
+    return { settings: { ...settings, source: upload }, commit: source.commit };
+  }
   assertRepo(source.repo);
   assertBranch(source.branch);
   return { settings, commit: '' };

@@ -86,7 +86,12 @@ async function changesOnlyProtection(
 ): Promise<boolean> {
   if (request.requestId === record.replica_request_id) return true;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
-  if (spec.master !== record.master || !isSameSettings(spec.settings, record.settings)) return false;
+  const source = record.settings?.source;
+  // Only the first upload of a directory contains its data.
+  const isSameUpload =
+    source?.kind === 'upload' && [source.commit, source.without_data].includes(spec.commit);
+  const settings = isSameUpload ? { ...spec.settings, source } : spec.settings;
+  if (spec.master !== record.master || !isSameSettings(settings, record.settings)) return false;
   const scope = { app: request.app, owner: owner?.name };
   if (
     request.variables &&
@@ -94,7 +99,7 @@ async function changesOnlyProtection(
   )
     return false;
   const { repo, branch } = gitSourceOf(record);
-  return (spec.commit || (await git.resolve(repo, branch, { signal }))) === record.commit;
+  return isSameUpload || (spec.commit || (await git.resolve(repo, branch, { signal }))) === record.commit;
 }
 
 async function deployWithSettings(

@@ -78,10 +78,10 @@ it('gives a new app automatic failover, and states the trade-off', async () => {
 });
 
 it('changes the slave and the failover setting without restarting the app', async () => {
-  const [started, { deploy_id: deployId }] = [await containerStart('node1'), await readRecord()];
+  const [started, { deploy_id: deployId, settings }] = [await containerStart('node1'), await readRecord()];
   await postForm(HOST, '/notes', 'copied');
   await laptop.covey(APP, 'up', '--slave', 'node2');
-  expect(await readRecord()).toMatchObject({ slave: 'node2', deploy_id: deployId });
+  expect(await readRecord()).toMatchObject({ slave: 'node2', deploy_id: deployId, settings });
   expect(await laptop.covey(APP, 'failover', APP, 'off')).toContain('failover: manual');
   await waitForLease(false);
   expect(await laptop.covey(APP, 'failover', APP, 'on')).toContain('failover: automatic');

@@ -124,6 +124,14 @@ describe('Up', () => {
     },
   );
 
+  test('only copies the app if the upload differs only by the data that filled its volumes', async () => {
+    const source = { kind: 'upload', commit: COMMIT, without_data: 'c'.repeat(40) };
+    const cluster = await createCluster({ settings: { source } });
+    await up(cluster, { source: { ...upload, upload: source.without_data }, slave: 'n3' });
+    expect(cluster.steps).toEqual(COPY_TO_N3);
+    expect(await cluster.record()).toMatchObject({ commit: COMMIT, settings: { source } });
+  });
+
   test('starts a deploy if the code changes together with the slave', async () => {
     const cluster = await createCluster({ settings: changeSettings(undefined, { source: upload }) });
     // The fake nodes cannot fetch a new release.
