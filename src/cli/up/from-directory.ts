@@ -61,6 +61,8 @@ export async function upFromDirectory(
     if (difference && !(await confirmReplacement(session, { name: target.name, difference }, flags))) return;
 
     const placement = placementRequestOf(flags, stored ? {} : declaredSettings(source.extension));
+    // This comes first, so that a file edited during the upload is never treated as deployed.
+    const uploadWithoutData = await commitWithoutData(source.root, analysis, stored?.volumes ?? [], signal);
     const upload = await uploadSource(session, { source, target, analysis, placement });
     const { changes, variables } = analysis;
     const request = {
@@ -68,7 +70,7 @@ export async function upFromDirectory(
       ...placement,
       app: target.name,
       source: { upload },
-      uploadWithoutData: await commitWithoutData(source.root, analysis, stored?.volumes ?? [], signal),
+      uploadWithoutData,
       paths: pathChoicesOf(analysis),
       variables: variables.changes,
       update: flags.update ?? false,
