@@ -5,6 +5,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows, hasServiceFaults, isDownOnMaster } from '../../cluster/services.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
+import { MAX_VOTERS } from '../../consul/raft.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { shellQuote } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -20,9 +21,6 @@ export interface ClusterHealth {
   /** Undefined if the local agent cannot be queried. */
   hasLeader: boolean | undefined;
 }
-
-/** In a larger cluster, not every node is a Consul server. */
-const MAX_VOTERS = 5;
 
 export type AppHealthState = 'live' | 'degraded' | 'down' | 'stopped' | 'unknown';
 
