@@ -16,7 +16,10 @@ export interface ConfigSources {
   /** Returns the text of a file, or undefined if the file does not exist. */
   readFile?: (path: string) => string | undefined;
   hostname?: string;
-  interfaces?: Record<string, { address: string; internal: boolean; family: string; cidr?: string | null }[] | undefined>;
+  interfaces?: Record<
+    string,
+    { address: string; internal: boolean; family: string; cidr?: string | null }[] | undefined
+  >;
 }
 
 /**
