@@ -92,6 +92,21 @@ it('a killed peer loses the floating IP, but its node stays in DNS', async () =>
   await expect.poll(async () => (await show(node, 'floating-ip')).standby, WAIT).toHaveLength(2);
 });
 
+it('a partitioned node leaves DNS and loses the floating IP', async () => {
+  const [node = ''] = await holders();
+  await lab.partition(node);
+  try {
+    await expect.poll(() => holders(without(node)), WAIT).toHaveLength(1);
+    expect(await holders([node])).toEqual([]);
+    await expectFloatingIpServes();
+    await expect.poll(nodesInDns, WAIT).toEqual(without(node));
+  } finally {
+    await lab.heal(node);
+  }
+  await expect.poll(nodesInDns, WAIT).toEqual(NODES);
+  expect(await holders()).toHaveLength(1);
+});
+
 it('a node without Caddy leaves DNS and hands over the floating IP', async () => {
   const [node = ''] = await holders();
   await must(node, 'docker', 'stop', 'covey-caddy');
@@ -158,5 +173,5 @@ it('`off` leaves the address records, and removes the claims and the floating IP
   await must('node1', 'covey', 'floating-ip', 'off');
   expect(await nodesInDns()).toEqual(NODES);
   expect(await dns.query('_covey.covey.test', 'TXT')).toEqual([]);
-  await expect.poll(holders, WAIT).toEqual([]);
+  await expect.poll(() => holders(), WAIT).toEqual([]);
 });
