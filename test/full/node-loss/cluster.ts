@@ -12,7 +12,7 @@ import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { loggingCommand, overlaps, WRITE_LOG_DIR, writePeriodsByFile } from '../../e2e/write-log.ts';
 import { type Client, startClient, type Write } from './client.ts';
 
-export const FIVE_NODES = ['node1', 'node2', 'node3', 'node4', 'node5'];
+const FIVE_NODES = ['node1', 'node2', 'node3', 'node4', 'node5'];
 export const TTL_SECONDS = 5;
 const ZONE = 'covey.test';
 /** A record in the same zone that covey does not own. */
