@@ -84,20 +84,21 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
   });
 
   await runStep('Try to deploy a broken release', async () => {
-    const before = await queryJson('node1', 'apps');
+    const before = await appListing();
     const [good, broken] = ['import json', 'import json_that_does_not_exist'] as const;
     await editCode(book, good, broken);
     const { exitCode } = await coveyUp(book);
     expect(exitCode !== 0, 'the broken deploy to fail');
-    expect(
-      JSON.stringify(await queryJson('node1', 'apps')) === JSON.stringify(before),
-      "the app's record to be unchanged",
-    );
+    expect((await appListing()) === before, "the app's record to be unchanged");
     await expectNotes('node2', book.notes);
     await editCode(book, broken, good);
     return `The deploy failed with exit status ${exitCode}. The previous release still runs, with its data.`;
   });
 }
+
+/** Returns `covey apps` as JSON, without the sizes, which change with each measurement. */
+const appListing = async (): Promise<string> =>
+  JSON.stringify(await queryJson('node1', 'apps'), (key, value) => (key === 'size' ? undefined : value));
 
 async function destroyEarlierDemoApps(): Promise<void> {
   const { apps = [] } =

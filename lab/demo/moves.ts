@@ -1,4 +1,5 @@
 import { projectOf } from '../../src/app/identity.ts';
+import type { AppRisk__Output as AppRisk } from '../../src/generated/covey/v1/AppRisk.ts';
 import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
 import { expectNotes, type GuestBook, postNote } from './deploys.ts';
@@ -13,8 +14,8 @@ interface Volume {
 }
 
 /**
- * Runs the second half of the demo: move the app with its data, power off its machine, fail over to
- * its slave, and boot the machine again.
+ * Runs the second half of the demo: move the app with its data, power off its machine, wait for the
+ * automatic failover, and boot the machine again.
  */
 export async function runMoveSteps(book: GuestBook): Promise<void> {
   await runStep('Move the app and its data to node2, with node1 as its slave', async () => {
@@ -41,6 +42,7 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
   });
 
   await runStep('Write another note and wait up to 30 s for its replication to node1', async () => {
+    await until('automatic failover to be ready', riskOf(book), (risk) => risk?.failover === 'automatic');
     const output = await postNote('node3', book, `Hello again at ${new Date().toISOString()}`);
     const writtenAt = Date.now();
     await until(
@@ -58,20 +60,15 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
   await runStep('Write one more note, then power off node2', async () => {
     await postNote('node3', book, unreplicatedNote);
     await kill('node2');
-    await until('Consul to report node2 as failed', stateOf('node2'), (state) => state === 'failed');
-    const rejected = await moveToNode1(book);
-    expect(rejected.exitCode !== 0, 'a move without `--from-replica` to be rejected');
-    return 'Consul reports node2 as failed. covey rejects a move without `--from-replica`.';
+    return 'node2 is off. The demo runs no command to recover the app.';
   });
 
-  await runStep('Fail over to the replica on node1', async () => {
-    const { exitCode, output } = await moveToNode1(book, '--from-replica', '--yes');
-    expect(exitCode === 0, 'the failover to succeed');
-    const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(output) ?? [];
+  await runStep('Wait for the automatic failover to the replica on node1', async () => {
+    await until('node1 to become the master', riskOf(book), (risk) => risk?.master === 'node1');
     const replicatedNotes = book.notes.filter((note) => note !== unreplicatedNote);
     await waitForSite('node3');
     await expectNotes('node3', replicatedNotes);
-    return `The app runs on node1 with data that is ${age} old. Later writes are only on node2.`;
+    return 'The app runs on node1 with the replicated notes. Later writes are only on node2.';
   });
 
   await runStep('Power on node2, which stops its copy of the app and keeps the newer data', async () => {
@@ -90,10 +87,19 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
     expect(!running.stdout.includes(projectOf(book.name)), 'the app to run only on node1');
     return `covey status: ${notice}`;
   });
+
+  await runStep('Check that covey has created a new replica', async () => {
+    const risk = await until('a new replica', riskOf(book), (found) => found?.failover === 'automatic');
+    return `${risk?.slave} is the new slave. Another failover would lose at most ${risk?.atRiskSeconds} s of writes.`;
+  });
 }
 
-const moveToNode1 = ({ name }: GuestBook, ...flags: string[]) =>
-  covey('node3', 'move', name, '--to', 'node1', '--no-slave', ...flags);
+function riskOf({ name }: GuestBook): () => Promise<AppRisk | undefined> {
+  return async () => {
+    const status = await queryJson<{ risks?: AppRisk[] }>('node3', 'status');
+    return status?.risks?.find(({ app }) => app === name);
+  };
+}
 
 function stateOf(node: string) {
   return async () => {
