@@ -49,17 +49,22 @@ x-covey:
 `;
 }
 
-/** Returns the `command` of a service that runs the test app and logs to `/writes/NAME` meanwhile. */
+/**
+ * Returns the `command` of a service that runs the test app and logs to `/writes/NAME` meanwhile.
+ * The time comes from /proc, because the image's Perl has no Time::HiRes.
+ */
 export const loggingCommand = (name: string): string => `    command:
       - sh
       - -c
       - |
-        perl -MTime::HiRes=time,sleep -e '
+        perl -e '
+          sub field { open my $$in, "<", $$_[0] or die "$$_[0]: $$!"; local $$/; (<$$in> =~ $$_[1])[0] }
+          my $$boot = field("/proc/stat", qr/btime ([0-9]+)/);
           for (;;) {
             open my $$file, ">>", "/writes/${name}" or die "/writes: $$!";
-            printf $$file "%d\\n", time * 1e9;
+            printf $$file "%d\\n", ($$boot + field("/proc/uptime", qr/([0-9.]+)/)) * 1e9;
             close $$file;
-            sleep 0.2;
+            select undef, undef, undef, 0.2;
           }' &
         exec perl /srv/server.pl`;
 

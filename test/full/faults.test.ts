@@ -233,7 +233,9 @@ async function runStrike(totals: Tally): Promise<void> {
   const problemsFound: string[] = [];
   for (const [index, member] of members.entries()) {
     const { lost, aside } = rowChecks[index] as (typeof rowChecks)[number];
-    const overlapping = overlaps(byNode.flatMap((files) => files.get(member.name) ?? []));
+    const periods = byNode.flatMap((files) => files.get(member.name) ?? []);
+    if (periods.length === 0) problemsFound.push(`${member.name} has no write log`);
+    const overlapping = overlaps(periods);
     totals.lost += lost.length;
     totals.aside += aside;
     totals.together += overlapping.length;

@@ -26,7 +26,7 @@ afterAll(async () => {
 
 it.each([
   ['the DNS writer', () => cluster.dnsWriter()],
-  ["then Consul's leader", () => cluster.consulLeader()],
+  ["Consul's leader", () => cluster.consulLeader()],
 ])('ten apps serve again and get new replicas after %s is switched off', async (_, chooseNode) => {
   const node = await chooseNode();
   const missingBefore = new Set(
