@@ -34,6 +34,7 @@ export function assertValidCredentials(credentials: Credentials): void {
 export function credentialRedactor(credentials: Credentials): (text: string) => string {
   const secrets = Object.values(credentials)
     .filter((value) => value.length >= MIN_REDACTED_CHARS)
+    .flatMap((value) => [value, encodeURIComponent(value.toWellFormed())])
     .toSorted((a, b) => b.length - a.length);
   return (text) =>
     redactText(secrets.reduce((rest, secret) => rest.replaceAll(secret, REDACTED), text)).replace(

@@ -1,6 +1,6 @@
 import type { Member } from '../../consul/members.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
-import { canonicalAddress } from '../../lib/ip-addresses.ts';
+import { canonicalAddress, isPrivateAddress } from '../../lib/ip-addresses.ts';
 import { backoffDelay } from '../../lib/retry.ts';
 import type { Fact } from '../../observed/facts.ts';
 
@@ -21,11 +21,11 @@ export interface IngressReport {
 
 export interface NodeHealth {
   name: string;
-  /** The public addresses. Empty if the node has not reported yet. */
+  /** The public addresses. Empty if the node has not reported yet, or if clients cannot reach it. */
   addresses: readonly string[];
   /** A `recovering` or `uncertain` node retains the traffic that it has, but is not added. */
   health: 'serving' | 'recovering' | 'uncertain' | 'down';
-  /** Why the node is not `serving`. */
+  /** Why the node is not `serving`, or has no address. */
   reason: string;
 }
 
@@ -48,6 +48,21 @@ interface Condition {
 
 export const publicAddressesOf = ({ member, fact }: IngressReport): string[] =>
   (fact?.addresses.length === 0 ? [member.address] : (fact?.addresses ?? [])).map(canonicalAddress);
+
+function isOnlyPublic(report: IngressReport): boolean {
+  const addresses = publicAddressesOf(report);
+  return addresses.length > 0 && !addresses.some(isPrivateAddress);
+}
+
+/** A new node has no `publicAddresses` yet, and clients on the internet cannot use its default. */
+function withoutPrivateDefault(node: NodeHealth, { member, fact }: IngressReport): NodeHealth {
+  if (fact?.addresses.length !== 0 || !isPrivateAddress(member.address)) return node;
+  return {
+    ...node,
+    addresses: [],
+    reason: node.reason || 'its address is private, so set `publicAddresses`',
+  };
+}
 
 function conditionOf({ member, isReached, fact }: IngressReport, failedProbes: number): Condition {
   if (failedProbes >= FAILED_PROBES_UNTIL_DOWN) return { kind: 'down', reason: 'it is unreachable' };
@@ -101,5 +116,13 @@ export function createHealthTracker(
     return { name, addresses, health: isDown ? 'down' : kind, reason };
   }
 
-  return (reports) => Promise.all(reports.map(assess));
+  return (reports) => {
+    const hasPublicClients = reports.some(isOnlyPublic);
+    return Promise.all(
+      reports.map(async (report) => {
+        const node = await assess(report);
+        return hasPublicClients ? withoutPrivateDefault(node, report) : node;
+      }),
+    );
+  };
 }

@@ -47,3 +47,17 @@ test('the recovery delay doubles with each outage, and resets after ten quiet mi
   }
   expect(delays).toEqual([5, 10, 20, 40, 60, 5]);
 });
+
+test.each([
+  ['is omitted if clients reach another node only publicly', [], ['203.0.113.2'], []],
+  ['is used if it is configured', ['127.0.0.1'], ['203.0.113.2'], ['127.0.0.1']],
+  ['is used in a private cluster', [], ['127.0.0.2', '2001:db8::2'], ['127.0.0.1']],
+])('the private cluster address of a node %s', async (_, own, others, expected) => {
+  const track = createHealthTracker(async () => true, Date.now);
+  const [node] = await track([
+    { member, isReached: true, fact: { ...fact, addresses: own } },
+    { member: { ...member, name: 'n2' }, isReached: true, fact: { ...fact, addresses: others } },
+  ]);
+  expect(node).toMatchObject({ health: 'serving', addresses: expected });
+  expect(node?.reason.includes('publicAddresses')).toBe(expected.length === 0);
+});
