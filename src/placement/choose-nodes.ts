@@ -123,6 +123,10 @@ function chooseBest(
 const sizeText = (bytes: number): string =>
   bytes < 1024 ? `${Math.max(0, bytes)} bytes` : formatSize(bytes);
 
+/** The reasons for a tenant's app reach that tenant, who may not see the load of a node. */
+const shortageText = (freeBytes: number, owner: string): string =>
+  owner ? 'too little' : `only ${sizeText(freeBytes)} of`;
+
 /** Returns why covey does not store the app's data on the node, or undefined if it may. */
 function replicaObstacle(
   { name, exclusion, cordon, freeDiskBytes }: NodeCandidate,
@@ -134,14 +138,14 @@ function replicaObstacle(
   if (cordon) return `is ${cordon}`;
   if (freeDiskBytes >= dataBytes + MIN_FREE_DISK_BYTES) return undefined;
   const data = dataBytes > 0 ? ` for ${sizeText(dataBytes)} of data` : '';
-  return `has only ${sizeText(freeDiskBytes)} of free disk space${data}`;
+  return `has ${shortageText(freeDiskBytes, owner)} free disk space${data}`;
 }
 
 /** Returns why covey does not run the app on the node, or undefined if it may. */
 export function masterObstacle(node: NodeCandidate, needs: AppNeeds): string | undefined {
   const obstacle = replicaObstacle(node, needs);
   if (obstacle !== undefined || needs.memoryBytes <= Math.max(0, node.freeMemoryBytes)) return obstacle;
-  return `has only ${sizeText(node.freeMemoryBytes)} of free memory for an app that uses ${sizeText(needs.memoryBytes)}`;
+  return `has ${shortageText(node.freeMemoryBytes, needs.owner)} free memory for an app that uses ${sizeText(needs.memoryBytes)}`;
 }
 
 /** Returns the rules for the node that shares an app with `other`. An empty name imposes none. */

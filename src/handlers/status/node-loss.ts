@@ -83,7 +83,8 @@ function outcomeOf(app: AssessedApp, loss: Loss): { effect: string; reason?: str
   const service = serviceLosingQuorum(app, loss);
   if (service) return { effect: 'down', reason: `service ${service} would lose its quorum` };
   if (record.master === node && risk.failover === 'automatic') return { effect: 'restarts' };
-  const hasLease = protectionGoalOf(record).failover === 'automatic' && !isAppStopped(record);
+  const hasLease =
+    record.slave !== null && protectionGoalOf(record).failover === 'automatic' && !isAppStopped(record);
   if (record.master === node)
     return runsWithoutMaster(app, loss) ? { effect: 'fewer-nodes' } : { effect: 'down', reason: risk.reason };
   if (hasLease && !keepsMajority)

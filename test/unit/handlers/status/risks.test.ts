@@ -228,6 +228,21 @@ describe('the simulated loss of a node', () => {
     });
   });
 
+  it('does not stop an app without a slave, which has no lease', async () => {
+    const cluster = { nodes: { n3: { reachable: false } }, ifLost: 'n2' };
+    const { ifLost } = await status({ a: { slave: null } }, cluster);
+    expect(ifLost).toMatchObject({ keepsMajority: false, apps: [] });
+  });
+
+  it("does not show a tenant a node's free space", async () => {
+    const large = { record: { owner: 't' }, data: 500 };
+    const reply = await status({ a: large, b: { ...large, slave: null } }, { ifLost: 'n2' });
+    const { problems, ifLost } = filterStatusForTenant(reply, { owns: (_app) => true } as TenantView);
+    const reason = 'n3 has too little free disk space for 500G of data';
+    expect(ifLost?.apps).toMatchObject([{ app: 'a', reason }]);
+    expect(problems).toEqual([expect.stringContaining(reason)]);
+  });
+
   it('is rejected for an unknown node', async () => {
     await expect(status(apps, { ifLost: 'n9' })).rejects.toMatchObject({ code: 'not-found' });
   });
