@@ -113,7 +113,8 @@ export async function moveBackAfterDrill(
 ): Promise<CoveyError> {
   const { name, master, slave } = app;
   if (!phases.some(({ phase, state }) => phase !== 'redeploy' && state !== 'planned')) return failure;
-  const moveCommand = `covey move ${name} --to ${master} ${slave === '' ? '--no-slave' : `--slave ${slave}`} --same-commit`;
+  // `--no-slave` would end the rebuilds of an app that is only waiting for a replica.
+  const moveCommand = `covey move ${name} --to ${master}${slave && ` --slave ${slave}`} --same-commit`;
   // The undo of the aborted operation will finish after this command has exited.
   if (driver.signal.aborted)
     return withHint(

@@ -121,7 +121,7 @@ describe('covey drill', () => {
     );
     const { stderr, exitCode } = await drill('--yes', '--json');
     expect(exitCode).toBe(69);
-    const moveCommand = 'covey move shop --to node1 --no-slave --same-commit';
+    const moveCommand = 'covey move shop --to node1 --same-commit';
     const hint = `Look at the cable. Cannot move shop back to node1: no way to node2. Run \`${moveCommand}\` to retry.`;
     expect(lines(stderr)).toEqual([{ error: { code: 'unavailable', message: 'no way to node2', hint } }]);
   });
