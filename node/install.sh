@@ -369,6 +369,9 @@ doors() {
     ENCRYPT=${ENCRYPT:-$(openssl rand -base64 32)}
   elif [ -z "$CONSUL" ]; then
     CONSUL=$(others)
+    # A recovered cluster always requires TLS, and the probe cannot detect whether it has ACLs.
+    [ "$CONSUL" != closed ] ||
+      say 'The nodes to join require TLS, so this node uses `--consul closed`. If `covey cluster recover` was run and their /etc/covey/node.env has CONSUL=open, run this script again with `--consul open`.'
     [ "$CONSUL" != closed ] || [ -n "$ENCRYPT" ] ||
       die 'The nodes to join require their Consul key. Specify `--encrypt KEY`, with the value of ENCRYPT from /etc/covey/node.env on one of them.'
     # No node is reachable. A bundle's cluster is open unless the bundle specifies otherwise.

@@ -109,6 +109,21 @@ it('a joining node is secured if the cluster is, even with a bundle from before 
   expect(exitCode).toBe(0);
 });
 
+it('install.sh advises `--consul open` for an open cluster that requires TLS since its recovery', async () => {
+  const { all, exitCode } = await onMachine(`
+    server='require("net").createServer((one) => one.once("data", () => one.end())).listen(8300, () => console.log("on"))'
+    mkfifo /said
+    /mnt/covey/node_modules/.bin/node -e "$server" > /said &
+    trap "kill $!" EXIT
+    read -r _ < /said
+    printf '%s\\n' NAME=b ADDRESS=127.0.0.2 JOIN=127.0.0.1 EXPECT=2 CONSUL=open '== node.key' KEY > /bundle
+    install --bundle /bundle || install --bundle /bundle --consul open
+    grep CONSUL /etc/covey/node.env
+  `);
+  expect(all).toMatch(/covey cluster recover.*--consul open.*\nCONSUL=open$/s);
+  expect(exitCode).toBe(0);
+});
+
 it('a node that joins with a bundle may not bootstrap, but the first node may', async () => {
   const { all, exitCode } = await onMachine(`
     bundle() { printf '%s\\n' NAME=b ADDRESS=127.0.0.2 JOIN=$1 EXPECT=2 ENCRYPT=${KEY} '== node.key' KEY > /bundle; }
