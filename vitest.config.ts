@@ -66,6 +66,7 @@ const LONG = [
   'handlers/backups/create-backup',
   'handlers/backups/cluster-backup',
   'handlers/backups/other-names',
+  'handlers/replicas/goal',
   'handlers/backups/restore-architecture',
   'handlers/backups/verification/verify',
   'handlers/backups/store/upkeep',

@@ -52,6 +52,14 @@ describe('a rollback', () => {
     expect(await journal()).toBeUndefined();
   });
 
+  it('keeps a protection goal that the earlier release did not have', async () => {
+    const record = async () => JSON.parse((await kv.get(`app/${name}`))?.value ?? '');
+    const goal = { replica: true, failover: true };
+    await kv.put(`app/${name}`, JSON.stringify({ ...(await record()), protection_goal: goal }));
+    await rollBack();
+    expect(await record()).toMatchObject({ commit: 'a', protection_goal: goal });
+  });
+
   it('does nothing if its request ID is repeated', async () => {
     await rollBack({ requestId: 'third' });
     const generation = (await kv.get(`app/${name}`))?.modifyIndex;

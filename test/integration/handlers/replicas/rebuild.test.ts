@@ -32,6 +32,13 @@ test('replaces a slave only after it has been down for the configured time', asy
   expect(await after(2, ['n2'])).toMatchObject({ slave: 'n3', deploy_id: 'first' });
 });
 
+test('replaces the slave of a stopped app without starting it', async () => {
+  const stopped = { by: 'anna', at: 1 };
+  const { after, steps } = await createMaster({ stopped });
+  expect(await after(50, ['n2'])).toMatchObject({ slave: 'n3', stopped });
+  expect(steps).toEqual(['fetch@n3', 'build@n3', 'send@n1']);
+});
+
 test('replaces a slave that is no longer a member', async () => {
   const { after } = await createMaster({ slave: 'removed' });
   expect(await after(50)).toMatchObject({ slave: 'n2' });

@@ -54,6 +54,13 @@ describe('a rename', () => {
     expect([cluster.keysOf('shop'), cluster.keysOf('store')]).toEqual([OLD_KEYS, NEW_KEYS]);
   });
 
+  it('keeps the protection goal', async () => {
+    const record = { protection_goal: { replica: true, failover: true, after: '1m' } };
+    const cluster = await renameCluster({ record });
+    await cluster.rename();
+    expect(cluster.recordOf('store')).toMatchObject(record);
+  });
+
   it('keeps the earlier releases with the new names of their snapshots', async () => {
     const cluster = await renameCluster();
     await cluster.rename();
