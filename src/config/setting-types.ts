@@ -67,11 +67,16 @@ const splitAtCommas = (value: unknown): unknown =>
 
 const EXPECTED_ADDRESSES = 'up to 8 IP addresses, as a list or separated by commas';
 
+const hostAddress = () =>
+  addressSetting().refine((value) => !/^[0.:]+$|%/.test(value), {
+    error: 'the IP address of a host, without an interface name',
+  });
+
 /** A list of addresses, comma-separated in an environment variable. */
 export const addressesSetting = () =>
   z.preprocess(
     splitAtCommas,
-    z.array(addressSetting(), { error: EXPECTED_ADDRESSES }).max(8, { error: EXPECTED_ADDRESSES }),
+    z.array(hostAddress(), { error: EXPECTED_ADDRESSES }).max(8, { error: EXPECTED_ADDRESSES }),
   );
 
 const EXPECTED_NETWORKS =

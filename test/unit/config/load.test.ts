@@ -148,6 +148,10 @@ describe('loadConfig', () => {
     expect(load(file, env).health).toEqual({ ...health, siteInterval: 30_000 });
   });
 
+  test.each(['0.0.0.0', '::', 'fe80::1%eth0'])('rejects the public address %s', (address) => {
+    expect(failure(`publicAddresses: ["${address}"]`)).toContain('the IP address of a host');
+  });
+
   test.each(['0s', '2', '2h', '-1s', 'soon', '1441m'])('rejects the duration %s', (duration) => {
     expect(failure(`health: {steady: ${duration}}`)).toContain(
       'health.steady from /etc/covey/covey.yml: expected a duration of up to one day, such as 500ms, 2s or 3m',
