@@ -121,7 +121,8 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
         },
         command: [
           ...['move', app.name, '--to', master, '--same-commit'],
-          ...(slave ? ['--slave', slave] : ['--no-slave']),
+          ...(slave ? ['--slave', slave] : []),
+          ...(app.slave && !slave ? ['--no-slave'] : []),
         ],
       };
     case 'migrate':

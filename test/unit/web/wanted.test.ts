@@ -52,6 +52,11 @@ test('a move to the current master changes or declines only the slave', () => {
   expect(requestFor('')).toMatchObject({ slave: '', noSlave: true });
 });
 
+test('a move of an app that waits for a new replica does not decline the slave', () => {
+  const call = initialCall({ kind: 'move', app: { ...app, slave: '' }, to: 'node3' });
+  expect(call?.command).toEqual(['move', app.name, '--to', 'node3', '--same-commit']);
+});
+
 test('a failover defaults to the slave and places no replica on the lost node', () => {
   expect(initialCall({ kind: 'move', app, isLost: true })).toEqual({
     method: 'Deploy',
