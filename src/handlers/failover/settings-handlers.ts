@@ -1,5 +1,6 @@
+import { volumeCoOwners } from '../../app/claims.ts';
 import { changeProtectionGoal, describeFailover, isTooSmallForFailover } from '../../app/protection-goal.ts';
-import type { AppRecord } from '../../app/record.ts';
+import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
@@ -56,6 +57,7 @@ export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster'][
         const records = await loadRecords(deps.kv, operation.signal);
         const existing = findApp(records, app);
         assertCommitKnown(app, existing.record);
+        if (request.failover === 'on') assertSoleOwnerOfVolumes(app, records.readable);
         const members = await deps.members();
         assertSupportedByAllNodes(SUPPORT, reportedPeers(deps.gossip, members), records);
         const goal = changeProtectionGoal(existing.record, request, isTooSmallForFailover(members));
@@ -73,6 +75,17 @@ const SUPPORT = {
   feature: 'protection goals',
   meanwhile: 'Until then, use `x-covey.takeover` in the compose file.',
 };
+
+/** Two owners of a volume could fail over to different slaves, and each write to its own copy. */
+function assertSoleOwnerOfVolumes(app: string, apps: readonly NamedRecord[]): void {
+  const others = volumeCoOwners(app, apps);
+  if (others.length === 0) return;
+  throw new CoveyError(
+    'refused',
+    `${app} cannot fail over automatically, because one of its volumes also belongs to ${others.join(', ')}.`,
+    { hint: 'Give the volume one owner. See docs/reference/apps.md, "Sharing volumes and networks".' },
+  );
+}
 
 function assertCommitKnown(app: string, { commit }: AppRecord): void {
   if (commit !== undefined) return;

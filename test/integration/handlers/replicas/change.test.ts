@@ -143,7 +143,7 @@ describe('Up', () => {
 });
 
 test('SetFailover opts an existing app in and out without a step on any node', async () => {
-  const { deps, app, steps } = await createCluster({ protection_goal: undefined });
+  const { deps, app, steps } = await createCluster({ volumes: ['own'], protection_goal: undefined });
   const set = async (request: object) => {
     await Array.fromAsync(setFailoverHandler(deps)({ ...FLAGS, app, ...request } as never, call));
     return failoverHandler(deps)({ app }, call);
@@ -156,4 +156,18 @@ test('SetFailover opts an existing app in and out without a step on any node', a
     settings: { automatic: false, rebuild: false },
   });
   expect(steps).toEqual([]);
+});
+
+test('automatic failover cannot be turned on for an app whose volume also belongs to another app', async () => {
+  const fields = { volumes: ['common'], protection_goal: null };
+  const other = await createCluster(fields);
+  const { deps, app, record } = await createCluster(fields);
+  const set = (failover: string) =>
+    Array.fromAsync(setFailoverHandler(deps)({ ...FLAGS, app, failover } as never, call));
+  await expect(set('on')).rejects.toMatchObject({
+    code: 'refused',
+    message: expect.stringContaining(other.app),
+  });
+  await set('off');
+  expect((await record())?.protection_goal).toMatchObject({ failover: false });
 });
