@@ -10,8 +10,8 @@ import { destroy, dropSnapshots, eventually, must, NODES, requestVia, rootCertif
 
 export type Laptop = Awaited<ReturnType<typeof createLaptop>>;
 
-/** Returns a user's machine: a directory for projects, and the CLI connected to node3. */
-export async function createLaptop() {
+/** Returns a user's machine: a directory for projects, and the CLI connected to a node. */
+export async function createLaptop(node = 'node3') {
   const home = await mkdtemp(join(tmpdir(), 'covey-laptop-'));
   const tls = join(home, 'tls');
   await mkdir(tls);
@@ -22,7 +22,7 @@ export async function createLaptop() {
     HOME: home,
     DOCKER_CONFIG: (await dockerTools()).dockerConfig,
     COVEY_TLS_DIR: tls,
-    COVEY_PEERS: `${await lab.address('node3')}:7700`,
+    COVEY_PEERS: `${await lab.address(node)}:7700`,
   };
 
   /** Runs the CLI in a project's directory. A non-zero exit status is part of the result. */

@@ -18,7 +18,7 @@ const ZONE = 'covey.test';
 /** A record in the same zone that covey does not own. */
 const FOREIGN = { name: `mail.${ZONE}`, address: '127.0.0.25' };
 const SETTLE_TIMEOUT_MS = 240_000;
-const LAB_OPTIONS = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
+export const LAB_OPTIONS = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
 
 const hostOf = (app: string) => `${app}.${ZONE}`;
 
