@@ -45,3 +45,12 @@ export function ifAvailable<T>(read: () => T): T | undefined {
     throw thrown;
   }
 }
+
+/**
+ * Returns a memory whose node reports are computed once. Use it in a loop over apps, because each
+ * call of `nodes` processes every container and volume in the cluster.
+ */
+export function withFixedNodes(memory: Memory): Memory {
+  const nodes = memory.nodes();
+  return { ...memory, nodes: () => nodes };
+}

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
-import type { Memory } from '../../cluster/memory.ts';
+import { type Memory, withFixedNodes } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -88,12 +88,14 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
 
   function checkMasters(): void {
     const apps = recordedAppsIn(memory.view()).filter(({ record }) => automaticFailoverOf(record));
+    if (apps.length === 0) return;
+    const current = withFixedNodes(memory);
     for (const master of new Set(apps.map(({ record }) => record.master))) {
-      recordSignsOfLife(deps, master);
+      recordSignsOfLife({ ...deps, memory: current }, master);
       void probeMaster(master);
     }
     for (const app of apps.filter(({ record }) => record.slave === node)) {
-      const situation = isWaiting(app.name) ? undefined : failoverSituationOf(memory, app, Date.now());
+      const situation = isWaiting(app.name) ? undefined : failoverSituationOf(current, app, Date.now());
       if (situation === undefined) continue;
       const decision = decideFailover(situation);
       if (decision.verdict !== 'take over')

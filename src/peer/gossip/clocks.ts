@@ -51,9 +51,9 @@ export function createPeerClocks({
   /** For each event, this machine's uptime when it happened, or null if that is unknown. */
   const events = new Map<string, { node: string; at: number; atBoot: number | null }>();
 
-  function clockOf(node: string): number | undefined {
+  function clockOf(node: string, uptime: number): number | undefined {
     const clock = clocks.get(node);
-    return node === self ? now() : clock && clock.atBoot + time.now();
+    return node === self ? now() : clock && clock.atBoot + uptime;
   }
 
   return {
@@ -68,17 +68,19 @@ export function createPeerClocks({
     },
     reportsTime: (node) => !withoutTime.has(node),
     toLocalTime: (node, eventKey, at) => {
-      const clock = clockOf(node);
+      if (at === 0) return at;
+      const uptime = time.now();
+      const clock = clockOf(node, uptime);
       // The node's clock is unknown so far. Store nothing, because it may be reported soon.
-      if (at === 0 || clock === undefined) return at;
+      if (clock === undefined) return at;
       let event = events.get(eventKey);
       if (event?.node !== node || event.at !== at) {
-        const atBoot = clock + TOLERANCE_MS < at ? null : time.now() - Math.max(0, clock - at);
+        const atBoot = clock + TOLERANCE_MS < at ? null : uptime - Math.max(0, clock - at);
         event = { node, at, atBoot };
         events.set(eventKey, event);
       }
       if (event.atBoot === null) return 0;
-      const localTime = now() - (time.now() - event.atBoot);
+      const localTime = now() - (uptime - event.atBoot);
       return Math.abs(localTime - at) > TOLERANCE_MS ? localTime : at;
     },
     compare: () => {
