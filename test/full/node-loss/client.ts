@@ -2,7 +2,6 @@ import { Resolver } from 'node:dns/promises';
 import { requestSite } from '../../../lab/http-client.ts';
 import { hasCode } from '../../../src/lib/files.ts';
 
-const WRITE_INTERVAL_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 
 /** A finished request. Times are in Unix milliseconds. */
@@ -16,10 +15,13 @@ export interface Write {
 export type Client = ReturnType<typeof startClient>;
 
 /**
- * Starts a client that writes one row per second over HTTPS. It caches the site's addresses for
+ * Starts a client that writes one row per interval over HTTPS. It caches the site's addresses for
  * their TTL and uses them in turn. Unlike a browser, it does not retry with another address.
  */
-export function startClient({ host, ca, dnsServer }: { host: string; ca: string; dnsServer: string }) {
+export function startClient(
+  { host, ca, dnsServer }: { host: string; ca: string; dnsServer: string },
+  intervalMs: number,
+) {
   const resolver = new Resolver({ timeout: 1_000, tries: 1 });
   resolver.setServers([dnsServer]);
   const writes: Write[] = [];
@@ -58,7 +60,7 @@ export function startClient({ host, ca, dnsServer }: { host: string; ca: string;
   const timer = setInterval(() => {
     const request = write(sent++).finally(() => pending.delete(request));
     pending.add(request);
-  }, WRITE_INTERVAL_MS);
+  }, intervalMs);
 
   return {
     acknowledged: () => writes.filter(({ isAcknowledged }) => isAcknowledged),

@@ -131,8 +131,9 @@ export async function startCluster(appCount: number) {
     waitForReplicas,
     waitUntilHealthy,
     missingWrites,
-    startClients(): void {
-      for (const app of apps) clients.set(app, startClient({ host: hostOf(app), ca, dnsServer: dns.server }));
+    startClients(intervalMs: number): void {
+      for (const app of apps)
+        clients.set(app, startClient({ host: hostOf(app), ca, dnsServer: dns.server }, intervalMs));
     },
     stopClients: () => Promise.all([...clients.values()].map((client) => client.stop())),
     async switchOff(node: string): Promise<void> {

@@ -64,7 +64,7 @@ it('a witness enables automatic failover, and is refused as a slave', async () =
   expect(refused).toMatchObject({ exitCode: 72, stderr: expect.stringContaining('witness') });
   await expect
     .poll(async () => (await status('node2')).details.map(({ reason }) => reason), POLL)
-    .toContain('replica-missing');
+    .toContain('slave-lost');
 });
 
 it('six nodes have five voters, and an app fails over from the node that does not vote', async () => {

@@ -20,7 +20,7 @@ let cluster: Cluster;
 beforeAll(async () => {
   cluster = await startCluster(APPS);
   await cluster.waitUntilHealthy();
-  cluster.startClients();
+  cluster.startClients(3_000);
 }, 1_200_000);
 afterAll(async () => {
   await cluster?.stopClients();

@@ -11,7 +11,7 @@ const failedOver: { app: string; node: string }[] = [];
 beforeAll(async () => {
   cluster = await startCluster(10);
   await cluster.waitUntilHealthy();
-  cluster.startClients();
+  cluster.startClients(1_000);
   // Write for longer than the replication interval, so that the replicas contain rows.
   await eventually(
     async () => Math.min(...[...cluster.clients.values()].map((client) => client.acknowledged().length)),
