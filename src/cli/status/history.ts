@@ -80,7 +80,9 @@ function nodesCell({ fromMaster, fromSlave, toMaster, toSlave }: PastOperation):
   return `${from} -> ${to}`;
 }
 
-function slaveRemovalNote({ outcome, fromSlave, toMaster, toSlave }: PastOperation): string {
+function slaveRemovalNote({ outcome, takeover, fromSlave, toMaster, toSlave }: PastOperation): string {
+  // The slave became the master, so it was not removed.
+  if (takeover && fromSlave === toMaster) return '';
   const isRemoved = outcome === 'done' && fromSlave !== '' && toMaster !== '' && toSlave === '';
   return isRemoved ? `This operation removed ${fromSlave} as the slave, because no slave was specified.` : '';
 }

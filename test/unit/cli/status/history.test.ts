@@ -97,4 +97,5 @@ test('notes below a successful operation that it removed the slave', () => {
   ]);
   expect(lines({ ...forgotten, outcome: 'failed', errorMessage: 'no' })).toEqual(['  no']);
   expect(lines(move)).toEqual([]);
+  expect(lines({ ...forgotten, takeover: true, toMaster: 'node2' })).toEqual([]);
 });
