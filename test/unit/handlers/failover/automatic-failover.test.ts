@@ -105,6 +105,17 @@ async function slave(
 }
 
 describe('a slave', () => {
+  it('computes the node reports once per check, for any number of apps', async () => {
+    const { memory } = await slave(cluster('alive', { records: { a: record(), b: record(), c: record() } }));
+    let calls = 0;
+    memory.nodes = () => {
+      calls += 1;
+      return nodes();
+    };
+    await time.runTo(time.now() + 1_000);
+    expect(calls).toBe(2);
+  });
+
   it('fails over once, after the master has been lost for long enough', async () => {
     const { memory, failovers, logged } = await slave(cluster('alive'));
     memory.becomes(cluster('failed'));
