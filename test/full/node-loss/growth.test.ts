@@ -1,9 +1,9 @@
 // One cluster grows from one node to six. Each test continues with the cluster of the previous one.
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import type { NodesReply__Output as NodesReply } from '../../../src/generated/covey/v1/NodesReply.ts';
 import type { StatusReply__Output as StatusReply } from '../../../src/generated/covey/v1/StatusReply.ts';
-import { covey, eventually, must } from '../../e2e/support.ts';
+import { covey, eventually, must, runOn } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop } from '../../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../../e2e/up/notes-project.ts';
 import { LAB_OPTIONS, recreateLab } from './cluster.ts';
@@ -18,6 +18,12 @@ const status = async (node: string) =>
 const nodes = async () => (JSON.parse(await must('node2', 'covey', 'nodes', '--json')) as NodesReply).nodes;
 const waitForRisk = (expected: Partial<StatusReply['risks'][number]>) =>
   expect.poll(async () => (await status('node3')).risks[0], POLL).toMatchObject(expected);
+/** Consul gives a new server its vote only after the server has been healthy for 10 to 20 s. */
+const waitForVoters = (count: number) =>
+  eventually(
+    () => must('node3', 'consul', 'operator', 'raft', 'list-peers'),
+    (servers) => servers.match(/true/g)?.length === count,
+  );
 const containerStart = (node: string) =>
   must(node, 'docker', 'inspect', '-f', '{{.Id}} {{.State.StartedAt}}', `${APP}-web-1`);
 
@@ -32,6 +38,12 @@ beforeAll(async () => {
     'data/notes': 'seeded\n',
   };
   await laptop.write(APP, files, NOTES_TEMPLATE);
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state !== 'fail') return;
+  const script =
+    'covey status; docker logs --tail 30 covey-peer 2>&1; docker logs --tail 10 covey-consul 2>&1';
+  LAB_OPTIONS.log((await runOn('node2', ['sh', '-c', script])).stdout);
 });
 afterAll(async () => {
   await laptop?.remove();
@@ -57,6 +69,7 @@ it('a witness enables automatic failover, and is refused as a slave', async () =
   await must('node3', 'docker', 'restart', 'covey-peer');
   await eventually(nodes, (all) => all.some(({ witness }) => witness));
   await waitForRisk({ failover: 'automatic', restartOn: 'node2' });
+  await waitForVoters(3);
   await lab.kill('node1');
   await waitForRisk({ master: 'node2', slave: '' });
   expect(await fetchPage('node2', HOST, '/notes')).toBe('seeded\n');
@@ -74,8 +87,7 @@ it('six nodes have five voters, and an app fails over from the node that does no
     all.filter(({ voter }) => voter).length === 5;
   const all = await eventually(nodes, hasFiveVoters, POLL.timeout, POLL.interval);
   const client = all.find(({ voter }) => !voter)?.name as string;
-  const raft = await must('node3', 'consul', 'operator', 'raft', 'list-peers');
-  expect(raft.match(/true/g)).toHaveLength(5);
+  await waitForVoters(5);
   const slave = client === 'node2' ? 'node1' : 'node2';
   await must('node3', 'covey', 'move', APP, '--to', client, '--slave', slave, '--wait');
   await waitForRisk({ master: client, failover: 'automatic' });
