@@ -14,6 +14,7 @@ import {
   internalRootHandler,
   rootCertificateHandler,
 } from '../../../src/handlers/certificates/handlers.ts';
+import { createWatched } from '../../../src/lib/watched.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
@@ -105,7 +106,15 @@ async function startPeer(name: Name, port: number) {
   );
   cleanup.defer(() => server.stop(0));
   own = createSiteCertificates({
-    config: { node: name, caddyStorage: join(data, 'caddy') },
+    config: {
+      node: name,
+      caddyStorage: join(data, 'caddy'),
+      state: join(state, name),
+      certificates: 'internal',
+      acme: { nameServers: [] },
+    },
+    zones: createWatched([]),
+    tenantDomains: async () => undefined,
     encrypted: true,
     channels,
     port: server.port,
