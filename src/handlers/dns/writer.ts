@@ -11,6 +11,7 @@ import { sleep } from '../../lib/sleep.ts';
 import type { IngressFeature } from '../ingress/feature.ts';
 import { competeForRole, type RoleTerm } from '../ingress/role-lease.ts';
 import { chooseAddresses, type NodeAddress, recordTypeOf } from './addresses.ts';
+import { addUnconfirmedRemovals, withSpareAddresses } from './late-removals.ts';
 import type { DnsProvider } from './providers/provider.ts';
 import { nextChanges, planZone, readZoneRecords, replacementSets, type ZonePlan } from './zone-plan.ts';
 import { type DnsZoneSettings, type DnsZoneState, parseDnsZoneState } from './zones.ts';
@@ -102,7 +103,11 @@ async function writeDuringTerm(deps: ZoneWriterDeps, zone: WrittenZone, term: Ro
   const state = await openState(deps, zone, term);
   const sync = createZoneSync(deps, zone.settings, state, signal);
   const currentTarget = (): Target => ({
-    addresses: chooseAddresses(ingress.nodes(), state.get().published),
+    addresses: withSpareAddresses(
+      chooseAddresses(ingress.nodes(), state.get().published),
+      state.get(),
+      Date.now(),
+    ),
     withdrawn: ingress.nodes().flatMap(({ name, isWithdrawn }) => (isWithdrawn ? name : [])),
   });
   /** Returns false after the timeout. */
@@ -142,6 +147,12 @@ async function writeDuringTerm(deps: ZoneWriterDeps, zone: WrittenZone, term: Ro
   }
 }
 
+interface ZoneUpdate {
+  send(): Promise<unknown>;
+  /** The addresses that it removes even if it arrives after a later update. */
+  removed: string[];
+}
+
 /** Returns a function that changes the zone until a read matches the target, and returns that target. */
 function createZoneSync(
   { openProvider, faults, logger }: ZoneWriterDeps,
@@ -152,17 +163,19 @@ function createZoneSync(
   /** The zone lacks this token in a new term and after an unconfirmed update, which forces an update. */
   let fence = '';
 
-  function nextUpdate(provider: DnsProvider, plan: ZonePlan): (() => Promise<unknown>) | undefined {
+  function nextUpdate(provider: DnsProvider, plan: ZonePlan): ZoneUpdate | undefined {
     const { replaceIf } = provider;
     if (replaceIf === undefined) {
       const changes = nextChanges(plan);
-      return changes.length === 0 ? undefined : () => provider.change(changes, signal);
+      if (changes.length === 0) return undefined;
+      const removals = changes.filter(({ action, type }) => action === 'remove' && type !== 'TXT');
+      return { send: () => provider.change(changes, signal), removed: removals.map(({ value }) => value) };
     }
     const next = randomUUID();
     const sets = replacementSets(plan, settings.owner, { current: fence, next });
     if (sets.length === 0) return undefined;
     fence = next;
-    return () => replaceIf(plan.registry.current, sets, signal);
+    return { send: () => replaceIf(plan.registry.current, sets, signal), removed: [] };
   }
 
   async function recordSuccess(
@@ -207,14 +220,22 @@ function createZoneSync(
         await recordSuccess(target, plan);
         return target;
       }
+      const { removed } = update;
+      const { unconfirmed } = state.get();
       // This write must follow the read. A deposed writer could otherwise use its successor's fence.
       await state.save({
         cachedUntil: cachedUntil(plan.ttl),
+        unconfirmed: addUnconfirmedRemovals(
+          unconfirmed,
+          { removed, remaining: target.addresses },
+          Date.now(),
+        ),
         withdrawn: state.get().withdrawn.filter((node) => target.withdrawn.includes(node)),
       });
       await faults.reach('run:dns-update', signal);
-      await update();
+      await update.send();
       await faults.reach('ran:dns-update', signal);
+      if (removed.length > 0) await state.save({ unconfirmed });
     }
     throw new CoveyError('failed', `The records of ${settings.zone} still differ after repeated updates.`);
   };

@@ -36,6 +36,8 @@ const settingsSchema = z.looseObject({
 
 export type DnsZoneSettings = z.output<typeof settingsSchema>;
 
+const nodeAddressesSchema = z.array(z.object({ node: z.string(), address: z.string() }));
+
 /** The value of `covey/dns/state/ZONE`, which only the zone's writer changes. */
 const stateSchema = z.object({
   writer: z.string().default(''),
@@ -43,7 +45,11 @@ const stateSchema = z.object({
   nonce: z.string().default(''),
   /** The version of the settings in the last successful update. */
   applied: z.string().default(''),
-  published: z.array(z.object({ node: z.string(), address: z.string() })).default([]),
+  published: nodeAddressesSchema.default([]),
+  /** The removals that the provider may still apply, up to `until` in Unix milliseconds. */
+  unconfirmed: z
+    .object({ removed: z.array(z.string()), remaining: nodeAddressesSchema, until: z.number() })
+    .default({ removed: [], remaining: [], until: 0 }),
   /** The drained nodes that the last successful update took into account. */
   withdrawn: z.array(z.string()).default([]),
   /** The record types that were left unchanged, because no serving node has such an address. */

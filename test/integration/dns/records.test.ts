@@ -175,6 +175,38 @@ test("the server rejects a deposed writer's late update, even if the successor c
   expect(await published()).toEqual(ALL);
 }, 60_000);
 
+test('a late removal by a deposed writer cannot empty a set at a provider without transactions', async () => {
+  setDown(2, 3);
+  await startPeer('n1').set();
+  await stopPeers();
+  const [zone] = await loadDnsZones(kv, signal);
+  const startWriter = (node: string, store: typeof kv, change: typeof dns.provider.change) => {
+    const openProvider = async () => ({ read: dns.provider.read, change });
+    const deps = { node, kv: store, logger, faults, ingress, openProvider };
+    running.push(runZoneWriter(deps, zone as never, stop.signal));
+  };
+  const link = partitionableKv(kv);
+  const delayed = Promise.withResolvers<() => Promise<void>>();
+  setDown(1, 3);
+  startWriter('n2', link.kv, async (changes) => {
+    if (changes.every(({ action }) => action === 'add')) return dns.provider.change(changes, signal);
+    link.isPartitioned = true;
+    delayed.resolve(() => dns.provider.change(changes, signal));
+    throw new Error('timed out');
+  });
+  const deliverRemoval = await delayed.promise;
+
+  // The only serving node is now the one whose removal is still on its way.
+  nodes = [ingressNode(1), ingressNode(2, { health: 'down', isWithdrawn: true })];
+  startWriter('n1', kv, dns.provider.change);
+  await expect.poll(async () => (await loadDnsZones(kv, signal))[0]?.state.withdrawn, WAIT).toEqual(['n2']);
+  await deliverRemoval();
+  expect(await published()).toContain('127.0.0.2');
+
+  setDown(2);
+  await expect.poll(published, WAIT).toEqual(['127.0.0.1', '127.0.0.3']);
+}, 60_000);
+
 test('a provider that is down is a problem, and other nodes retry until it is back', async () => {
   const peer = startPeer('n1');
   await peer.set();
@@ -206,7 +238,9 @@ echo "$1 $5" >> "$4.log"`;
   setDown(2, 3);
   await set('correct');
   setDown(1, 3);
-  await expect
-    .poll(() => readFile(join(directory, 'A.log'), 'utf8'), WAIT)
-    .toBe('add 127.0.0.1\nadd 127.0.0.2\nremove 127.0.0.1\n');
+  const log = () => readFile(join(directory, 'A.log'), 'utf8');
+  await expect.poll(log, WAIT).toBe('add 127.0.0.1\nadd 127.0.0.2\nremove 127.0.0.1\n');
+  // The removal was confirmed, so that address may be the only one again.
+  setDown(2, 3);
+  await expect.poll(log, WAIT).toMatch(/add 127.0.0.1\nremove 127.0.0.2\n$/);
 }, 60_000);
