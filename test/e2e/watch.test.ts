@@ -2,20 +2,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { RunResult } from '../../lab/run.ts';
 import type { Occurrence__Output as Occurrence } from '../../src/generated/covey/v1/Occurrence.ts';
-import {
-  covey,
-  deploy,
-  destroy,
-  eventually,
-  must,
-  NODES,
-  type NodeName,
-  type PublishedApp,
-  publish,
-  runOn,
-} from './support.ts';
+import { changePeerSettings, restorePeerSettings, waitForPeer } from './peer-settings.ts';
+import { deploy, destroy, eventually, must, type PublishedApp, publish, runOn } from './support.ts';
 
-const SETTINGS = '/etc/covey/covey.yml';
 const PID = '/tmp/covey-watch.pid';
 const PORT = 7799;
 /** Allows for a loaded host. An event normally arrives in under a second. */
@@ -31,21 +20,6 @@ const receiver = `require('http').createServer((request, response) => {
 let app: PublishedApp;
 let watching: Promise<RunResult>;
 const watchedEvents: Occurrence[] = [];
-
-const waitUntilHealthy = (node: NodeName) =>
-  eventually(
-    () => covey(node, 'health'),
-    ({ exitCode }) => exitCode === 0,
-    180_000,
-  );
-
-async function restartPeers(): Promise<void> {
-  const restart = async (node: NodeName): Promise<void> => {
-    await must(node, 'docker', 'restart', 'covey-peer');
-    await waitUntilHealthy(node);
-  };
-  await Promise.all(NODES.map(restart));
-}
 
 /** Returns the events that the webhook receiver has logged, in order. */
 async function received(): Promise<(Occurrence & { from: string })[]> {
@@ -70,10 +44,8 @@ beforeAll(async () => {
     'node',
   ];
   await must('node1', ...run, image, '-e', receiver);
-  const hook = `webhooks: [{url: "http://${await lab.address('node1')}:${PORT}/"}]`;
-  for (const node of NODES)
-    await must(node, 'sh', '-c', 'cp "$1" "$1.before" && echo "$2" >> "$1"', 'sh', SETTINGS, hook);
-  await restartPeers();
+  const url = `http://${await lab.address('node1')}:${PORT}/`;
+  await changePeerSettings(() => ({ webhooks: [{ url }] }));
   const command = ['sh', '-c', `echo $$ > ${PID}; exec covey watch --json`];
   watching = runOn('node1', command, {
     onLine: (line) => {
@@ -88,9 +60,8 @@ beforeAll(async () => {
 afterAll(async () => {
   if (app === undefined) return;
   await lab.start('node3');
-  await waitUntilHealthy('node3');
-  for (const node of NODES) await runOn(node, ['mv', `${SETTINGS}.before`, SETTINGS]);
-  await restartPeers();
+  await waitForPeer('node3');
+  await restorePeerSettings();
   await runOn('node1', ['docker', 'rm', '--force', 'covey-hook']);
   await destroy(app.http);
 });

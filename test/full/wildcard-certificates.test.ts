@@ -8,6 +8,7 @@ import { ensureImages } from '../../lab/host/images.ts';
 import * as lab from '../../lab/lab.ts';
 import { images, names } from '../../lab/settings.ts';
 import { sleep } from '../../src/lib/sleep.ts';
+import { changePeerSettings, restorePeerSettings, waitForPeer } from '../e2e/peer-settings.ts';
 import {
   composeFile,
   covey,
@@ -25,7 +26,6 @@ import { type AcmeCa, startPebble } from '../integration/proxy/acme-ca.ts';
 
 /** Unique, so that no certificates from earlier runs exist for it. */
 const DOMAIN = `w${Date.now().toString(36)}.apps.covey.test`;
-const SETTINGS = '/etc/covey/covey.yml';
 const CA_ROOT = '/etc/covey/acme/pebble.pem';
 
 const cleanup = new AsyncDisposableStack();
@@ -33,19 +33,6 @@ let dns: DnsServer;
 let ca: AcmeCa;
 let app: PublishedApp;
 let serial: string;
-
-const waitUntilHealthy = (node: string) =>
-  eventually(
-    () => must(node, 'covey', 'health'),
-    () => true,
-    120_000,
-    1_000,
-  );
-
-async function restartPeers(): Promise<void> {
-  await Promise.all(NODES.map((node) => must(node, 'docker', 'restart', 'covey-peer')));
-  await Promise.all(NODES.map(waitUntilHealthy));
-}
 
 beforeAll(async () => {
   await ensureImages(() => undefined, undefined, images.pebble);
@@ -57,14 +44,12 @@ beforeAll(async () => {
     dnsServer: dns.server,
   });
   cleanup.defer(ca.dispose);
-  const acme = `acme: ${JSON.stringify({ ca: ca.directory, caRoot: CA_ROOT, nameServers: [dns.server] })}`;
-  const configure = `cp ${SETTINGS} ${SETTINGS}.before && echo "$1" >> ${SETTINGS} && echo "$2" > ${CA_ROOT}`;
-  cleanup.defer(restartPeers);
-  for (const node of NODES) {
-    await must(node, 'sh', '-c', configure, 'sh', acme, await readFile(ca.serverRoot, 'utf8'));
-    cleanup.defer(async () => void (await must(node, 'mv', `${SETTINGS}.before`, SETTINGS)));
-  }
-  await restartPeers();
+  const root = await readFile(ca.serverRoot, 'utf8');
+  for (const node of NODES) await must(node, 'sh', '-c', 'echo "$2" > "$1"', 'sh', CA_ROOT, root);
+  cleanup.defer(restorePeerSettings);
+  await changePeerSettings(() => ({
+    acme: { ca: ca.directory, caRoot: CA_ROOT, nameServers: [dns.server] },
+  }));
   await dns.update(`update add *.apps.covey.test. 5 A ${await lab.address('node1')}`);
   // The lab uses the internal CA for sites without a `tls` directive.
   const compose = composeFile(`*.${DOMAIN}`).replace(/ +reverse_proxy/, '            tls ops@covey.test\n$&');
@@ -175,7 +160,7 @@ it('after a failover, the slave serves its copy without a new order', async () =
   );
   cleanup.defer(async () => {
     await lab.start('node3');
-    await waitUntilHealthy('node3');
+    await waitForPeer('node3');
   });
   await lab.kill('node3');
   await eventually(
