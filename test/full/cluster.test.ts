@@ -161,3 +161,16 @@ describe('two fresh machines', () => {
     expect(exitCode).toBeGreaterThan(1);
   });
 });
+
+it('a third machine joins as a witness that votes and refuses apps', async () => {
+  await machines.add('small', 'trixie');
+  await must(['cluster', 'add', 'root@small', '--witness', '--zone', 'office']);
+  await expect
+    .poll(async () => JSON.parse((await covey(['nodes', '--json'])).stdout).nodes[2], { timeout: 30_000 })
+    .toMatchObject({ name: 'small', state: 'alive', witness: true, voter: true, zone: 'office' });
+  expect(await covey(['move', 'hello', '--to', 'small'])).toMatchObject({
+    exitCode: 72,
+    all: expect.stringContaining('witness'),
+  });
+  expect((await covey(['status'])).all).toContain('All is well.');
+});

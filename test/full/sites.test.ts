@@ -1,20 +1,11 @@
 import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import {
-  covey,
-  deploy,
-  destroy,
-  eventually,
-  must,
-  NODES,
-  type PublishedApp,
-  publish,
-  runOn,
-} from '../e2e/support.ts';
+import { arm, disarm } from '../e2e/fault-injection.ts';
+import { changePeerSettings, restorePeerSettings, waitForPeer } from '../e2e/peer-settings.ts';
+import { covey, deploy, destroy, must, type PublishedApp, publish } from '../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { type MailServer, startMailServer } from '../support/mail-server.ts';
 
-const SETTINGS = '/etc/covey/covey.yml';
 const UP_APP = 'monitored';
 
 /** Responds with 404, or with 500 while the file /broken exists. */
@@ -32,19 +23,6 @@ while (my $client = $server->accept) {
 let deployed: PublishedApp;
 let laptop: Laptop;
 let mail: MailServer;
-
-const waitForPeer = (node: string) =>
-  eventually(
-    () => covey(node, 'health'),
-    ({ exitCode }) => exitCode === 0,
-    120_000,
-  );
-
-async function restartPeers(): Promise<void> {
-  await Promise.all(
-    NODES.map((node) => must(node, 'docker', 'restart', 'covey-peer').then(() => waitForPeer(node))),
-  );
-}
 
 async function failingApps(): Promise<string[]> {
   const { details } = JSON.parse((await covey('node2', 'status', '--json')).stdout);
@@ -81,10 +59,7 @@ beforeAll(async () => {
     to: 'ops@lab.test',
     kinds: ['problem', 'node.lost', 'maintenance.off'],
   };
-  const script = 'cp "$1" "$1.before" && echo "$2" >> "$1"';
-  const line = `webhooks: [${JSON.stringify(hook)}]`;
-  for (const node of NODES) await must(node, 'sh', '-c', script, 'sh', SETTINGS, line);
-  await restartPeers();
+  await changePeerSettings(() => ({ webhooks: [hook], health: { steady: '1s', siteInterval: '3s' } }));
   await deploy('node3', deployed.http, '--master', 'node3');
   await laptop.write(UP_APP, {
     'compose.yaml': 'services:\n  web:\n    build: .\n    ports: ["80:8000"]\n',
@@ -107,8 +82,8 @@ beforeAll(async () => {
 afterAll(async () => {
   await lab.start('node1');
   await waitForPeer('node1');
-  for (const node of NODES) await runOn(node, ['mv', `${SETTINGS}.before`, SETTINGS]);
-  await restartPeers();
+  await disarm('node2');
+  await restorePeerSettings();
   await Promise.all([destroy(deployed.http), removeApp(UP_APP), laptop.remove(), mail.close()]);
 });
 
@@ -143,3 +118,17 @@ it('failing sites and their recovery are emailed once, although the usual sender
   expect(alarms()).toHaveLength(2);
   expect(mailedLines(/no longer in maintenance/)).toHaveLength(1);
 }, 540_000);
+
+it('a site that fails during a deploy raises an alarm only if it still fails afterwards', async () => {
+  const point = await arm('node2', 'end:health@node3', 'wait');
+  const deploying = deploy('node2', deployed.http, '--master', 'node3');
+  await point.reached();
+  await runInApps('touch', '/broken');
+  // The alarm and the recovery of the other app show that enough checks have run.
+  await expect.poll(failingApps, { timeout: 30_000 }).toEqual([UP_APP]);
+  await must('node3', 'docker', 'exec', `${UP_APP}-web-1`, 'rm', '/broken');
+  await expect.poll(failingApps, { timeout: 30_000 }).toEqual([]);
+  await point.release();
+  await deploying;
+  await expect.poll(failingApps, { timeout: 30_000 }).toEqual([deployed.name]);
+});
