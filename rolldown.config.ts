@@ -101,7 +101,7 @@ const licences: Plugin = {
 const staticFiles: Plugin = {
   name: 'pages',
   async generateBundle() {
-    for (const name of ['index.html', 'look.css'])
+    for (const name of ['index.html', 'style.css'])
       this.emitFile({ type: 'asset', fileName: name, source: await readFile(join(root, 'web', name)) });
   },
 };

@@ -128,7 +128,7 @@ write() {
   fi
 }
 
-# The node's services cannot run on these kinds of Docker. look.sh has the same test.
+# The node's services cannot run on these kinds of Docker. inspect.sh has the same test.
 check_docker() {
   case $(PATH=$PATH:/snap/bin docker info --format '{{.DockerRootDir}} {{.SecurityOptions}}' 2> /dev/null) in
     /var/snap/*) die "Docker is installed as a snap, which cannot read covey's files. Move its containers to Docker from apt first." ;;

@@ -27,7 +27,7 @@ const FILES: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
   'main.js': 'text/javascript; charset=utf-8',
   'screen.js': 'text/javascript; charset=utf-8',
-  'look.css': 'text/css; charset=utf-8',
+  'style.css': 'text/css; charset=utf-8',
 };
 
 /** The paths that serve `index.html`. A single sign-on provider redirects to the second. */

@@ -8,7 +8,7 @@ import { withOutput } from '../../lib/output-block.ts';
 export const CONSUL_STATES = ['open', 'ready', 'eager', 'closed'] as const;
 export type ConsulState = (typeof CONSUL_STATES)[number];
 
-/** The state of a machine before any change, as `node/look.sh` reports it. */
+/** The state of a machine before any change, as `node/inspect.sh` reports it. */
 export interface MachineFacts {
   /** The machine's time, in Unix seconds. */
   clock: number;
@@ -76,7 +76,7 @@ const SINGLE_VALUE_KEYS = [
 
 const nonNegativeInteger = z.coerce.number().int().min(0);
 
-/** Parses the output of `look.sh`. Errors: `failed` if the text is not such output. */
+/** Parses the output of `inspect.sh`. Errors: `failed` if the text is not such output. */
 export function parseMachineFacts(target: string, text: string): MachineFacts {
   const pairs = text.split('\n').flatMap((line) => {
     const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];

@@ -14,7 +14,7 @@ export interface PreflightOptions {
   /** The current nodes of the cluster. */
   nodes: readonly { name: string; address: string; isVoter?: boolean }[];
   /**
-   * The digest of the cluster's CA certificate, as look.sh computes it. Undefined if there is no CA
+   * The digest of the cluster's CA certificate, as inspect.sh computes it. Undefined if there is no CA
    * yet.
    */
   caDigest: string | undefined;

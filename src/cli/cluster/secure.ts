@@ -38,7 +38,7 @@ export async function secureCluster(
   signal: AbortSignal,
 ): Promise<void> {
   const reporter = createSetupReporter(json);
-  const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
+  const input = await readFile(new URL('../../../node/inspect.sh', import.meta.url));
   const nodes = await Promise.all(
     targets.map(async (target): Promise<Node> => {
       const machine = createSshMachine(target);

@@ -54,7 +54,7 @@ export async function setUpNode(
   const files = await archiveNodeFiles();
 
   const inspectionStartedAt = nowSeconds();
-  const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
+  const input = await readFile(new URL('../../../node/inspect.sh', import.meta.url));
   const alive = nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : []));
   const argv = ['sh', '-s', '--', ...alive];
   const facts = parseMachineFacts(

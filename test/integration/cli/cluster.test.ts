@@ -143,7 +143,7 @@ it('the archive for a node contains the package, and its digest depends only on 
   const files = [
     ...packageFiles.filter((each) => /[.*]/.test(each)),
     'bin/covey',
-    'node/look.sh',
+    'node/inspect.sh',
     'dist/peer.js',
   ];
   const paths = [...files.map((each) => each.replace('*', 'sh')), 'Dockerfile', 'LICENSE'];

@@ -150,7 +150,7 @@ it.each([
 ])('%s is detected before anything changes', async (_name, info, variant) => {
   const { all } = await onMachine(`
     printf '#!/bin/sh\\n[ "$1" != info ] || echo "${info}"\\n' > /usr/local/bin/docker
-    sh /mnt/covey/node/look.sh 2>&1 | grep dockerVariant
+    sh /mnt/covey/node/inspect.sh 2>&1 | grep dockerVariant
     install --name a --address 127.0.0.1 || echo "status $?"
     [ -e /etc/covey ] || [ -e /var/lib/buttervolume.img ] || echo unchanged
   `);

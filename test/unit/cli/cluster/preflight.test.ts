@@ -3,7 +3,7 @@ import { type MachineFacts, parseMachineFacts } from '../../../../src/cli/cluste
 import { type PreflightOptions, runPreflightChecks } from '../../../../src/cli/cluster/preflight.ts';
 
 const GIB = 1024 ** 3;
-/** The output of look.sh on a fresh machine. */
+/** The output of inspect.sh on a fresh machine. */
 const FRESH = `clock=1000
 user=0
 system=debian
@@ -33,7 +33,7 @@ const options: PreflightOptions = {
 };
 const node = { name: 'server1', address: '10.0.0.1' };
 
-it('parses the output of look.sh, and rejects other output', () => {
+it('parses the output of inspect.sh, and rejects other output', () => {
   expect(fresh).toEqual({
     clock: 1000,
     isRoot: true,

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Inspects a machine for `covey cluster` before it becomes a node. Changes nothing.
 #
-#   sh look.sh ADDRESS...    addresses of the cluster's nodes, which the machine has to reach
+#   sh inspect.sh ADDRESS...    addresses of the cluster's nodes, which the machine has to reach
 #
 # Prints one fact per line as key=value. Some keys occur several times.
 export LC_ALL=C
