@@ -39,7 +39,8 @@ const print = (text: string) => void process.stdout.write(`${text}\n`);
 
 async function execOrThrow(node: string, argv: readonly string[], input?: string): Promise<string> {
   const { stdout, stderr, exitCode } = await lab.exec(node, argv, input === undefined ? {} : { input });
-  if (exitCode !== 0) throw new Error(`${argv.join(' ')} on ${node} ended with ${exitCode}: ${stderr}`);
+  if (exitCode !== 0)
+    throw new Error(`${argv.join(' ')} on ${node} exited with status ${exitCode}: ${stderr}`);
   return stdout;
 }
 

@@ -4,7 +4,7 @@
 import puppeteer from 'puppeteer-core';
 import { sleep } from '../src/lib/sleep.ts';
 import { serveUi } from '../src/ui/server.ts';
-import { fakeCluster, fakeDesk } from '../test/support/fake-cluster.ts';
+import { fakeCluster, fakeUiSession } from '../test/support/fake-cluster.ts';
 import { markdown } from './markdown.ts';
 import { quantile } from './statistics.ts';
 
@@ -18,7 +18,7 @@ const TYPED = 'site1234';
 
 const cluster = fakeCluster({ nodes: 47, apps: 1_995 });
 const ui = await serveUi(
-  { session: fakeDesk(cluster, async function* () {}), key: KEY, directory: WEB_DIRECTORY },
+  { session: fakeUiSession(cluster, async function* () {}), key: KEY, directory: WEB_DIRECTORY },
   0,
 );
 const browser = await puppeteer.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });

@@ -173,19 +173,19 @@ packages() {
   # An unavailable package list, such as a third party's, must not block packages from the other
   # lists.
   update_lists || say 'Cannot update all package lists. Continuing with the available lists.'
-  wanted=''
+  to_install=''
   for package in "$@"; do
     case $package in
       # The package has three possible names. Debian 12's version is too old, so the function
       # `compose` below installs another one.
-      compose) wanted="$wanted $(offered docker-compose-plugin docker-compose-v2 docker-compose)" ;;
+      compose) to_install="$to_install $(offered docker-compose-plugin docker-compose-v2 docker-compose)" ;;
       # Since Debian 13, the Docker CLI is a separate package.
-      docker.io) wanted="$wanted docker.io $(offered docker-cli)" ;;
-      *) wanted="$wanted $package" ;;
+      docker.io) to_install="$to_install docker.io $(offered docker-cli)" ;;
+      *) to_install="$to_install $package" ;;
     esac
   done
   # shellcheck disable=SC2086
-  set -- $wanted
+  set -- $to_install
   [ $# -gt 0 ] || return 0
   say "Installing $*"
   # Some of these conflict with another Docker installation. --no-remove protects that one and its

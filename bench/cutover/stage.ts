@@ -190,14 +190,15 @@ async function publish(repo: string, composeFile: string, env: string): Promise<
 async function covey(args: string[], signal?: AbortSignal, node = 'node3'): Promise<RunResult> {
   const options = signal === undefined ? {} : { signal };
   const { stdout, stderr, exitCode } = await lab.exec(node, ['covey', ...args, '--json'], options);
-  if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} ended with ${exitCode}: ${stderr}`);
+  if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} exited with status ${exitCode}: ${stderr}`);
   const { outcome } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as { outcome: RunResult };
   return { sentBytes: outcome.sentBytes };
 }
 
 async function execOrThrow(node: string, ...argv: string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await lab.exec(node, argv);
-  if (exitCode !== 0) throw new Error(`${argv.join(' ')} on ${node} ended with ${exitCode}: ${stderr}`);
+  if (exitCode !== 0)
+    throw new Error(`${argv.join(' ')} on ${node} exited with status ${exitCode}: ${stderr}`);
   return stdout;
 }
 

@@ -57,7 +57,7 @@ function change(simulation: Simulation, name: string): Promise<number> {
 
 function stampOf(simulation: Simulation, name: string) {
   const stamp = simulation.replica(name).states().get(name)?.stamp;
-  if (!stamp) throw new Error(`${name} holds nothing of itself`);
+  if (!stamp) throw new Error(`${name} has no gossip state of its own.`);
   return stamp;
 }
 

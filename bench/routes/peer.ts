@@ -90,7 +90,8 @@ export async function startPeerProcess(
 async function compile(env: Record<string, string>): Promise<void> {
   await run([join(ROOT, 'node_modules/.bin/rolldown'), '--config', 'rolldown.config.ts'], { cwd: ROOT });
   const [code] = await once(spawn(process.execPath, OPTIONS, { stdio: 'ignore', env }), 'exit');
-  if (code !== EX_CONFIG) throw new Error(`The peer without settings ended with ${code}, not ${EX_CONFIG}.`);
+  if (code !== EX_CONFIG)
+    throw new Error(`The peer without settings exited with status ${code}, not ${EX_CONFIG}.`);
 }
 
 /** Creates a BTRFS file system in a file and mounts it. */

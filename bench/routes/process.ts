@@ -40,6 +40,6 @@ export async function waitUntilIdle(pid: number, signal: AbortSignal): Promise<v
     const used = (await cpuOf(pid)) - before;
     idleSamples = used < (IDLE.share * IDLE.intervalMs) / 1000 ? idleSamples + 1 : 0;
     if (performance.now() > deadline)
-      throw new Error(`process ${pid} is not calm after ${IDLE.timeoutMs} ms`);
+      throw new Error(`process ${pid} is not idle after ${IDLE.timeoutMs} ms`);
   }
 }

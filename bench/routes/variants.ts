@@ -68,7 +68,7 @@ function chained(config: string, apps: readonly HaproxyApp[]): string {
   const [frontend = '', ...rest] = after.split(/(?=^frontend )/m);
   const otherLines = frontend.split('\n').filter((line) => !line.includes('txn.to'));
   if (frontend.split('\n').length - otherLines.length !== 3)
-    throw new Error('the rules of the map are not the three that they were: adapt the chain to them');
+    throw new Error('The map no longer has the three expected rules. Update the chain variant.');
   return `${before}${otherLines.join('\n').trimEnd()}\n${rules.join('\n')}\n\n${rest.join('')}`;
 }
 

@@ -55,11 +55,11 @@ export function isNewerRecord(one: Versioned, other: Versioned): boolean {
 }
 
 /**
- * The sources of an app's record. Each is undefined if it has no value. `said` is the record in
+ * The sources of an app's record. Each is undefined if it has no value. `inConsul` is the record in
  * Consul, and `known` is the value of `covey/known/APP`.
  */
 export interface RecordSources {
-  said: string | undefined;
+  inConsul: string | undefined;
   known: KnownAppState | undefined;
   /** The record that this node has used until now. */
   remembered: string | undefined;
@@ -71,7 +71,7 @@ export interface RecordSources {
  */
 export function chooseRecordSource(
   name: string,
-  { said: inConsul, known, remembered }: RecordSources,
+  { inConsul, known, remembered }: RecordSources,
 ): keyof RecordSources | undefined {
   const others = [
     ...(known && 'record' in known
@@ -83,11 +83,11 @@ export function chooseRecordSource(
   ];
   let best: { by: keyof RecordSources; record: AppRecord | undefined } | undefined;
   if (inConsul !== undefined) {
-    if (others.length === 0) return 'said';
-    best = { by: 'said', record: tryParseRecord(name, inConsul) };
+    if (others.length === 0) return 'inConsul';
+    best = { by: 'inConsul', record: tryParseRecord(name, inConsul) };
     // The record is unreadable, probably after a manual edit. That is reported, and the app's last
     // working configuration stays active.
-    if (best.record === undefined) return 'said';
+    if (best.record === undefined) return 'inConsul';
   }
   const destroyed = known && 'destroyed' in known ? known.destroyed : undefined;
   for (const other of others) {

@@ -82,12 +82,12 @@ function reconcile<E extends Entry>(
     }
     const lastKnown: KnownAppState | undefined = lastKnownEntry && parseLastKnown(lastKnownEntry.value);
     const source = chooseRecordSource(app, {
-      said: consulEntry?.value,
+      inConsul: consulEntry?.value,
       known: lastKnown,
       remembered: last?.value,
     });
     if (source === undefined) continue;
-    if (source === 'said' && consulEntry) {
+    if (source === 'inConsul' && consulEntry) {
       result.apps.push(consulEntry);
       continue;
     }
@@ -98,7 +98,7 @@ function reconcile<E extends Entry>(
     if (!authoritative) continue;
     const index = consulEntry?.modifyIndex ?? 0;
     result.apps.push(authoritative);
-    result.disputes.push({ app, known: authoritative.value, said: consulEntry?.value ?? null, index });
+    result.disputes.push({ app, known: authoritative.value, inConsul: consulEntry?.value ?? null, index });
     const isPublished =
       source === 'known' && lastKnown && 'record' in lastKnown && lastKnown.instead === index;
     if (!isPublished)

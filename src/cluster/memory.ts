@@ -23,7 +23,7 @@ export interface Memory {
   /** The apps whose sites a node has last reported as failing. */
   failingSites(node: string): readonly Fact<'site'>[];
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */
-  consulAnswers(): boolean;
+  isConsulReachable(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */
   consulHasLeader(): boolean | undefined;
   /**

@@ -22,7 +22,7 @@ export interface NodeGossip {
   states(): ReadonlyMap<string, NodeState>;
   /** Returns the members that Consul last listed, or undefined before its first response. */
   members(): readonly Member[] | undefined;
-  consulAnswers(): boolean;
+  isConsulReachable(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */
   consulHasLeader(): boolean | undefined;
   contacts(): ReadonlyMap<string, NodeContact>;

@@ -91,7 +91,7 @@ export interface RecordConflict {
   app: string;
   known: string;
   /** The record in Consul, or null if Consul has none. */
-  said: string | null;
+  inConsul: string | null;
   /** The index of the record in Consul, or 0 if Consul has none. */
   index: number;
 }

@@ -7,7 +7,7 @@ import { redactUrl } from './names.ts';
 
 export interface GitSettings {
   /** The directory with `known_hosts` and, if the operator provided one, the private key `id`. */
-  sshFolder?: string;
+  sshDirectory?: string;
   /** Also allows `file://` URLs, for tests. */
   allowFile?: boolean;
   /** The timeout of `resolve`. */
@@ -45,7 +45,7 @@ export type CallGitInRepository = (
 const PROTOCOLS = ['https', 'http', 'ssh', 'git'];
 
 export function createCallGit(settings: GitSettings & { protocols?: readonly string[] }): CallGit {
-  const { sshFolder = '/etc/covey/ssh', allowFile = false, env: extraEnv = {} } = settings;
+  const { sshDirectory = '/etc/covey/ssh', allowFile = false, env: extraEnv = {} } = settings;
   const { protocols = allowFile ? [...PROTOCOLS, 'file'] : PROTOCOLS } = settings;
   // A server sends a keepalive every 5 s while it builds a pack, so 30 s without data means that it
   // is gone.
@@ -55,7 +55,7 @@ export function createCallGit(settings: GitSettings & { protocols?: readonly str
       ...extraEnv,
       GIT_TERMINAL_PROMPT: '0',
       GIT_ASKPASS: 'true',
-      GIT_SSH_COMMAND: await gitSshCommand(sshFolder),
+      GIT_SSH_COMMAND: await gitSshCommand(sshDirectory),
       // In bytes per second, so only a transfer without any data is too slow.
       GIT_HTTP_LOW_SPEED_LIMIT: '1',
       GIT_HTTP_LOW_SPEED_TIME: String(idleTimeoutSeconds),

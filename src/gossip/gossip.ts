@@ -105,7 +105,7 @@ export function createGossip(deps: { replica: GossipReplica; random: Random; lim
     syn: () => ({ kind: 'syn', digest: digest() }),
 
     news: () => {
-      const deltas = deltasFor([...replica.takeNews().values()], limit * NEWS_SHARE);
+      const deltas = deltasFor([...replica.drainChanges().values()], limit * NEWS_SHARE);
       return deltas.length === 0 ? undefined : { kind: 'news', deltas };
     },
 

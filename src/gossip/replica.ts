@@ -60,14 +60,14 @@ export interface GossipReplica {
   /** @param isComplete true if the other node has no state for nodes missing from `stamps` */
   compare(stamps: readonly GossipStamp[], isComplete: boolean): Difference;
   /**
-   * Merges the deltas. With `news`, `takeNews` also returns the changes. Returns the local stamps
+   * Merges the deltas. With `news`, `drainChanges` also returns the changes. Returns the local stamps
    * of the nodes whose delta would leave a gap.
    */
   apply(deltas: readonly NodeDelta[], options: { news: boolean }): GossipStamp[];
   /**
    * Returns the nodes changed locally or by news since the last call, with their earlier stamps.
    */
-  takeNews(): Map<string, GossipStamp>;
+  drainChanges(): Map<string, GossipStamp>;
   /** Garbage-collects expired tombstones and departed nodes. */
   collect(): void;
 }
@@ -177,7 +177,7 @@ export function createGossipReplica(options: GossipReplicaOptions): GossipReplic
     },
     compare,
     apply,
-    takeNews: () => {
+    drainChanges: () => {
       const pending = news;
       news = new Map();
       return pending;

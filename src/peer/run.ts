@@ -41,7 +41,7 @@ export async function runPeer(
     ...rejectExcludedNodes({ handlers, protocols }, core.recovery.excluded),
     logger,
     onBrowser: webUi.server.accept,
-    takesWebhooks: follow.takesWebhooks,
+    acceptsWebhooks: follow.acceptsWebhooks,
     watchCall: core.watchCall,
   });
   core.setAssembled({ features, calls: handlers.Cluster, actions, port: server.port });

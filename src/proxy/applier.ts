@@ -76,14 +76,14 @@ export interface Applier {
    */
   check(name: string, record: AppRecord, view: ClusterView, signal: AbortSignal): Promise<void>;
   /**
-   * Returns the configuration files that the view specifies (`wanted`) and those that the proxies
+   * Returns the configuration files that the view specifies (`desired`) and those that the proxies
    * last accepted (`live`). With `app`, which may be `swarm/<key>`, returns only its share. An app
    * whose part cannot be rendered appears with its last good part and is listed in `refused`.
    */
   show(
     view: ClusterView,
     app?: string,
-  ): Promise<{ wanted: ProxyFiles; live: ProxyFiles; refused: QuarantinedPart[] }>;
+  ): Promise<{ desired: ProxyFiles; live: ProxyFiles; refused: QuarantinedPart[] }>;
   /** Makes the next `apply` load everything again. Call it after a proxy has restarted. */
   invalidate(): void;
 }
@@ -176,7 +176,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     appRoutes: ReadonlyMap<string, PartOrError<HaproxyApp>>,
     last: ReadonlyMap<string, HaproxyConfigPart>,
     { validate }: ProxyTarget<HaproxyConfigPart>,
-  ): Promise<{ wanted: Map<string, PartOrError<HaproxyConfigPart>>; swarm: ResolvedSwarm }> => {
+  ): Promise<{ desired: Map<string, PartOrError<HaproxyConfigPart>>; swarm: ResolvedSwarm }> => {
     let apps = appRoutes;
     let swarm = resolveSwarmKeys(view, apps, last);
     const loses = ({ key }: { key: string }) => swarm.faults.has(`${SWARM_PREFIX}${key}`);
@@ -189,7 +189,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       apps = new Map([...apps, ...[...quarantined].map(([app, error]) => [app, { error }] as const)]);
       swarm = resolveSwarmKeys(view, apps, last);
     }
-    return { wanted: new Map<string, PartOrError<HaproxyConfigPart>>([...apps, ...swarm.parts]), swarm };
+    return { desired: new Map<string, PartOrError<HaproxyConfigPart>>([...apps, ...swarm.parts]), swarm };
   };
 
   return {
@@ -225,7 +225,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         ...errorsOf('swarm', swarm.parts),
       ].filter(({ app, part }) => !parts.heldBack.has(`${app} ${part}`));
       return {
-        wanted: renderTexts(desired),
+        desired: renderTexts(desired),
         live:
           app === undefined && applied !== undefined
             ? renderProxyFiles(applied.parts, applied.members, textSettings)
@@ -286,7 +286,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       const diverted = divertedApps(good.haproxy);
       if (diverted.some(({ name }) => sites.has(name) && !good?.caddy.has(name))) await caddy.idle();
       const lastRoutes = fallbackRoutes(parts.haproxy, good.haproxy, view.holds);
-      const { wanted: desired, swarm } = await combineWithSwarm(view, parts.haproxy, lastRoutes, forHaproxy);
+      const { desired, swarm } = await combineWithSwarm(view, parts.haproxy, lastRoutes, forHaproxy);
       await diversions?.set(interimDiversions(node, good.haproxy, desired), changedSites(sites, good.caddy));
       const haproxyResult = await applyWithQuarantine(desired, swarm.good, isDeepStrictEqual, forHaproxy);
       good = { ...good, haproxy: haproxyResult.live, hosts: forHaproxy.domainMap(haproxyResult.live).owners };

@@ -82,7 +82,7 @@ export function installAuthGate(
   const {
     plaintext,
     recognise: authenticate = trustCertificate,
-    takesTokens = () => false,
+    acceptsTokens = () => false,
     onRightsChanged,
     warn,
   } = options;
@@ -115,7 +115,7 @@ export function installAuthGate(
     const session = stream.session as ServerHttp2Session;
     const client = clients.get(session);
     if (client === undefined) return false; // The connection has just closed.
-    const token = plaintext || !takesTokens() ? undefined : bearerToken(headers.authorization);
+    const token = plaintext || !acceptsTokens() ? undefined : bearerToken(headers.authorization);
     const credentials = token !== undefined ? { token } : client.caller && { certificate: client.caller };
     let { caller } = client;
     try {

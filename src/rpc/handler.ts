@@ -38,7 +38,7 @@ export interface Admission {
    * Returns whether any token exists. While there is none, a client without a certificate is
    * rejected in the TLS handshake, and a token that accompanies a certificate is ignored.
    */
-  takesTokens?: (() => boolean) | undefined;
+  acceptsTokens?: (() => boolean) | undefined;
   /**
    * Is called once to register `listener`, which must run after each change of permissions and when
    * a token expires. The listener authenticates all running calls again. It cancels a call with

@@ -40,7 +40,7 @@ export interface PeerPortListener {
 
 /**
  * Listens on one port for gRPC and other protocols, which share the certificates and are selected
- * by ALPN. A TLS client needs a certificate from the cluster's CA. While `takesTokens` returns
+ * by ALPN. A TLS client needs a certificate from the cluster's CA. While `acceptsTokens` returns
  * true, a client without a certificate can reach `onGrpc` and `onBrowser` too. Without `tls`, all
  * connections are plaintext gRPC.
  * @throws CoveyError `failed` if the port cannot be bound
@@ -57,10 +57,10 @@ export async function listenOnPeerPort(options: {
    */
   onBrowser?: ((socket: TLSSocket) => void) | undefined;
   protocols: Record<string, RawProtocol>;
-  takesTokens?: (() => boolean) | undefined;
+  acceptsTokens?: (() => boolean) | undefined;
 }): Promise<PeerPortListener> {
   const { host, port, tls, logger, onGrpc, onBrowser, protocols } = options;
-  const { warn = createThrottledWarn(logger), takesTokens = () => false } = options;
+  const { warn = createThrottledWarn(logger), acceptsTokens = () => false } = options;
 
   const supportedProtocols = [...(onBrowser ? ['http/1.1'] : []), 'h2', ...Object.keys(protocols)];
 
@@ -83,7 +83,7 @@ export async function listenOnPeerPort(options: {
     };
     const [strict, open] = [serverFor(true), serverFor(false)];
     const { accept, issueTicket } = createTicketRouter(
-      (socket) => (takesTokens() ? open : strict).emit('connection', socket),
+      (socket) => (acceptsTokens() ? open : strict).emit('connection', socket),
       (why, from) => warn('Rejected a connection', { why }, from),
     );
     return accept;

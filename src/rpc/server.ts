@@ -54,7 +54,7 @@ export async function serveRpc(
      * Returns whether git servers send webhooks to `onBrowser`. If so, clients without a
      * certificate pass the TLS handshake, as they do while tokens exist.
      */
-    takesWebhooks?: () => boolean;
+    acceptsWebhooks?: () => boolean;
     watchCall?: WatchCall;
     limits?: Partial<GateLimits>;
   },
@@ -115,8 +115,8 @@ export async function serveRpc(
     });
     injector.injectConnection(socket);
   };
-  const { takesWebhooks = () => false, onBrowser } = options;
-  const takesTokens = () => options.takesTokens?.() === true || takesWebhooks();
+  const { acceptsWebhooks = () => false, onBrowser } = options;
+  const acceptsTokens = () => options.acceptsTokens?.() === true || acceptsWebhooks();
   const listener = await listenOnPeerPort({
     host,
     port,
@@ -126,7 +126,7 @@ export async function serveRpc(
     onGrpc,
     onBrowser,
     protocols,
-    takesTokens,
+    acceptsTokens,
   });
 
   /** Resolves to true once all connections are closed, or to false after the timeout. */

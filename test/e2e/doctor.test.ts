@@ -15,7 +15,7 @@ async function runDoctor(
   ...args: string[]
 ): Promise<{ exitCode: number; findings: Finding[] }> {
   const { exitCode, stdout, stderr } = await covey(node, 'doctor', ...args, '--json');
-  if (stdout === '') throw new Error(`covey doctor on ${node} ended with ${exitCode}: ${stderr}`);
+  if (stdout === '') throw new Error(`covey doctor on ${node} exited with status ${exitCode}: ${stderr}`);
   return { exitCode, findings: (JSON.parse(stdout) as { findings: Finding[] }).findings };
 }
 

@@ -44,7 +44,7 @@ export async function disarm(node: NodeName): Promise<void> {
  */
 async function gitBlockRule(node: NodeName): Promise<string[]> {
   const [address = ''] = (await must(node, 'getent', 'hosts', 'git')).split(/\s+/);
-  if (address === '') throw new Error(`${node} does not know git`);
+  if (address === '') throw new Error(`${node} cannot resolve the git server.`);
   return ['OUTPUT', '-d', address, '-j', 'REJECT'];
 }
 /** Blocks the git server on these machines. They can still reach each other. */
@@ -52,7 +52,7 @@ export async function cutOffGit({ http }: PublishedApp, ...nodes: NodeName[]): P
   for (const node of nodes) {
     await must(node, 'iptables', '-w', '-I', ...(await gitBlockRule(node)));
     if ((await runOn(node, ['git', 'ls-remote', http])).exitCode === 0)
-      throw new Error(`${node} reaches git`);
+      throw new Error(`${node} can still reach the git server.`);
   }
 }
 /** Removes every copy of the rule that blocks the git server. */

@@ -46,19 +46,19 @@ export const STEPS = [
 ] as const;
 export type StepName = (typeof STEPS)[number];
 
-/** A fault. `strike` injects it and `mend` removes it. Neither adds a delay. */
+/** A fault. `strike` injects it and `repair` removes it. Neither adds a delay. */
 export interface Fault {
   strike(roles: Roles): Promise<unknown>;
-  mend(roles: Roles): Promise<unknown>;
+  repair(roles: Roles): Promise<unknown>;
 }
 
 const peerDies = (role: keyof Roles): Fault => ({
   strike: (roles) => must(roles[role], 'docker', 'kill', 'covey-peer'),
-  mend: (roles) => must(roles[role], 'docker', 'start', 'covey-peer'),
+  repair: (roles) => must(roles[role], 'docker', 'start', 'covey-peer'),
 });
 const machineDies = (role: keyof Roles): Fault => ({
   strike: (roles) => lab.kill(roles[role]),
-  mend: (roles) => lab.start(roles[role]),
+  repair: (roles) => lab.start(roles[role]),
 });
 
 const STORE = '/var/lib/buttervolume';
@@ -66,7 +66,7 @@ const FILLER = `${STORE}/filler`;
 let leader: NodeName | undefined;
 
 export const FAULTS = {
-  'the step fails': { strike: async () => undefined, mend: async () => undefined },
+  'the step fails': { strike: async () => undefined, repair: async () => undefined },
   'the coordinator dies': peerDies('third'),
   'the peer of the old master dies': peerDies('old'),
   'the peer of the new master dies': peerDies('next'),
@@ -78,15 +78,15 @@ export const FAULTS = {
       leader = await consulLeader();
       await must(leader, 'docker', 'kill', 'covey-consul');
     },
-    mend: async () => leader && must(leader, 'docker', 'start', 'covey-consul'),
+    repair: async () => leader && must(leader, 'docker', 'start', 'covey-consul'),
   },
   'the two ends do not reach each other': {
     strike: ({ old, next }) => changeDropRules('-I', old, next),
-    mend: ({ old, next }) => changeDropRules('-D', old, next),
+    repair: ({ old, next }) => changeDropRules('-D', old, next),
   },
   'the new master is cut off': {
     strike: ({ next }) => lab.partition(next),
-    mend: ({ next }) => lab.heal(next),
+    repair: ({ next }) => lab.heal(next),
   },
   'the disk of the new master is full': {
     strike: async ({ next }) => {
@@ -94,7 +94,7 @@ export const FAULTS = {
       const script = `for size in 1G 64M 4M 256K; do i=0; while fallocate -l $size ${FILLER}-$size-$i 2>/dev/null; do i=$((i+1)); done; done; sync -f ${STORE}`;
       await must(next, 'sh', '-c', script);
     },
-    mend: ({ next }) => must(next, 'sh', '-c', `rm -f ${FILLER}*; sync -f ${STORE}`),
+    repair: ({ next }) => must(next, 'sh', '-c', `rm -f ${FILLER}*; sync -f ${STORE}`),
   },
 } satisfies Record<string, Fault>;
 export type FaultName = keyof typeof FAULTS;
@@ -166,7 +166,7 @@ export async function movingApp(repo: string) {
     async survive(step: StepName, fault: FaultName): Promise<void> {
       const roles = rolesNow();
       const [kind, role] = step.split('@') as [string, keyof Roles];
-      const { strike, mend } = FAULTS[fault];
+      const { strike, repair } = FAULTS[fault];
       const blob = `${STORE}/volumes/${app.project}_data/blob`;
       await must(roles.old, 'dd', 'if=/dev/urandom', `of=${blob}`, 'bs=1M', 'count=8', 'status=none');
       const mode = fault === 'the step fails' ? 'fail' : 'wait';
@@ -183,7 +183,7 @@ export async function movingApp(repo: string) {
         }
         await moving;
       } finally {
-        await mend(roles);
+        await repair(roles);
         await stopWriting();
         // A coordinator that was powered off still has the armed fault point.
         await disarm(roles.third);

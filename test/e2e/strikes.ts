@@ -52,7 +52,7 @@ export interface Strike {
    */
   strike(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
   /** Removes the fault. Omitted if the fault is instantaneous. */
-  mend?(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
+  repair?(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
   /** The operator's follow-up, once all operations have finished. */
   settle?(): Promise<unknown>;
 }
@@ -72,7 +72,7 @@ export const STRIKES = {
   'Consul loses its leader': FAULTS['Consul loses its leader'],
   'a node loses its Consul': {
     strike: ({ old }) => must(old, 'docker', 'kill', 'covey-consul'),
-    mend: ({ old }) => must(old, 'docker', 'start', 'covey-consul'),
+    repair: ({ old }) => must(old, 'docker', 'start', 'covey-consul'),
   },
   'all records are gone': {
     strike: ({ third }) => must(third, 'consul', 'kv', 'delete', '-recurse', 'app/'),
@@ -85,7 +85,7 @@ export const STRIKES = {
   },
   'every node is off': {
     strike: () => Promise.all(NODES.map((node) => lab.kill(node))),
-    mend: () => Promise.all(NODES.map((node) => lab.start(node))),
+    repair: () => Promise.all(NODES.map((node) => lab.start(node))),
   },
   'a user runs `docker compose down -v`': {
     strike: async ({ old }, idleApps) => {
@@ -94,7 +94,7 @@ export const STRIKES = {
         await must(old, 'docker', 'compose', '--project-directory', directory, 'down', '--volumes');
       }
     },
-    mend: async ({ third }, idleApps) => {
+    repair: async ({ third }, idleApps) => {
       for (const name of idleApps) await must(third, 'covey', 'restore', name, '--yes', '--wait');
     },
   },
@@ -102,7 +102,7 @@ export const STRIKES = {
     strike: onAllVolumes(
       'docker run --detach --label foreign --volume "$(basename "$1"):/data" debian:trixie-slim sleep 600',
     ),
-    mend: ({ old }) =>
+    repair: ({ old }) =>
       must(old, 'sh', '-c', 'docker ps -aq --filter label=foreign | xargs -r docker rm --force'),
   },
   'a user creates subvolumes in all volumes': {

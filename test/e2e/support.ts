@@ -88,7 +88,7 @@ export const runOn = (node: string, argv: readonly string[], options?: RunOption
 export async function must(node: string, ...argv: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await lab.exec(node, argv);
   if (exitCode !== 0)
-    throw new Error(`${node}$ ${argv.join(' ')} ended with ${exitCode}: ${stdout}${stderr}`);
+    throw new Error(`${node}$ ${argv.join(' ')} exited with status ${exitCode}: ${stdout}${stderr}`);
   return stdout;
 }
 
@@ -170,7 +170,9 @@ export async function eventually<T>(
       last = error;
     }
     if (Date.now() > deadline)
-      throw new Error(`not so within ${timeoutMs} ms; last: ${describeResult(last)}`);
+      throw new Error(
+        `The condition was not met within ${timeoutMs} ms. Last result: ${describeResult(last)}`,
+      );
     await new Promise((resolve) => setTimeout(resolve, intervalMs));
   }
 }

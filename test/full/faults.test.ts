@@ -117,7 +117,7 @@ async function runWithoutFaults(all: readonly FleetOperation[]): Promise<void> {
       async () => {
         const problem = await runOperation(work, '--wait');
         if (problem !== undefined)
-          print(`\n  ${work.member.name} ${work.what}, though nothing struck: ${problem}\n`);
+          print(`\n  ${work.member.name} ${work.what} without a fault, but failed: ${problem}\n`);
         return problem;
       },
       (problem) => problem === undefined,
@@ -189,7 +189,7 @@ async function runStrike(totals: Tally): Promise<void> {
   const startedAt = Date.now();
   const seconds = () => `${Math.round((Date.now() - startedAt) / 1_000)} s`;
   const name = pick(CHOSEN);
-  const { prepare, strike: hit, mend, settle }: Strike = STRIKES[name];
+  const { prepare, strike: hit, repair, settle }: Strike = STRIKES[name];
   const old = pick(NODES);
   const next = pick(NODES.filter((node) => node !== old));
   const roles: Roles = { old, next, third: NODES.find((node) => node !== old && node !== next) as NodeName };
@@ -207,13 +207,13 @@ async function runStrike(totals: Tally): Promise<void> {
     .map(({ app }) => app.name);
   await prepare?.(roles);
   const { problems, held, ended } = await startOperations(works, name === 'a step fails' ? 'fail' : 'wait');
-  const kinds = `${works.length} at work, of which ${held} held and ${ended} ended`;
+  const kinds = `${works.length} operations, of which ${held} paused and ${ended} finished`;
   print(`${name} (${old}, ${next}) after ${seconds()}, for ${Math.round(durationMs / 1_000)} s; ${kinds}`);
   await hit(roles, idleApps);
   await Promise.all(NODES.map(disarm));
-  if (mend) {
+  if (repair) {
     await pause(durationMs); // The random duration may or may not be long enough for a failover.
-    await mend(roles, idleApps);
+    await repair(roles, idleApps);
   }
   await Promise.all(NODES.map(disarm));
   const found = await problems;
@@ -221,7 +221,7 @@ async function runStrike(totals: Tally): Promise<void> {
   print(`; ${works.length - failed.length} done`);
   await settle?.();
   await waitUntilHealthy();
-  print(`; well after ${seconds()}`);
+  print(`; healthy after ${seconds()}`);
   if (failed.length > 0) {
     await runWithoutFaults(failed.map(repeatable));
     await waitUntilHealthy();
@@ -248,7 +248,7 @@ async function runStrike(totals: Tally): Promise<void> {
   totals.done += works.length - failed.length;
   totals.rounds += members.length;
   totals.by[name] = (totals.by[name] ?? 0) + members.length;
-  print(`; judged after ${seconds()}\n`);
+  print(`; checked after ${seconds()}\n`);
   expect(problemsFound).toEqual([]);
 }
 

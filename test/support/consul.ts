@@ -136,7 +136,8 @@ export async function startConsul({
 export async function until(condition: () => boolean | Promise<boolean>, timeoutMs = 10_000): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`not so after ${timeoutMs} ms: ${condition}`);
+    if (performance.now() > deadline)
+      throw new Error(`The condition was not met within ${timeoutMs} ms: ${condition}`);
     await delay(20);
   }
 }

@@ -14,7 +14,7 @@ const dateOf = (at: number) =>
 
 /**
  * Returns a fake three-node cluster that responds to all calls of the web UI. A test can change the
- * responses through `told`.
+ * responses through `responses`.
  * @param extra the numbers of additional nodes and apps
  */
 export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
@@ -223,7 +223,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     Users: () => ({ users: [{ name: 'alice', role: 'admin', blocked: false, apps: [], error: '' }] }),
     Tokens: () => ({ tokens: [] }),
   };
-  return { told: responses, apps, nodes, history };
+  return { responses, apps, nodes, history };
 }
 
 /** Returns the same steps for any requested operation. */
@@ -240,8 +240,8 @@ function planOf(request: Record<string, unknown>) {
 }
 
 /** Returns a `UiSession` for a fake cluster. `run` performs its operations. */
-export function fakeDesk(
-  { told: responses }: ReturnType<typeof fakeCluster>,
+export function fakeUiSession(
+  { responses }: ReturnType<typeof fakeCluster>,
   run: (method: string, request: object, signal: AbortSignal) => AsyncIterable<Progress>,
   follow: (request: { id: string }, signal: AbortSignal) => AsyncIterable<Progress> = () => {
     throw new CoveyError('not-found', 'The steps are not known here.');

@@ -61,7 +61,7 @@ export function fakeKv(): Kv & { entries: Map<string, KvEntry>; write(key: strin
       undefined,
     transaction,
     watch: () => {
-      throw new Error('nobody watches here');
+      throw new Error('The fake KV store does not support watches.');
     },
   };
 }

@@ -210,7 +210,7 @@ export function simulateGossip(options: SimulationOptions): Simulation {
       });
       for (const each of live()) {
         each.apply(deltas, { news: false });
-        each.takeNews();
+        each.drainChanges();
       }
     },
     round,

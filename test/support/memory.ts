@@ -14,7 +14,7 @@ export interface MemoryState {
   /** The value of each app's record, by app name. */
   records?: Record<string, string>;
   maintenance?: string[];
-  consulAnswers?: boolean;
+  isConsulReachable?: boolean;
   consulHasLeader?: boolean;
   leases?: Record<string, ObservedLease>;
   follows?: Record<string, Follow>;
@@ -46,7 +46,7 @@ export function fakeMemory({ nodes = [], members, records = {}, ...rest }: Memor
     nodes: () => nodes,
     members: () => members ?? alive,
     view: () => view,
-    consulAnswers: () => rest.consulAnswers ?? true,
+    isConsulReachable: () => rest.isConsulReachable ?? true,
     consulHasLeader: () => rest.consulHasLeader ?? true,
     follows: () => new Map(Object.entries(rest.follows ?? {})),
     lease: (node) => rest.leases?.[node],

@@ -16,7 +16,7 @@ export function mutableMemory(initial: MemoryState): Memory & { becomes(next: Me
     nodes: () => current.nodes(),
     members: () => current.members(),
     view: () => current.view(),
-    consulAnswers: () => current.consulAnswers(),
+    isConsulReachable: () => current.isConsulReachable(),
     consulHasLeader: () => current.consulHasLeader(),
     lease: (node) => current.lease(node),
     faultyCertificates: (node) => current.faultyCertificates(node),

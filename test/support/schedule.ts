@@ -60,12 +60,12 @@ export function startSchedule(
   };
   onTestFinished(stop);
   return {
-    said: logLines,
+    logLines,
     stop,
     lock,
     /** Returns how many times the scheduler has started to watch the locks in Consul. */
     asked: () => watchCount,
-    consulAnswers: (isReachable: boolean) =>
+    isConsulReachable: (isReachable: boolean) =>
       isReachable ? callbacks.onRecover?.() : callbacks.onError?.(new CoveyError('unavailable', 'no answer')),
     volumes: volumes.set,
     change: view.set,

@@ -70,5 +70,5 @@ async function waitUntilReady(address: string, port: number, server: ChildProces
     const scan = await runCommand('ssh-keyscan', ['-T', '1', '-p', `${port}`, address], { accept: [0, 1] });
     if (scan.stdout !== '') return;
   }
-  throw new Error(`sshd ended with ${server.exitCode}`);
+  throw new Error(`sshd exited with status ${server.exitCode}`);
 }

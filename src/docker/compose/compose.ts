@@ -319,7 +319,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       release,
       localVariables: local?.variables,
       store,
-      secretsFolder: secrets?.folder,
+      secretsDirectory: secrets?.folder,
       call: { env, signal },
     });
   }

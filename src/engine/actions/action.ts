@@ -20,7 +20,7 @@ export interface CoordinatorDeps {
   /** Returns functions that start and end the app's maintenance for the operation with this ID. */
   maintenanceOf(operation: string): Record<'begin' | 'end', (signal: AbortSignal) => Promise<void>>;
   /** Revokes the holder's lease, unless it was renewed. Errors: `refused`, `conflict`. */
-  takeLease(
+  acquireLease(
     lease: { holder: string; incarnation: string; counter: number; notBefore: number },
     signal: AbortSignal,
   ): Promise<void>;

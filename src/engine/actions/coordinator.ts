@@ -50,7 +50,7 @@ export const fenceStep = defineCoordinatorStep({
      */
     notBefore: z.number(),
   }),
-  run: ({ takeLease }, lease, { signal }) => takeLease(lease, signal),
+  run: ({ acquireLease }, lease, { signal }) => acquireLease(lease, signal),
   undo: null,
 });
 export type FenceAction = z.output<typeof fenceStep.schema>;

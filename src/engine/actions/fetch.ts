@@ -27,7 +27,7 @@ export type CopyReleaseFromNode = (
 
 interface FetchDeps {
   git: Git;
-  takeRelease: CopyReleaseFromNode;
+  copyReleaseFromNode: CopyReleaseFromNode;
   deployRoot: string;
 }
 
@@ -156,7 +156,7 @@ async function copyEarlierRelease(
  * app may have written to the original. git verifies the received data against the commit.
  */
 async function copyFromNode(
-  { git, takeRelease }: FetchDeps,
+  { git, copyReleaseFromNode }: FetchDeps,
   { branch, commit, folder, from, release = basename(folder) }: FetchAction,
   options: ActionOptions,
 ): Promise<FetchResult> {
@@ -170,7 +170,7 @@ async function copyFromNode(
       await chmod(each, 0o755); // Override the umask, so that the directory is the same on every node.
     }
     const received = join(gitDir, 'given');
-    await takeRelease(from, { app: options.mandate.app, folder: release }, received, options);
+    await copyReleaseFromNode(from, { app: options.mandate.app, folder: release }, received, options);
     // A peer of version 0.1.0 sends the complete directory.
     const nestedGitDir = join(received, '.git');
     const gitData = (await exists(nestedGitDir)) ? nestedGitDir : received;

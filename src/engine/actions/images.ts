@@ -41,7 +41,7 @@ export interface BuildDeps {
   engine: Engine;
   tenants: Pick<NodeTenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
   /** Undefined if the peers have no certificates, which image transfers require. */
-  takeImages: CopyImagesFromNode | undefined;
+  copyImagesFromNode: CopyImagesFromNode | undefined;
   /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
   logLimits: ContainerLogLimits | undefined;
 }
@@ -267,15 +267,15 @@ async function hasUnpinnedContainers(containers: readonly Pick<Container, 'worki
 
 /** Copies the images from the node `giver`, if possible. Returns those that were copied. */
 async function copyFromSource(
-  { takeImages }: BuildDeps,
+  { copyImagesFromNode }: BuildDeps,
   { project, giver, giverOnly }: z.output<typeof schema>,
   requested: readonly (readonly [service: string, id: string])[],
   options: ActionOptions,
 ): Promise<typeof requested> {
-  if (takeImages === undefined || giver === undefined || requested.length === 0) return [];
+  if (copyImagesFromNode === undefined || giver === undefined || requested.length === 0) return [];
   const names = new Set(requested.map(([, id]) => retainedImageName(project, id)));
   try {
-    await takeImages(giver, [...names], options);
+    await copyImagesFromNode(giver, [...names], options);
     return requested;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);

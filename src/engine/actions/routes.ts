@@ -48,12 +48,12 @@ export const certificatesStep = defineNodeStep({
   light: true,
   optional: true,
   run: async (
-    { takeCertificates }: { takeCertificates: CopyCertificatesFromNode },
+    { copyCertificatesFromNode }: { copyCertificatesFromNode: CopyCertificatesFromNode },
     { node, hosts },
     { signal, report },
   ) => {
     try {
-      const copied = await takeCertificates(node, hosts, signal);
+      const copied = await copyCertificatesFromNode(node, hosts, signal);
       for (const { host, issuer, outcome } of copied) report(-1, `${host} (${issuer}): ${outcome}`);
       if (copied.length === 0) report(-1, `${node} has no certificates for the app`);
     } catch (thrown) {

@@ -144,7 +144,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
     releaseHold: hold.returnRequests,
     maintenanceOf: (operation) => createMaintenanceSwitch(deps.kv, lock, app, operation),
-    takeLease: (lease, signal) => revokeLease(deps, lock, lease, signal),
+    acquireLease: (lease, signal) => revokeLease(deps, lock, lease, signal),
     unlock,
     commit,
     acknowledge,

@@ -126,12 +126,12 @@ async function runOnMaster(
 /** Makes Consul's record authoritative on all nodes. Needs the app's lock. Errors: `conflict` */
 export async function acceptConsulRecord(
   deps: Pick<EngineContext, 'kv' | 'appKeyPrefixes'>,
-  { app, known, said, index }: RecordConflict,
+  { app, known, inConsul, index }: RecordConflict,
   lock: Lock,
 ): Promise<void> {
   const key = `${APP_PREFIX}${app}`;
   const before = tryReadRecord(app, known);
-  if (said === null) {
+  if (inConsul === null) {
     await write(deps, app, lock, [
       { op: 'check-not-exists', key },
       ...removalWrites(app, before, deps.appKeyPrefixes()),
@@ -140,7 +140,7 @@ export async function acceptConsulRecord(
   }
   const revision = nextRevision(Date.now(), before);
   await write(deps, app, lock, [
-    { op: 'cas', key, value: formatRecord({ ...parseRecord(app, said), revision }), index },
+    { op: 'cas', key, value: formatRecord({ ...parseRecord(app, inConsul), revision }), index },
     { op: 'delete', key: `${LAST_KNOWN_PREFIX}${app}` },
     ...(await staleJournalRemoval(deps, app, lock)),
   ]);

@@ -10,7 +10,7 @@ import { removeUserHandler, setUserHandler, usersHandler, whoAmIHandler } from '
 
 export interface AccessFeature extends Feature {
   /** Authenticates the callers of the gRPC server and the web UI. */
-  admission: Pick<NodeAccess, 'recognise' | 'takesTokens' | 'onRightsChanged'>;
+  admission: Pick<NodeAccess, 'recognise' | 'acceptsTokens' | 'onRightsChanged'>;
   authenticateTokenId: NodeAccess['authenticateTokenId'];
   allowedNodes: NodeAccess['allowedNodes'];
   /** The web UI's endpoints for single sign-on. */
@@ -34,7 +34,7 @@ export async function accessFeature({
     admission: {
       recognise: access.recognise,
       // With single sign-on, the first user arrives before any token exists.
-      takesTokens: () => config.login.issuer !== undefined || access.takesTokens(),
+      acceptsTokens: () => config.login.issuer !== undefined || access.acceptsTokens(),
       onRightsChanged: access.onRightsChanged,
     },
     authenticateTokenId: access.authenticateTokenId,

@@ -29,7 +29,7 @@ export interface NodeAccess {
   /** Returns the nodes that a tenant may use. An empty list allows all nodes. */
   allowedNodes(tenant: string): readonly string[];
   /** Returns whether any token exists. */
-  takesTokens(): boolean;
+  acceptsTokens(): boolean;
   /** Calls `listener` after each change to the users or tokens, and when a token expires. */
   onRightsChanged(listener: () => void): void;
   /** Resolves once the signal has aborted and the watches have stopped. */
@@ -139,7 +139,7 @@ export async function startAccess(deps: {
         ? (user.limits?.nodes ?? [])
         : [];
     },
-    takesTokens: () => accessData.tokens.size > 0,
+    acceptsTokens: () => accessData.tokens.size > 0,
     onRightsChanged: (listener) => listeners.push(listener),
     done,
   };

@@ -18,7 +18,7 @@ export interface BackupCatalog extends Pick<BackupStore, 'find' | 'set'> {
   /** Returns the backups of an app, or of all apps if `app` is empty, oldest first. */
   list(app: string, signal: AbortSignal): Promise<AppBackup[]>;
   /** Reads a path of a backup. The path starts with the full name of a volume. */
-  look(id: string, path: string, signal: AbortSignal): AsyncIterable<VolumeEntry | Buffer>;
+  browse(id: string, path: string, signal: AbortSignal): AsyncIterable<VolumeEntry | Buffer>;
   /** The backups of the data that exists only in Consul. */
   own: ClusterBackups;
 }
@@ -40,7 +40,7 @@ export function createBackupCatalog(
       const { backups } = await listStoredBackups({ kv, restic }, await backupStore.open(signal), signal);
       return backups.filter((backup) => app === '' || backup.app === app);
     },
-    async *look(id, path, signal) {
+    async *browse(id, path, signal) {
       const { repository } = await backupStore.open(signal);
       yield* restic.readPath(repository, { id, path: `/volumes/${path}` }, signal);
     },
@@ -84,5 +84,5 @@ export async function* readBackupFiles(
     throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {
       hint: `It contains the volumes ${backup.volumes.join(', ')}.`,
     });
-  yield* deps.backups.look(backup.id, [fullName, ...names].join('/'), signal);
+  yield* deps.backups.browse(backup.id, [fullName, ...names].join('/'), signal);
 }

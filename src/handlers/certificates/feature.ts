@@ -63,7 +63,7 @@ export function certificatesFeature(
         }),
       },
     },
-    steps: [certificateSteps.bind({ takeCertificates: sites.take })],
+    steps: [certificateSteps.bind({ copyCertificatesFromNode: sites.take })],
     jobs: () => sites.jobKinds,
     tasks: {
       'node certificate renewal': async (signal) =>

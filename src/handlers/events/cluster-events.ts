@@ -69,7 +69,7 @@ async function* atLeastEvery(
 export type ClusterEventDeps = {
   /** The name of this node. */
   node: string;
-  memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'consulAnswers' | 'changes'>;
+  memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'isConsulReachable' | 'changes'>;
   /** If absent, there are no `problem.*` events. */
   problemTimes?: Pick<ProblemTimes, 'lasting'>;
 };
@@ -87,7 +87,7 @@ function observeCluster(
     nodes,
     view,
     problems: problemTimes?.lasting() ?? [],
-    consulAnswers: memory.consulAnswers(),
+    isConsulReachable: memory.isConsulReachable(),
     members: ifAvailable(() => memory.members()),
     replicas: view === undefined ? [] : replicasOf(view, nodes, at),
   };

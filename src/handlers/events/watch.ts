@@ -48,7 +48,7 @@ async function publishAll(
 }
 
 function watchStartedEvent({ node, memory }: ClusterEventDeps): ClusterEvent {
-  const caveat = memory.consulAnswers() ? '' : '; it cannot reach Consul, so operations are not reported';
+  const caveat = memory.isConsulReachable() ? '' : '; it cannot reach Consul, so operations are not reported';
   return {
     kind: 'watch.begun',
     at: Date.now(),

@@ -49,7 +49,7 @@ export interface FailoverDeps {
   /** The clock that `signs` uses. */
   time: Clock;
   /** Returns true if the machine at that address responds in any way. Never throws. */
-  answers(address: string): Promise<boolean>;
+  isMachineReachable(address: string): Promise<boolean>;
   takeOver(
     request: { app: string; requestId: string; fence: FenceAction },
     signal: AbortSignal,
@@ -116,7 +116,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
     if (address === undefined || silentFor < LEASE_OVERDUE_AFTER_MS || probing.has(master)) return;
     probing.add(master);
     const now = time.now();
-    if (await deps.answers(address)) signs.markAlive(master, now);
+    if (await deps.isMachineReachable(address)) signs.markAlive(master, now);
     probing.delete(master);
   }
 
@@ -170,7 +170,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
 /** Records signs of life from Consul and gossip. Both lag, so the signs are backdated. */
 function recordSignsOfLife({ memory, signs, time }: FailoverDeps, master: string): void {
   const isAlive = memory.members().some(({ name, state }) => name === master && state === 'alive');
-  if (isAlive && memory.consulAnswers()) signs.markAlive(master, time.now() - CONSUL_DETECTION_LAG_MS);
+  if (isAlive && memory.isConsulReachable()) signs.markAlive(master, time.now() - CONSUL_DETECTION_LAG_MS);
   if (nodesThatReach(memory, master).length > 0)
     signs.markAlive(master, time.now() - GOSSIP_DETECTION_LAG_MS);
 }

@@ -21,7 +21,7 @@ export function failoverFeature(
     ...engine,
     signs: lease.signs,
     time: lease.time,
-    answers: (address) => isMachineReachable(address, peers.port),
+    isMachineReachable: (address) => isMachineReachable(address, peers.port),
     takeOver: (request, signal) => failOverAutomatically({ ...engine, vault }, request, signal),
   };
   return {

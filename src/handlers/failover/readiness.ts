@@ -35,7 +35,7 @@ export function failoverSituationOf(
   return {
     master,
     ...limits,
-    isConsulReachable: memory.consulAnswers(),
+    isConsulReachable: memory.isConsulReachable(),
     state: memory.members().find((member) => member.name === master)?.state,
     reachedBy: nodesThatReach(memory, master),
     lease: lease && {

@@ -17,7 +17,7 @@ export interface FollowFeature extends Feature {
   follows: FollowWatcher;
   handleWebhook: HandleGitWebhook;
   /** Returns whether any app accepts webhooks from its git server. */
-  takesWebhooks: () => boolean;
+  acceptsWebhooks: () => boolean;
 }
 
 /** Automatic deploys: follows branches, previews merge requests and reports commit statuses. */
@@ -31,7 +31,7 @@ export function followFeature(
   return {
     follows,
     handleWebhook: createGitWebhookHandler({ kv, vault, follows, view: watched.view.get, logger, signal }),
-    takesWebhooks: () => [...follows.get().values()].some(({ webhook }) => webhook !== undefined),
+    acceptsWebhooks: () => [...follows.get().values()].some(({ webhook }) => webhook !== undefined),
     rules: FOLLOW_ACCESS_RULES,
     handlers: { Cluster: { Follow: followHandler({ node, port: peers.port, kv, vault, logger }) } },
     jobs: () => {

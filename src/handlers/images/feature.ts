@@ -33,7 +33,7 @@ export function imagesFeature(
   const settings = { dockerConfig: config.docker.config, socket: config.docker.socket };
   const registry = createRegistry(settings);
   const transfers = startImageTransfers({ ...peers, engine: docker, pace, logger });
-  const takeImages = peers.tls && transfers.take;
+  const copyImagesFromNode = peers.tls && transfers.take;
   const outdated = createOutdatedCheck({
     node,
     view: watched.view.get,
@@ -45,7 +45,12 @@ export function imagesFeature(
   });
   return {
     registry,
-    regainImage: createMissingImageFetcher({ node, members: consul.members, take: takeImages, logger }),
+    regainImage: createMissingImageFetcher({
+      node,
+      members: consul.members,
+      take: copyImagesFromNode,
+      logger,
+    }),
     update: createScheduledUpdate({
       kv,
       engine: docker,
@@ -66,7 +71,7 @@ export function imagesFeature(
         compose,
         engine: docker,
         tenants,
-        takeImages,
+        copyImagesFromNode,
         logLimits: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
       }),
     ],

@@ -36,7 +36,7 @@ export async function startMetricsExporter(deps: {
   config: Pick<Config, 'node' | 'metrics' | 'insecure' | 'state' | 'run'>;
   tls: TlsMaterial | undefined;
   registry: Registry;
-  gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'publish'>;
+  gossip: Pick<NodeGossip, 'states' | 'isConsulReachable' | 'publish'>;
   proxies: Pick<NodeProxies, 'view' | 'progress'>;
   server: Pick<RpcServer, 'isServing'>;
   memory: Pick<Memory, 'nodes' | 'consulHasLeader'>;
@@ -120,7 +120,7 @@ export async function startMetricsExporter(deps: {
         hasRecords: view !== undefined,
         hasApplied,
         behindSince,
-        isConsulReachable: gossip.consulAnswers(),
+        isConsulReachable: gossip.isConsulReachable(),
       }),
     };
   }

@@ -143,7 +143,7 @@ export interface ReadinessInput {
 const MAX_ROUTE_LAG_MS = 30_000;
 
 export function evaluateReadiness(input: ReadinessInput): ReadinessChecks {
-  const { now, isServing, hasRecords, hasApplied, behindSince, isConsulReachable: consulAnswers } = input;
+  const { now, isServing, hasRecords, hasApplied, behindSince, isConsulReachable } = input;
   const lagMs = behindSince === undefined ? 0 : now - behindSince;
   const check = (ok: boolean, okMessage: string, failureMessage: string): ReadinessCheck => ({
     ok,
@@ -168,7 +168,7 @@ export function evaluateReadiness(input: ReadinessInput): ReadinessChecks {
         : 'The proxies have not applied the app records yet. Run `covey doctor`.',
     ),
     consul: check(
-      consulAnswers,
+      isConsulReachable,
       'Consul is reachable.',
       'Consul is unreachable. This does not affect readiness.',
     ),

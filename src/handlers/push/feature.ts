@@ -21,7 +21,7 @@ export function pushFeature({ config, peers, cluster }: Core): PushFeature {
     logger,
   });
   return {
-    git: commits.wrapGit(createGit({ sshFolder: config.git.ssh })),
+    git: commits.wrapGit(createGit({ sshDirectory: config.git.ssh })),
     rules: PUSH_ACCESS_RULES,
     handlers: {
       Cluster: { Push: pushHandler({ ...cluster, pushed: commits.here }) },

@@ -43,7 +43,7 @@ export interface PushedHere {
   /** Returns the IDs of the objects in this node's copy. */
   objects(app: string, signal: AbortSignal): Promise<string[]>;
   /** Returns the pack for a node that already has the commit `known`. Errors: `not-found`. */
-  give(app: string, commit: string, known: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  sendPack(app: string, commit: string, known: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
 type PushDeps = Pick<ClusterContext, 'node' | 'kv' | 'members' | 'logger' | 'peer' | 'timeouts'> & {
@@ -118,7 +118,7 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
 /** Handles the Peer call `Pushed`, which sends another node the commits that it is missing. */
 export function pushedHandler({ pushed }: Pick<PushDeps, 'pushed'>): RpcHandlers['Peer']['Pushed'] {
   return async function* ({ app, commit, known }, { signal }) {
-    for await (const pack of pushed.give(app, commit, known, signal)) yield { pack };
+    for await (const pack of pushed.sendPack(app, commit, known, signal)) yield { pack };
   };
 }
 

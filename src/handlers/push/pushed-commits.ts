@@ -196,7 +196,7 @@ export function createPushedCommits(
           signal,
         ),
       objects: (app, signal) => withLock(app, () => copies.listObjects(app, signal), signal),
-      give: copies.sendPack,
+      sendPack: copies.sendPack,
     },
     wrapGit: (git) => ({
       ...git,

@@ -31,7 +31,7 @@ const disputesOf = (view: Pick<ClusterView, 'disputes'>): readonly RecordConflic
 
 /** Returns a problem for each app whose record in Consul is missing or outdated. */
 function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
-  return disputesOf(view).map(({ app, known, said: inConsul }) => {
+  return disputesOf(view).map(({ app, known, inConsul }) => {
     const describe = (value: string) => {
       const { master } = summarizeRecord(app, value);
       return master === undefined ? 'unreadable' : `master ${master}`;
@@ -120,7 +120,7 @@ async function assertAcceptable(
 ): Promise<void> {
   const members = await deps.members();
   for (const dispute of selected) {
-    const { app, known, said: inConsul } = dispute;
+    const { app, known, inConsul } = dispute;
     const next = inConsul === null ? undefined : summarizeRecord(app, inConsul).master;
     if (next === undefined || next === summarizeRecord(app, known).master) continue;
     liveMember('master', next, members);
@@ -152,7 +152,7 @@ async function waitForView(
     if (!isOpen()) return;
 }
 
-const toDisputedRecord = ({ app, known, said: inConsul }: RecordConflict): DisputedRecord => ({
+const toDisputedRecord = ({ app, known, inConsul }: RecordConflict): DisputedRecord => ({
   app,
   known: summarizeRecord(app, known),
   consul: inConsul === null ? null : summarizeRecord(app, inConsul),
@@ -175,7 +175,7 @@ type SurveyDeps = Pick<EngineContext, 'fenceWithoutLock' | 'performerFor' | 'tim
  */
 async function surveyDisputedVolumes(
   deps: SurveyDeps,
-  { app, known, said: inConsul }: Pick<RecordConflict, 'app' | 'known' | 'said'>,
+  { app, known, inConsul }: Pick<RecordConflict, 'app' | 'known' | 'inConsul'>,
   signal: AbortSignal,
 ): Promise<DisputedVolume[]> {
   const current = tryReadRecord(app, known);

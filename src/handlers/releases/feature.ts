@@ -55,7 +55,7 @@ export function releasesFeature(
     steps: [
       checkoutSteps.bind({
         git,
-        takeRelease: transfers.take,
+        copyReleaseFromNode: transfers.take,
         compose,
         engine: docker,
         deployRoot,

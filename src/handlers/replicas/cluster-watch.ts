@@ -23,7 +23,7 @@ export function createClusterWatch(memory: Memory, goneAfterMs: number): Cluster
   let lastSummary = '';
 
   function observe(now: number): void {
-    if (!memory.consulAnswers() || !memory.consulHasLeader()) return;
+    if (!memory.isConsulReachable() || !memory.consulHasLeader()) return;
     const members = memory.members();
     const reachable = memory.nodes().flatMap(({ name, reachable }) => (reachable ? [name] : []));
     // A slave that is no longer a member is down too.

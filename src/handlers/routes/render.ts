@@ -14,7 +14,7 @@ import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
  */
 export type InspectProxyConfig = (
   app: string | undefined,
-) => Promise<{ wanted: ProxyFiles; live: ProxyFiles; refused: readonly QuarantinedPart[] }>;
+) => Promise<{ desired: ProxyFiles; live: ProxyFiles; refused: readonly QuarantinedPart[] }>;
 
 /**
  * Forwards the request to the target node, because only that node has its own settings and its live
@@ -55,11 +55,11 @@ export function nodeRenderHandler(deps: {
   show: InspectProxyConfig;
 }): UnaryHandler<RenderRequest__Output, RenderReply> {
   return async ({ app, diff }) => {
-    const { wanted, live, refused } = await deps.show(app === '' ? undefined : app);
-    const names = Object.keys(wanted) as (keyof ProxyFiles)[];
+    const { desired, live, refused } = await deps.show(app === '' ? undefined : app);
+    const names = Object.keys(desired) as (keyof ProxyFiles)[];
     const all = names.map((name) => ({
       name,
-      text: diff ? diffProxyFile(name, live[name], wanted[name]) : wanted[name],
+      text: diff ? diffProxyFile(name, live[name], desired[name]) : desired[name],
     }));
     const files = diff ? all.filter(({ text }) => text !== '') : all;
     return {

@@ -17,7 +17,7 @@ export interface ClusterHealth {
   members: readonly Member[];
   /** Consul has not listed the members yet, so their states and votes are guesses. */
   isGuessed?: boolean;
-  consulAnswers: boolean;
+  isConsulReachable: boolean;
   /** Undefined if the local agent cannot be queried. */
   hasLeader: boolean | undefined;
 }
@@ -37,7 +37,7 @@ export function clusterHealth(memory: Memory): ClusterHealth {
     nodes,
     members: members ?? lastKnown(),
     isGuessed: members === undefined,
-    consulAnswers: memory.consulAnswers(),
+    isConsulReachable: memory.isConsulReachable(),
     hasLeader: memory.consulHasLeader(),
   };
 }
@@ -50,7 +50,7 @@ const isAlive = ({ members }: ClusterHealth, node: string): boolean =>
 
 /** A node whose peer or Consul agent still responds may well be running its apps. */
 function isDead(health: ClusterHealth, node: string): boolean {
-  if (!health.consulAnswers || isAlive(health, node) || isReachable(health, node)) return false;
+  if (!health.isConsulReachable || isAlive(health, node) || isReachable(health, node)) return false;
   return !health.nodes.some(
     ({ reachable, reach = [] }) => reachable && reach.some((each) => each.node === node && each.reached),
   );
@@ -58,15 +58,15 @@ function isDead(health: ClusterHealth, node: string): boolean {
 
 /** Returns the problem of the local Consul agent or of the Consul cluster, if there is one. */
 export function consulProblems(node: string, health: ClusterHealth): Problem[] {
-  const { members, consulAnswers, hasLeader } = health;
+  const { members, isConsulReachable, hasLeader } = health;
   if (hasLeader !== false) {
-    if (consulAnswers) return [];
+    if (isConsulReachable) return [];
     const message = `Consul is unreachable from ${node}. The members and records shown may be out of date.`;
     const fix = `Run \`covey doctor ${node}\` to check its Consul agent.`;
     return [statusProblem('consul-unreachable', { node, message, fix })];
   }
   const servers = members.filter(({ server, state }) => server && state !== 'left').map(({ name }) => name);
-  const isUp = consulAnswers ? isAlive : isReachable;
+  const isUp = isConsulReachable ? isAlive : isReachable;
   const down = servers.filter((name) => name !== node && !isUp(health, name));
   const [up, needed] = [servers.length - down.length, majorityOf(servers.length)];
   const hasCounts = !health.isGuessed || servers.length <= MAX_VOTERS;

@@ -19,7 +19,7 @@ export function webUiFeature(
       node,
       logger,
       access: admission,
-      answerHook: handleWebhook,
+      handleGitWebhook: handleWebhook,
       ca: () => peers.tls?.ca ?? '',
       listens: () => ({ host: config.listen.host ?? '127.0.0.1', port: assembled().port }),
       publicEndpoints: signIn,

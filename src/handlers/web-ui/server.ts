@@ -64,11 +64,11 @@ export function createWebUiServer(deps: {
   /** Ends the session of the token with this ID. */
   signOut?: (id: string, signal: AbortSignal) => Promise<void>;
   logger: Logger;
-  answerHook: HandleGitWebhook;
+  handleGitWebhook: HandleGitWebhook;
   folder?: URL;
   limits?: typeof UNAUTHENTICATED_LIMITS;
 }): WebUiServer {
-  const { node, ca, listens, access, logger, answerHook } = deps;
+  const { node, ca, listens, access, logger, handleGitWebhook } = deps;
   const { folder: assetsDir = ASSETS_DIR, limits = UNAUTHENTICATED_LIMITS } = deps;
   const { publicEndpoints = {}, isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
   const attempts = createLoginAttemptLimiter();
@@ -178,7 +178,7 @@ export function createWebUiServer(deps: {
       if (closing.signal.aborted) socket.end();
     });
     if (request.url?.startsWith(WEBHOOK_PATH_PREFIX))
-      answerHook(request, response, () => unauthenticated.untrack(socket));
+      handleGitWebhook(request, response, () => unauthenticated.untrack(socket));
     else handleUiRequest(request, response);
   });
 

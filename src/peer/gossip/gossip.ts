@@ -167,7 +167,7 @@ export function createNodeGossip(deps: {
         changed.set();
       },
       onError: () => {
-        if (peers.answers()) changed.set();
+        if (peers.isConsulReachable()) changed.set();
         peers.lost();
       },
       onRecover: () => {
@@ -191,7 +191,7 @@ export function createNodeGossip(deps: {
   return {
     states: replica.states,
     members: peers.members,
-    consulAnswers: peers.answers,
+    isConsulReachable: peers.isConsulReachable,
     consulHasLeader: () => hasLeader,
     contacts: contacts.all,
     toLocalTime: clocks.toLocalTime,

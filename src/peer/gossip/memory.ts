@@ -15,7 +15,7 @@ export function createClusterMemory(deps: {
   node: string;
   gossip: Pick<
     NodeGossip,
-    'states' | 'members' | 'consulAnswers' | 'consulHasLeader' | 'contacts' | 'toLocalTime'
+    'states' | 'members' | 'isConsulReachable' | 'consulHasLeader' | 'contacts' | 'toLocalTime'
   >;
   view: () => ClusterView | undefined;
   changed: Pick<Watched<void>, 'changes'>;
@@ -41,7 +41,7 @@ export function createClusterMemory(deps: {
    * current.
    */
   function errorOf({ name, state }: Pick<Member, 'name' | 'state'>): string {
-    if (state !== 'alive' && gossip.consulAnswers())
+    if (state !== 'alive' && gossip.isConsulReachable())
       return `${name} is not alive: Consul reports it as "${state}"`;
     const contact = gossip.contacts().get(name);
     if (contact && !contact.reached && reachedBy(name).length === 0)
@@ -131,7 +131,7 @@ export function createClusterMemory(deps: {
         hint: 'Try again when Consul is reachable. Check it with `docker exec covey-consul consul members`.',
       });
     },
-    consulAnswers: gossip.consulAnswers,
+    isConsulReachable: gossip.isConsulReachable,
     consulHasLeader: gossip.consulHasLeader,
     lease: deps.signs.leaseOf,
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],

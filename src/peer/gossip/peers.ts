@@ -49,7 +49,7 @@ export function createGossipPeers(deps: {
       isConsulAvailable = false;
     },
     members: () => lastList,
-    answers: () => isConsulAvailable,
+    isConsulReachable: () => isConsulAvailable,
     /** Returns the address of any node that has not left, even a failed one. */
     addressOf: (name: string): string | undefined => {
       const member = members.get(name);

@@ -44,7 +44,7 @@ export interface ReconcileSituation {
    * The results of the queries that precede any work. They are undefined in the first call, whose
    * decision shows whether the queries are needed.
    */
-  asked?: ReconcilePreconditions | undefined;
+  preconditions?: ReconcilePreconditions | undefined;
 }
 
 /**
@@ -104,7 +104,7 @@ export function decideReconciliation(
   situation: ReconcileSituation | UncommittedSituation,
 ): ReconcileDecision {
   if ('by' in situation) return decideUncommitted(situation);
-  const { node, app, isBoot, isDestroyed, asked: preconditions } = situation;
+  const { node, app, isBoot, isDestroyed, preconditions } = situation;
   if (app === undefined) {
     // An app that this node has never seen may be in its first deploy. If there are no records at
     // all, Consul has lost them. `isDestroyed` is false in both cases.
@@ -185,7 +185,7 @@ function decideUncommitted({
 
 /** Decides for an app whose master is this node. All of it must run, unless a user stopped it. */
 function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): ReconcileDecision {
-  const { node, isDue, isForbidden, inBackOff, asked: preconditions } = situation;
+  const { node, isDue, isForbidden, inBackOff, preconditions } = situation;
   if (!isDue && hasUnusedReleaseDirs(situation, app)) {
     if (inBackOff.has('clear')) return WAIT_FOR_RETRY;
     return preconditions?.isLocked ? WAIT_FOR_OPERATION : { verdict: 'clear' };
@@ -213,7 +213,7 @@ function decideForOtherMaster(
   situation: ReconcileSituation,
   { name, record }: RecordedApp,
 ): ReconcileDecision {
-  const { node, deployRoot, isBoot, isCurrent, inBackOff, asked: preconditions } = situation;
+  const { node, deployRoot, isBoot, isCurrent, inBackOff, preconditions } = situation;
   const directory = deployDirectory(deployRoot, name, record);
   const services = balancedServicesOn(node, record);
   // Services of an older release would serve outdated responses.

@@ -158,7 +158,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     if (verdict === 'start' && record)
       return decideReconciliation({
         ...current,
-        asked: await queryStartPreconditions(deps, { name, record }, signal),
+        preconditions: await queryStartPreconditions(deps, { name, record }, signal),
       });
     // A fetch needs no lock, and yields to operations automatically.
     if (verdict !== 'stop' && verdict !== 'clear' && verdict !== 'follow')
@@ -174,7 +174,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       (await mayHaveStarted()) ||
       (clearsOnlyReleases && (await isBecomingSlave(deps, name, signal)));
     const preconditions = { isLocked, isToBeUndone: false };
-    return decideReconciliation({ ...current, asked: preconditions });
+    return decideReconciliation({ ...current, preconditions });
   }
 
   /**

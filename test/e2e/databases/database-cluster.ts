@@ -168,7 +168,8 @@ export function useDatabaseCluster(
   async function exec(argv: readonly string[], input = ''): Promise<string> {
     const all = ['covey', 'exec', app.name, '--service', 'db', '--', ...argv];
     const { exitCode, stdout, stderr } = await runOn('node1', all, { input });
-    if (exitCode !== 0) throw new Error(`${argv.join(' ')} ended with ${exitCode}: ${stdout}${stderr}`);
+    if (exitCode !== 0)
+      throw new Error(`${argv.join(' ')} exited with status ${exitCode}: ${stdout}${stderr}`);
     return stdout;
   }
 
@@ -222,7 +223,7 @@ type Cluster = ReturnType<typeof useDatabaseCluster>;
  */
 async function surviveLeaderFault(
   { waitUntilHealthy, members, startWriter, expectNothingLost }: Cluster,
-  { strike, mend }: Fault,
+  { strike, repair }: Fault,
   choose: (others: NodeName[]) => NodeName,
 ): Promise<string> {
   const leader = await waitUntilHealthy();
@@ -239,7 +240,7 @@ async function surviveLeaderFault(
     );
     await writer.waitForRows();
   } finally {
-    await mend(roles);
+    await repair(roles);
   }
   await waitUntilHealthy();
   const { rows, longest } = await writer.end();
@@ -257,7 +258,7 @@ export function testHungLeader(cluster: Cluster) {
   }, async () => {
     const hang: Fault = {
       strike: ({ old }) => must(old, 'docker', 'pause', cluster.container()),
-      mend: ({ old }) => must(old, 'docker', 'unpause', cluster.container()),
+      repair: ({ old }) => must(old, 'docker', 'unpause', cluster.container()),
     };
     console.log(`it hangs: ${await surviveLeaderFault(cluster, hang, ([other = MASTER]) => other)}`);
   });

@@ -42,7 +42,7 @@ export async function createLaptop(node = 'node3') {
     /** Runs the CLI in a project's directory, and returns its output. Throws if it fails. */
     async covey(project: string, ...args: string[]): Promise<string> {
       const { exitCode, all } = await attempt(project, args);
-      if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} ended with ${exitCode}:\n${all}`);
+      if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} exited with status ${exitCode}:\n${all}`);
       return all;
     },
     /** Creates or changes a project. `template` is a directory of this repository to copy first. */

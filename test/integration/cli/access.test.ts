@@ -162,7 +162,7 @@ test('covey token add prints only the token to standard output, and does not sto
   const stored = await kv.list('covey/tokens/');
   expect(stored).toHaveLength(1);
   expect(stored[0]?.value).not.toContain(token.stdout.split('_')[2]);
-  await until(() => access.takesTokens());
+  await until(() => access.acceptsTokens());
   expect(access.recognise({ token: token.stdout })).toMatchObject({ user: 'agency', role: 'tenant' });
   expect(await outputOf(['token', 'list'])).toMatch(/agency +CI +alice/);
 });
@@ -171,7 +171,7 @@ test('a token authenticates its user, and revoking it cancels their running call
   await put('agency', agency);
   const { access, run, outputOf } = await startCli();
   const { stdout: token } = await run(['token', 'add', 'agency']);
-  await until(() => access.takesTokens());
+  await until(() => access.acceptsTokens());
   const [, id = ''] = token.split('_');
   const tokenEnv = { COVEY_TOKEN: token, COVEY_TLS_DIR: '' };
   expect((await run(['whoami'], tokenEnv)).stdout).toMatch(
@@ -293,7 +293,7 @@ describe('revocation', () => {
     const { access } = await startNode();
     const expiry = new Date(Date.now() + 1_500).toISOString();
     await kv.put('covey/tokens/abc', JSON.stringify({ user: 'ci', hash: 'x', until: expiry }));
-    await until(() => access.takesTokens());
+    await until(() => access.acceptsTokens());
     let notifiedAt = 0;
     access.onRightsChanged(() => {
       notifiedAt = Date.now();

@@ -124,7 +124,7 @@ describe('checkout', () => {
     await writeFile(ssh, `#!/bin/sh\necho "$@" > ${folder}/asked\necho refused >&2\nexit 255\n`);
     await chmod(ssh, 0o755);
     const PATH = `${path.dirname(ssh)}:${baseEnvironment.PATH}`;
-    const sshGit = createGit({ sshFolder: keys, env: { PATH } });
+    const sshGit = createGit({ sshDirectory: keys, env: { PATH } });
     await expect(sshGit.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('refused'),

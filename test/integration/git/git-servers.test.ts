@@ -32,7 +32,7 @@ async function serveOverSsh() {
   await runCommand('cp', [server.key, path.join(keys, 'id')]);
   const [type, key] = (await readFile(`${server.key}.pub`, 'utf8')).split(' ');
   await writeFile(path.join(keys, 'known_hosts'), `[127.0.0.1]:${server.port} ${type} ${key}\n`);
-  return { git: createGit({ sshFolder: keys }), url: `ssh://root@127.0.0.1:${server.port}${bare}` };
+  return { git: createGit({ sshDirectory: keys }), url: `ssh://root@127.0.0.1:${server.port}${bare}` };
 }
 
 /** Serves the repository through a web server. */
@@ -95,8 +95,8 @@ describe.each([
     const script = `#!/bin/sh\nPATH=${baseEnvironment.PATH}\ngit "$@" || exit\n[ "$1" != ls-remote ] || { ${push}; } >&2\n`;
     await writeFile(path.join(bin, 'git'), script);
     await chmod(path.join(bin, 'git'), 0o755);
-    const sshFolder = path.join(folder, 'keys');
-    const racingGit = createGit({ sshFolder, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
+    const sshDirectory = path.join(folder, 'keys');
+    const racingGit = createGit({ sshDirectory, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
     expect(await racingGit.checkout(server.url, 'master', null, dir)).toBe(first);
     expect(await git.resolve(repo, 'master')).not.toBe(first);
     expect(await git.commitOf(dir)).toBe(first);

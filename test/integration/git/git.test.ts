@@ -41,7 +41,7 @@ it('reports an invalid commit, SSH key directory or checkout', async () => {
     code: 'invalid',
     message: '"HEAD" is not a full commit hash.',
   });
-  const gitWithBadKeyPath = createGit({ sshFolder: '/etc/my keys' });
+  const gitWithBadKeyPath = createGit({ sshDirectory: '/etc/my keys' });
   await expect(gitWithBadKeyPath.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringContaining('The path of the SSH key directory /etc/my keys must contain only'),

@@ -86,7 +86,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
           return real.checkout(`file://${work}`, branch, commit, dir);
         },
       },
-      takeRelease: async (from: string, release: { folder: string }, dir: string) =>
+      copyReleaseFromNode: async (from: string, release: { folder: string }, dir: string) =>
         cp(path.join(rootOf(from), release.folder), dir, { recursive: true }),
       compose: {
         config: async (dir: string) => {

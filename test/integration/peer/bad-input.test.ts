@@ -64,7 +64,7 @@ describe("the peer's port keeps serving after bad input", () => {
     const users = createTestUsers();
     const token = tokensEnabled ? users.tokenFor({ name: 'bob', role: 'viewer' }) : '';
     const access = { ...users.admission, onRightsChanged: () => undefined };
-    const answerHook = createGitWebhookHandler({
+    const handleGitWebhook = createGitWebhookHandler({
       kv: fakeKv(),
       vault: { derive: () => Promise.reject(new Error('No app has a webhook.')) },
       follows: { get: () => new Map() },
@@ -78,7 +78,7 @@ describe("the peer's port keeps serving after bad input", () => {
       ca: () => node1.ca,
       access,
       logger,
-      answerHook,
+      handleGitWebhook,
       listens,
     });
     cleanup.add(() => pages.close());

@@ -81,10 +81,10 @@ async function startNode(
     git,
     engine: testEngine.engine,
     deployRoot,
-    takeImages: images.take,
+    copyImagesFromNode: images.take,
     logLimits: undefined,
     compose: createCompose({ dockerConfig, socket: testEngine.host.replace('unix://', '') }),
-    takeRelease: releases.take,
+    copyReleaseFromNode: releases.take,
     tenants: { ownerOf: () => undefined },
   } as unknown as StepFakes);
   const fences = await openFences(join(root, 'state'));

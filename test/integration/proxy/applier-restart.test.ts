@@ -20,18 +20,18 @@ it('shows the desired and the live configuration, also after a restart of the pe
   put('bad', 'bad 1');
   await apply();
   const unchanged = await applier.show(view());
-  expect(unchanged.live).toEqual(unchanged.wanted);
+  expect(unchanged.live).toEqual(unchanged.desired);
   expect(unchanged.live.Caddyfile).toContain('respond "bad 1"');
   expect(unchanged.live['domains.map']).toBe('bad.example.com node-n1\ngood.example.com node-n1\n');
 
   put('good', 'good 2');
   put('bad', '', { caddyfile: 'http://bad.example.com {\n\tbind x\n}' });
-  const { wanted, live, refused } = await applier.show(view());
+  const { desired, live, refused } = await applier.show(view());
   expect(refused).toEqual([
     { app: 'bad', part: 'caddy', error: expect.stringContaining('line 2, column 2') },
   ]);
   expect(live).toEqual(unchanged.live);
-  expect(wanted.Caddyfile).toBe(live.Caddyfile.replaceAll('good 1', 'good 2'));
+  expect(desired.Caddyfile).toBe(live.Caddyfile.replaceAll('good 1', 'good 2'));
   const worse = { caddyfile: 'http://bad.example.com {\n\tno_such_directive\n}' };
   put('bad', '', worse);
   expect(await apply()).toMatchObject([{ who: 'bad caddy' }]);
@@ -39,10 +39,10 @@ it('shows the desired and the live configuration, also after a restart of the pe
     if (restarted) restartPeer();
     const shown = await applier.show(view(), 'bad');
     expect(shown.live.Caddyfile).toContain('respond "bad 1"');
-    expect(shown.wanted.Caddyfile).toContain('no_such_directive');
+    expect(shown.desired.Caddyfile).toContain('no_such_directive');
     const full = await applier.show(view());
     expect(full.live.Caddyfile).toContain('good 2');
-    expect(full.live['haproxy.cfg']).toBe(full.wanted['haproxy.cfg']);
+    expect(full.live['haproxy.cfg']).toBe(full.desired['haproxy.cfg']);
   }
 });
 

@@ -209,22 +209,22 @@ it("leaves a swarm key its port and domain if the app that claims them is reject
   await untilBody(80, 's.example.com', 'http for s.example.com');
   const meanwhile = await applier.show(view(), 'swarm/shop');
   expect(meanwhile.refused).toEqual([]);
-  expect(meanwhile.wanted['haproxy.cfg']).toBe(meanwhile.live['haproxy.cfg']);
+  expect(meanwhile.desired['haproxy.cfg']).toBe(meanwhile.live['haproxy.cfg']);
 
   written.set('app/foo', app('foo'));
   expect(await apply()).toEqual([]);
-  const { wanted, live, refused } = await applier.show(view(), 'swarm/shop');
-  expect(wanted).toEqual(live);
-  expect(wanted['domains.map']).toBe('s.example.com swarm\n');
-  expect(wanted['haproxy.cfg']).toContain('bind *:2222');
+  const { desired, live, refused } = await applier.show(view(), 'swarm/shop');
+  expect(desired).toEqual(live);
+  expect(desired['domains.map']).toBe('s.example.com swarm\n');
+  expect(desired['haproxy.cfg']).toContain('bind *:2222');
   expect(refused).toEqual([]);
   const full = await applier.show(view());
-  expect(full.wanted).toEqual(full.live);
-  expect(full.wanted['domains.map']).toContain('s.example.com swarm\n');
+  expect(full.desired).toEqual(full.live);
+  expect(full.desired['domains.map']).toContain('s.example.com swarm\n');
 
   written.set('swarm/shop', '{');
   const broken = await applier.show(view(), 'swarm/shop');
-  expect(broken).toMatchObject({ wanted, live });
+  expect(broken).toMatchObject({ desired, live });
   expect(broken.refused).toEqual([
     { app: 'swarm/shop', part: 'swarm', error: expect.stringContaining('not valid JSON') },
   ]);

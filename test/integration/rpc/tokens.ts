@@ -23,7 +23,7 @@ export function createTestUsers(ca = node1.ca): TestUsers {
   let notify: () => void = () => undefined;
   return {
     admission: {
-      takesTokens: () => tokens.size > 0,
+      acceptsTokens: () => tokens.size > 0,
       onRightsChanged: (listener) => {
         notify = listener;
       },

@@ -7,7 +7,7 @@ const APP = 'shop_main.41111';
 
 test('queries the backup store only when backups are shown, and restores an app from a backup', async () => {
   const calls: object[] = [];
-  const { page, navigate, waitForText, byRole, errors, told } = await openUi({
+  const { page, navigate, waitForText, byRole, errors, responses } = await openUi({
     run: async function* (method, request) {
       calls.push({ method, request });
       yield { outcome: { app: APP } };
@@ -15,7 +15,7 @@ test('queries the backup store only when backups are shown, and restores an app 
   });
   const at = Date.UTC(2026, 2, 1, 9);
   let backupQueries = 0;
-  told.Backups = ({ app }) => {
+  responses.Backups = ({ app }) => {
     backupQueries += 1;
     const backup = { app, id: 'i', at, node: 'node2', bytes: 3 * 1024 ** 3, volumes: ['data'] };
     return { backups: [backup], proofs: [{ app, at, error: 'its database is gone' }] };
@@ -61,14 +61,14 @@ test('the timeline shows the error and the caller of a failed deploy, and offers
 });
 
 test('shows the compose file from git next to the deployed one on request, except to a tenant', async () => {
-  const { page, navigate, waitForText, byRole, errors, told } = await openUi();
+  const { page, navigate, waitForText, byRole, errors, responses } = await openUi();
   await navigate(`#/app/${APP}`);
   await page.locator('summary ::-p-text(Compare the file in git with the deployed file)').click();
   await waitForText('In git: compose.yml');
   await waitForText('image: nginx:1');
   await waitForText('covey-kept/shop:0ff1ce');
   expect(await findAccessibilityViolations(page)).toEqual([]);
-  told.WhoAmI = () => ({ name: 'agency', role: 'tenant', limits: null });
+  responses.WhoAmI = () => ({ name: 'agency', role: 'tenant', limits: null });
   await page.reload(); // A tenant may not see the files.
   await byRole('button', 'Deploy').wait();
   expect(await page.$('::-p-text(Compare the file in git with the deployed file)')).toBeNull();
@@ -96,9 +96,9 @@ test('copies the data of the selected source app', async () => {
 });
 
 test('enables automatic deploys for an app', async () => {
-  const { page, navigate, waitForText, byRole, errors, told } = await openUi();
+  const { page, navigate, waitForText, byRole, errors, responses } = await openUi();
   const requests: object[] = [];
-  told.Follow = (request) => {
+  responses.Follow = (request) => {
     requests.push(request);
     return {};
   };

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { serveUi } from '../../../src/ui/server.ts';
 import { launchChromium } from '../../support/chromium.ts';
-import { fakeCluster, fakeDesk } from '../../support/fake-cluster.ts';
+import { fakeCluster, fakeUiSession } from '../../support/fake-cluster.ts';
 
 const KEY = 'k'.repeat(32);
 const WEB_DIRECTORY = new URL('../../../dist/web/', import.meta.url);
@@ -19,7 +19,7 @@ export function useBrowser(): void {
 }
 
 type Run = (method: string, request: object, signal: AbortSignal) => AsyncIterable<Progress>;
-type Follow = Parameters<typeof fakeDesk>[2];
+type Follow = Parameters<typeof fakeUiSession>[2];
 
 /** Opens the web UI of a fake cluster in a fresh browser context. */
 export async function openUi({
@@ -36,7 +36,7 @@ export async function openUi({
 } = {}) {
   const cluster = fakeCluster(more);
   const ui = await serveUi(
-    { session: fakeDesk(cluster, run, follow), key: KEY, directory: WEB_DIRECTORY },
+    { session: fakeUiSession(cluster, run, follow), key: KEY, directory: WEB_DIRECTORY },
     0,
   );
   const context = await browser.createBrowserContext();

@@ -6,7 +6,7 @@ useBrowser();
 const APP = '#/app/shop_main.41111';
 
 test('the app page charts traffic and usage, and the arrow keys select an earlier time', async () => {
-  const { page, navigate, waitForText, errors, told } = await openUi();
+  const { page, navigate, waitForText, errors, responses } = await openUi();
   const hour = Date.UTC(2026, 2, 1, 12);
   const site = (host: string, requests: number[], errors: number[], slowMs: number[]) => ({
     host,
@@ -14,7 +14,7 @@ test('the app page charts traffic and usage, and the arrow keys select an earlie
     errors,
     slowMs,
   });
-  told.Traffic = () => ({
+  responses.Traffic = () => ({
     since: hour,
     sites: [
       site('shop.example.com', [-1, 1_200, 600], [-1, 6, 0], [-1, 250, 90]),

@@ -28,9 +28,9 @@ test('drains a node from its column only after showing the plan', async () => {
 });
 
 test('uncordons a drained node from its column', async () => {
-  const { page, nodes, told, byRole, waitForText } = await openUi();
+  const { page, nodes, responses, byRole, waitForText } = await openUi();
   const requests: object[] = [];
-  told.Cordon = (request) => {
+  responses.Cordon = (request) => {
     requests.push(request);
     return {};
   };

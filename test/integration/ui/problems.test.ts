@@ -18,8 +18,8 @@ const problem = (reason: string, app: string, message: string, fix = '') => ({
 });
 
 test('the start page shows when a problem started and when it was resolved', async () => {
-  const { page, told, waitForText, errors } = await openUi();
-  const status = told.Status?.({});
+  const { page, responses, waitForText, errors } = await openUi();
+  const status = responses.Status?.({});
   const day = 24 * 60 * 60_000;
   const today = new Date().setHours(0, 1, 0, 0);
   const late = problem(
@@ -30,7 +30,7 @@ test('the start page shows when a problem started and when it was resolved', asy
   );
   const down = problem('node-down', '', 'node3 is down.');
   const resolved = problem('consul-unreachable', '', 'Consul is unreachable.', 'Start it.');
-  told.Status = () => ({
+  responses.Status = () => ({
     ...status,
     problems: [late, down].map(problemText),
     details: [late, down],
@@ -56,14 +56,14 @@ test('the start page shows when a problem started and when it was resolved', asy
 });
 
 test('shows a button next to each problem that has a remedy', async () => {
-  const { page, told, byRole, waitForText, errors } = await openUi();
-  const status = told.Status?.({});
+  const { page, responses, byRole, waitForText, errors } = await openUi();
+  const status = responses.Status?.({});
   const details = [
     problem('backup-late', 'mail_stable.41111', 'The backup is late.'),
     problem('container-failing', 'shop_main.41111', 'web is unhealthy.'),
     problem('from-a-newer-peer', 'shop_main.41111', 'Something else is wrong.'),
   ];
-  told.Status = () => ({ ...status, problems: details.map(problemText), details });
+  responses.Status = () => ({ ...status, problems: details.map(problemText), details });
   await page.reload();
   await byRole('button', 'Restart: shop.example.com').click();
   await waitForText('covey deploy https://git.example.com/shop.git main --same-commit');
@@ -77,10 +77,10 @@ test('shows a button next to each problem that has a remedy', async () => {
 });
 
 test('the problems of an older peer are shown as text, without buttons', async () => {
-  const { page, told, waitForText, errors } = await openUi();
-  const status = told.Status?.({});
+  const { page, responses, waitForText, errors } = await openUi();
+  const status = responses.Status?.({});
   const text = 'backup of mail_stable.41111 is late';
-  told.Status = () => ({
+  responses.Status = () => ({
     ...status,
     problems: [text],
     kinds: ['backup'],

@@ -4,8 +4,8 @@ import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 useBrowser();
 
 test('a search finds apps, releases and operations by their fields', async () => {
-  const { page, navigate, waitForText, errors, told } = await openUi();
-  const all = told.Releases?.({}) as { releases: object[] };
+  const { page, navigate, waitForText, errors, responses } = await openUi();
+  const all = responses.Releases?.({}) as { releases: object[] };
   const old = {
     app: 'gone_main.00000',
     deployId: 'x',
@@ -13,7 +13,7 @@ test('a search finds apps, releases and operations by their fields', async () =>
     commit: 'abcdef1234567',
     master: 'node9',
   };
-  told.Releases = () => ({ ...all, releases: [...all.releases, { ...old, endedAt: 2e12 }] });
+  responses.Releases = () => ({ ...all, releases: [...all.releases, { ...old, endedAt: 2e12 }] });
   await navigate('#/history');
   await page.locator('.history li').wait();
   await page.keyboard.press('/');

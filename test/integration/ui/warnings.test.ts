@@ -12,13 +12,13 @@ const local = (volume: string) =>
 
 test('the plan dialog shows each warning and fix once, and an error keeps its output block', async () => {
   const message = 'web exited with 3.\n    no such table\nEverything is as it was.';
-  const { page, navigate, waitForText, errors, told } = await openUi({
+  const { page, navigate, waitForText, errors, responses } = await openUi({
     run: async function* () {
       yield* [];
       throw new CoveyError('failed', message);
     },
   });
-  told.Plan = () => ({
+  responses.Plan = () => ({
     ...warningFields([local('a')]),
     plan: { app: APP, operation: 'rollback', steps: [], ...warningFields([local('a'), local('b')]) },
   });

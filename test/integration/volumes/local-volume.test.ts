@@ -49,7 +49,7 @@ async function appWith(...volumeOptions: string[]) {
         options,
       );
       return {
-        said: warningTexts(clearStep.warnings?.(result, 'n1')),
+        warnings: warningTexts(clearStep.warnings?.(result, 'n1')),
         stays: (await engine.volumes({ project })).includes(volume),
         kept: (await store.snapshots(volume)).map(({ name }) => name),
       };
@@ -62,9 +62,9 @@ it('saves a local volume that does not move with the app as a snapshot, preservi
   await mkdir(path.join(folder, '.base'), { mode: 0o700 });
   await writeFile(path.join(folder, '.base', 'row'), 'the only copy');
   await chown(path.join(folder, '.base'), 999, 999);
-  const { said, stays, kept } = await leave();
+  const { warnings, stays, kept } = await leave();
   expect({ stays, kept }).toEqual({ stays: false, kept: [expect.stringMatching(/@\+removed$/)] });
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     `n1: Volume ${volume} did not move with the app. Its data is saved in snapshot ${kept[0]}.`,
   ]);
   const base = path.join(store.snapshotPath(`${kept[0]}`), '.base');
@@ -81,7 +81,7 @@ it.each<[string, string[], boolean, boolean]>([
 ])('removes a local volume without a snapshot if %s', async (_, volumeOptions, isWritten, copies) => {
   const { folder, leave } = await appWith(...volumeOptions);
   if (isWritten) await writeFile(path.join(folder, 'row'), 'text');
-  expect(await leave({ copies })).toEqual({ said: [], stays: false, kept: [] });
+  expect(await leave({ copies })).toEqual({ warnings: [], stays: false, kept: [] });
 });
 
 it('does not remove a local volume whose copy would use more than half of the free space', async () => {
@@ -93,7 +93,7 @@ it('does not remove a local volume whose copy would use more than half of the fr
     path.join(folder, 'large'),
   ]);
   expect(await leave()).toEqual({
-    said: [
+    warnings: [
       expect.stringMatching(
         /stays because it cannot be saved as a snapshot: A copy of .* would use more than half of the free space in the volume store/,
       ),

@@ -42,7 +42,7 @@ it('all nodes use the last known record after a Consul restore, even a node that
   kv.write('app/shop', record(3, 'n1'));
   const seen = await onlineNode();
   expect(mastersOf(seen)).toEqual({ 'app/shop': 'n2' });
-  expect(seen.disputes).toMatchObject([{ app: 'shop', said: record(3, 'n1'), index: 3 }]);
+  expect(seen.disputes).toMatchObject([{ app: 'shop', inConsul: record(3, 'n1'), index: 3 }]);
   await expectPublished(kv, 1);
   expect(mastersOf(await offlineNode())).toEqual({ 'app/shop': 'n2' });
   expect(mastersOf(await node()())).toEqual({ 'app/shop': 'n2' });
@@ -77,8 +77,8 @@ it('keeps all records if they vanish at once, also across a restart, but drops a
     const now = await each();
     expect(mastersOf(now)).toEqual({ 'app/blog': 'n1', 'app/shop': 'n1' });
     expect(now.disputes).toMatchObject([
-      { app: 'blog', said: null },
-      { app: 'shop', said: null },
+      { app: 'blog', inConsul: null },
+      { app: 'shop', inConsul: null },
     ]);
   }
   await expectPublished(kv, 3);
@@ -201,5 +201,5 @@ it.each([
   ['it is a damaged record', record(5, 'n1').slice(0, -1), []],
   ['the app has releases', 'not json', ['covey/releases/shop']],
 ])('reports a deleted unreadable key as lost if %s', async (_, value, otherKeys) => {
-  expect((await afterDeleting(value, otherKeys)).disputes).toMatchObject([{ app: 'shop', said: null }]);
+  expect((await afterDeleting(value, otherKeys)).disputes).toMatchObject([{ app: 'shop', inConsul: null }]);
 });

@@ -88,7 +88,7 @@ it('the retain step of version 0.1.0 returns the images of the containers that a
 
 it('prune untags the images that no release needs, except those in use', async () => {
   const ids = ['0', '1', '2', '3'].map((id) => `sha256:${id}`);
-  const { run, said, names, here } = await createFakeNode({
+  const { run, reported, names, here } = await createFakeNode({
     names: {
       ...Object.fromEntries(ids.map((id) => [retainedName(id), id])),
       [`${retainedName('x')}-y`]: OLD,
@@ -99,7 +99,7 @@ it('prune untags the images that no release needs, except those in use', async (
   await run({ kind: 'prune', project: 'shop', keep: ['sha256:2'] });
   expect([...names.keys()]).toEqual([retainedName(WEB), retainedName(DB), 'other']);
   expect([...here]).toEqual([WEB, DB]);
-  expect(said).toEqual(
+  expect(reported).toEqual(
     [retainedName(OLD), retainedName('sha256:3'), `${retainedName('x')}-y`].map((name) => `removed ${name}`),
   );
 });

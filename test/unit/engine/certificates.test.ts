@@ -30,9 +30,11 @@ describe("the plan for the sites' certificates", () => {
 });
 
 /** Runs the step with a fake transfer, and returns its progress messages. */
-async function runCertificatesStep(takeCertificates: StepFakes['takeCertificates']): Promise<string[]> {
+async function runCertificatesStep(
+  copyCertificatesFromNode: StepFakes['copyCertificatesFromNode'],
+): Promise<string[]> {
   const reported: string[] = [];
-  const { run } = actionsWith({ takeCertificates } as unknown as StepFakes);
+  const { run } = actionsWith({ copyCertificatesFromNode } as unknown as StepFakes);
   await run(
     { kind: 'certificates', node: 'n1', hosts: ['a.lab'] },
     {

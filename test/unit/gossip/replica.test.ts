@@ -26,11 +26,11 @@ describe('a write', () => {
   it('is reported as news once, with the previous stamp', () => {
     const { replica } = makeReplica('a');
     replica.write('k', '1');
-    replica.takeNews();
+    replica.drainChanges();
     replica.write('k', '2');
     replica.write('k', '3');
-    expect([...replica.takeNews().values()]).toMatchObject([{ node: 'a', version: 1 }]);
-    expect(replica.takeNews().size).toBe(0);
+    expect([...replica.drainChanges().values()]).toMatchObject([{ node: 'a', version: 1 }]);
+    expect(replica.drainChanges().size).toBe(0);
   });
 
   it('that deletes a key leaves a tombstone until it expires', () => {
@@ -172,6 +172,6 @@ describe('comparing states', () => {
     a.write('k', '2');
     const { stamp, entries } = deltaOf(a, 'a');
     expect(b.apply([{ stamp, from: 1, to: 2, entries }], { news: true })).toEqual([emptyStamp('a')]);
-    expect(b.takeNews().size).toBe(0);
+    expect(b.drainChanges().size).toBe(0);
   });
 });

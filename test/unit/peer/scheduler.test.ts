@@ -160,7 +160,7 @@ describe('the scheduler', () => {
   });
 
   it('delays a job while its app is locked or Consul is unavailable, using a single watch', async () => {
-    const { change, lock, consulAnswers, asked } = setUp(4, ['shop']);
+    const { change, lock, isConsulReachable, asked } = setUp(4, ['shop']);
     const [shop, blog, free] = [blockingJob('shop'), blockingJob('blog'), blockingJob('free')];
     shop.task.subject = { app: 'shop' };
     blog.task.subject = { app: 'blog' };
@@ -168,22 +168,22 @@ describe('the scheduler', () => {
     change([shop.task, blog.task, free.task]);
     await expect.poll(() => [blog.log, free.log]).toEqual([['begin'], ['begin']]);
     expect(shop.log).toEqual([]);
-    consulAnswers(false);
+    isConsulReachable(false);
     lock();
     await expect.poll(() => shop.log).toEqual(['begin']);
-    consulAnswers(false);
+    isConsulReachable(false);
     blog.task.due = 0;
     blog.release();
     await expect.poll(() => blog.log).toEqual(['begin', 'end']);
     await pause(30); // Leaves time for an unwanted start.
     expect(blog.log).toHaveLength(2);
-    consulAnswers(true);
+    isConsulReachable(true);
     await expect.poll(() => blog.log).toEqual(['begin', 'end', 'begin']);
     expect(asked()).toBe(1);
   });
 
   it('retries a failed job early if a volume or its version changes, and logs the failure once', async () => {
-    const { change, volumes, said } = setUp();
+    const { change, volumes, logLines } = setUp();
     let attempts = 0;
     const job: ScheduledJob = {
       key: 'a',
@@ -210,7 +210,7 @@ describe('the scheduler', () => {
     await expect.poll(() => attempts).toBe(3);
     volumes();
     await expect.poll(() => attempts).toBe(4);
-    expect(said).toEqual([expect.stringContaining('Not done: db is not there')]);
+    expect(logLines).toEqual([expect.stringContaining('Not done: db is not there')]);
   });
 
   it('runs the jobs of other kinds if one kind fails to list its jobs', async () => {
@@ -220,9 +220,12 @@ describe('the scheduler', () => {
       concurrency: 1,
       jobs: () => Promise.reject(new Error('no disk')),
     };
-    const { said } = startSchedule([broken, { failure: 'x', concurrency: 1, jobs: () => [task] }], view());
+    const { logLines } = startSchedule(
+      [broken, { failure: 'x', concurrency: 1, jobs: () => [task] }],
+      view(),
+    );
     await expect.poll(() => log).toEqual(['begin']);
-    expect(said).toEqual([expect.stringContaining('Not told: no disk')]);
+    expect(logLines).toEqual([expect.stringContaining('Not told: no disk')]);
   });
 });
 

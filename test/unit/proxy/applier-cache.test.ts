@@ -134,7 +134,7 @@ it('a long-running peer serves the same as one that restarts for each change, in
         const fresh = node();
         await fresh.start().apply(viewOf(sources), signal);
         expect(one.live).toEqual(fresh.live);
-        expect(shown.live).toEqual(shown.wanted);
+        expect(shown.live).toEqual(shown.desired);
       }
     }),
     { numRuns: 100 },

@@ -85,8 +85,8 @@ function atCutover() {
   return {
     live,
     refused,
-    told: calls,
-    aside: () => diverted,
+    calls,
+    diverted: () => diverted,
     /** Gets an entry each time that the site of `a` is reported as changed. */
     changed,
     restart: () => {
@@ -128,7 +128,7 @@ function atCutover() {
 }
 
 it('updates HAProxy before diverting requests, and releases them without an HAProxy reload', async () => {
-  const { apply, told: calls, live, aside: diverted, changed } = atCutover();
+  const { apply, calls, live, diverted, changed } = atCutover();
   await apply(site('old'));
   calls.length = 0;
   expect(await apply(site('old'), 'held')).toEqual([]);
@@ -146,7 +146,7 @@ it('updates HAProxy before diverting requests, and releases them without an HAPr
 });
 
 it('releases held requests in the same site if only its health checks differed during the hold', async () => {
-  const { apply, changed, live, told: calls } = atCutover();
+  const { apply, changed, live, calls } = atCutover();
   const checked = 'http://a.example.com {\n\treverse_proxy web:80 {\n\t\thealth_uri /\n\t}\n}';
   await apply(checked);
   expect(live.caddyfile).toContain('health_uri');
@@ -161,7 +161,7 @@ it('releases held requests in the same site if only its health checks differed d
 });
 
 it("on a move, the old master diverts requests until its site and Caddy's old servers are gone", async () => {
-  const { apply, told: calls, aside: diverted, live } = atCutover();
+  const { apply, calls, diverted, live } = atCutover();
   const move = { node: 'n2', from: 'n1' };
   await apply(site('old'));
   expect(await apply(site('old'), 'preparing', move)).toEqual([]);
@@ -181,7 +181,7 @@ it("on a move, the old master diverts requests until its site and Caddy's old se
 });
 
 it('keeps holding requests if the peer is killed before it has stored the hold', async () => {
-  const { apply, told: calls, aside: diverted, kill } = atCutover();
+  const { apply, calls, diverted, kill } = atCutover();
   await apply(site('old'));
   await apply(site('old'), 'held');
   kill();
@@ -195,14 +195,14 @@ it('keeps holding requests if the peer is killed before it has stored the hold',
 });
 
 it('holds no requests in maintenance', async () => {
-  const { apply, aside: diverted } = atCutover();
+  const { apply, diverted } = atCutover();
   await apply(site('old'));
   await apply(site('old'), 'held', { maintenance: true });
   expect(diverted()).toEqual([]);
 });
 
 it('keeps an app unchanged and updates the others if HAProxy rejects its hold', async () => {
-  const { apply, refused, live, aside: diverted } = atCutover();
+  const { apply, refused, live, diverted } = atCutover();
   await apply(site('old'));
   refused.add('frontend hold-');
   expect(await apply(site('old'), 'held')).toEqual(['a haproxy: no frontend hold-']);
@@ -215,7 +215,7 @@ it('keeps an app unchanged and updates the others if HAProxy rejects its hold', 
 
 for (const isRestarted of [false, true]) {
   it(`serves the previous site if Caddy rejects the new one after a cutover${isRestarted ? ', even after a peer restart' : ''}`, async () => {
-    const { apply, refused, live, aside: diverted, restart } = atCutover();
+    const { apply, refused, live, diverted, restart } = atCutover();
     await apply(site('old'));
     await apply(site('old'), 'held');
     expect(diverted()).toEqual(['a']);
@@ -230,7 +230,7 @@ for (const isRestarted of [false, true]) {
 }
 
 it('serves the prepared site on the new master if Caddy rejects the new one after a move', async () => {
-  const { apply, refused, live, aside: diverted, told: calls } = atCutover();
+  const { apply, refused, live, diverted, calls } = atCutover();
   await apply(site('old'), undefined, { master: 'n2' });
   const move = { node: 'n1', from: 'n2' };
   calls.length = 0;
@@ -284,7 +284,7 @@ describe('the ports of an app during a cutover', () => {
   });
 
   it('are closed by one reload and then reopened, even if the app has no site', async () => {
-    const { apply, told: calls, live } = atCutover();
+    const { apply, calls, live } = atCutover();
     await apply('', undefined, port('x'));
     const before = live.haproxy;
     calls.length = 0;

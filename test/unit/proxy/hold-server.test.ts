@@ -27,7 +27,7 @@ async function peer(port = 0) {
   return {
     ...diversions,
     ...server,
-    told: released,
+    released,
     /** Sends a subrequest for the app, and resolves with its status. */
     subrequest: (name: string, query = '') =>
       fetch(`http://${host}:${server.port}/${holdId(name)}${query}`, { method: 'HEAD' }).then(
@@ -40,7 +40,7 @@ async function peer(port = 0) {
 }
 
 it('responds to a subrequest once its app is no longer diverted or is being forwarded', async () => {
-  const { set, subrequest, told: released } = await peer();
+  const { set, subrequest, released } = await peer();
   const early = subrequest('free');
   await set([waiting('a'), waiting('b')]);
   expect(await early).toBe(204);
@@ -64,7 +64,7 @@ it('drops pending subrequests on close, and releases none after a restart until 
   const again = next.subrequest('a');
   await next.set([waiting('a')]);
   expect(await next.subrequest('free')).toBe(204);
-  expect(next.told).toEqual(['free']);
+  expect(next.released).toEqual(['free']);
   await next.set([]);
   expect(await again).toBe(204);
 });

@@ -51,7 +51,7 @@ export interface ReleaseWithSettingsInput {
   localVariables?: readonly AppVariable[] | undefined;
   store: VariableStore | undefined;
   /** The in-memory directory of all secret files. Undefined if there is none. */
-  secretsFolder: string | undefined;
+  secretsDirectory: string | undefined;
   call: DockerCall;
 }
 
@@ -82,10 +82,10 @@ export interface ReleaseWithSettings {
 }
 
 export function openReleaseWithSettings(input: ReleaseWithSettingsInput): ReleaseWithSettings {
-  const { dir, project, driver, release, localVariables, store, secretsFolder, call } = input;
+  const { dir, project, driver, release, localVariables, store, secretsDirectory, call } = input;
   const holder = { app: release.app, owner: release.owner, version: release.settings.variables?.version };
   const isLocal = localVariables !== undefined;
-  const directory = valueDirectoryOf(secretsFolder ?? '/run/covey-secrets', project);
+  const directory = valueDirectoryOf(secretsDirectory ?? '/run/covey-secrets', project);
   /** The complete model, for a manual `docker compose` and for the release's scripts. */
   const modelPath = `${directory}/${createHash('sha256').update(dir).digest('hex').slice(0, 32)}.yml`;
   const releaseRoot = { root: dir, settings: release.settings };

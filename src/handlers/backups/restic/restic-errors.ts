@@ -19,7 +19,7 @@ export interface ResticFailure {
   /** The relevant lines of stderr, without secrets. */
   detail: string;
   /** True if restic could not acquire or refresh its lock, for any reason. */
-  isAboutLock: boolean;
+  isLockError: boolean;
 }
 
 const EXIT_CODES: Readonly<Record<number, ResticFailureKind>> = {
@@ -74,8 +74,8 @@ export function classifyResticFailure(run: {
   const isLocal = byText === 'full' && cause?.includes(`${scratch}/`);
   const kind = EXIT_CODES[exitCode] ?? (isLocal ? 'local-full' : byText) ?? (timedOut ? 'timeout' : 'other');
   const shown = cause === undefined ? shorten(lines) : [cause];
-  const isAboutLock = kind === 'locked' || lines.some(isResticLockFailure);
-  return { kind, detail: redact(shown.join('\n')), isAboutLock };
+  const isLockError = kind === 'locked' || lines.some(isResticLockFailure);
+  return { kind, detail: redact(shown.join('\n')), isLockError };
 }
 
 /**

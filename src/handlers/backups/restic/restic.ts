@@ -278,7 +278,7 @@ export function createRestic({
     try {
       await restic.run(repository, args, { signal, timeoutMs: TRANSFER_TIMEOUT_MS, failOnLockError: true });
     } catch (thrown) {
-      if (!resticFailureOf(thrown)?.isAboutLock) throw thrown;
+      if (!resticFailureOf(thrown)?.isLockError) throw thrown;
       await read(repository, args, signal, TRANSFER_TIMEOUT_MS);
     }
   }

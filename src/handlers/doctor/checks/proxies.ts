@@ -23,10 +23,10 @@ export interface HaproxySource extends ContainerSource {
    */
   live(signal: AbortSignal): Promise<string | undefined>;
   /**
-   * Returns the digest that the file declares (`said`) and the digest of its content (`is`).
+   * Returns the digest that the file declares (`declared`) and the digest of its content (`actual`).
    * Undefined if the peer did not write the file.
    */
-  disk(): Promise<{ said: string; is: string } | undefined>;
+  disk(): Promise<{ declared: string; actual: string } | undefined>;
 }
 
 /** Queries the node's Caddy. Each call throws if Caddy does not respond. */
@@ -93,19 +93,19 @@ export function checkProxyContainer(container: string, state: string | undefined
 
 export function checkHaproxyConfiguration(
   { node, container }: Pick<HaproxySource, 'node' | 'container'>,
-  disk: { said: string; is: string } | undefined,
+  disk: { declared: string; actual: string } | undefined,
   live: string | undefined,
 ): Finding {
   const fix =
     `Run \`covey render --node ${node} --diff\` to see the differences, ` +
     'and `docker restart covey-peer` to apply the configuration again.';
   if (disk === undefined) return errorFinding('haproxy.cfg on disk was not written by the peer', fix);
-  if (disk.said !== disk.is) return errorFinding('haproxy.cfg on disk was edited manually', fix);
-  if (live === disk.said) return okFinding(`HAProxy runs the configuration on disk (${live})`);
+  if (disk.declared !== disk.actual) return errorFinding('haproxy.cfg on disk was edited manually', fix);
+  if (live === disk.declared) return okFinding(`HAProxy runs the configuration on disk (${live})`);
   return errorFinding(
     live === undefined
       ? 'the running configuration was not written by the peer'
-      : `HAProxy runs configuration ${live}, but ${disk.said} is on disk`,
+      : `HAProxy runs configuration ${live}, but ${disk.declared} is on disk`,
     `Run \`docker restart ${container}\`. ${fix}`,
   );
 }

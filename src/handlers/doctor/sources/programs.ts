@@ -151,14 +151,14 @@ export function createCaddySource({ config, engine }: Deps): CaddySource {
 }
 
 /**
- * Returns the digest that a haproxy.cfg declares (`said`) and its actual digest (`is`), or
+ * Returns the digest that a haproxy.cfg declares (`declared`) and its actual digest (`actual`), or
  * undefined if the peer did not write the file.
  */
-function configDigests(text: string): { said: string; is: string } | undefined {
+function configDigests(text: string): { declared: string; actual: string } | undefined {
   const [line, declared] =
     new RegExp(`^ +description ${HAPROXY_DIGEST_PREFIX}(\\w+)\n`, 'm').exec(text) ?? [];
   if (line === undefined || declared === undefined) return undefined;
-  return { said: declared, is: haproxyConfigDigest(text.replace(line, '')) };
+  return { declared, actual: haproxyConfigDigest(text.replace(line, '')) };
 }
 
 /**

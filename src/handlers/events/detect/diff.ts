@@ -56,10 +56,10 @@ function without(problems: readonly Problem[], others: readonly Problem[]): Prob
 
 function consulChanges(
   before: ClusterObservation,
-  { at, self: node, consulAnswers }: ClusterObservation,
+  { at, self: node, isConsulReachable }: ClusterObservation,
 ): ClusterEvent[] {
-  if (before.consulAnswers === consulAnswers) return [];
-  if (consulAnswers)
+  if (before.isConsulReachable === isConsulReachable) return [];
+  if (isConsulReachable)
     return [createClusterEvent('consul.back', { at, node }, `Consul is reachable from ${node} again.`, {})];
   const text =
     `Consul is unreachable from ${node}, so that node cannot report changes to operations, ` +

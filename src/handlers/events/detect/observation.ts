@@ -18,7 +18,7 @@ export interface ObservedReplica {
 export interface ClusterObservation {
   at: number;
   self: string;
-  consulAnswers: boolean;
+  isConsulReachable: boolean;
   /** Undefined until the members are first loaded. */
   members: readonly Member[] | undefined;
   view: Pick<ClusterView, 'apps' | 'maintenance'> | undefined;
@@ -77,7 +77,7 @@ export function lostNodes(
   timeoutMs = LOST_AFTER_MS,
 ): ReadonlyMap<string, NodeLossCause> {
   const failed = presentMembers(observation).filter(
-    ({ state }) => state === 'failed' && observation.consulAnswers,
+    ({ state }) => state === 'failed' && observation.isConsulReachable,
   );
   const lost = new Map<string, NodeLossCause>(failed.map(({ name }) => [name, 'consul']));
   // A node that has never reported a version may have no peer at all.

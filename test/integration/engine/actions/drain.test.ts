@@ -70,7 +70,7 @@ async function startDrain(way: Way, timeoutMs: number) {
   const finished = wait().then(() => {
     state.ended = true;
   });
-  return { said: reported, state, ending: finished };
+  return { reported, state, ending: finished };
 }
 
 const connections = async () => {
@@ -81,7 +81,7 @@ const connections = async () => {
 it.each(ways)('waits for a request in flight, which gets its response: %s', async (way) => {
   const slow = node.visit(HOST, '/slow');
   await expect.poll(() => app.ask('/'), { timeout: 10_000 }).toBe('1');
-  const { said: reported, state, ending: finished } = await startDrain(way, 60_000);
+  const { reported, state, ending: finished } = await startDrain(way, 60_000);
   await expect.poll(() => reported, { timeout: 10_000 }).toEqual(['1 in flight']);
   expect(state.ended).toBe(false);
   await app.ask('/go');
@@ -93,7 +93,7 @@ it.each(ways)('waits for a request in flight, which gets its response: %s', asyn
 it.each(ways)('does not wait for an idle keep-alive connection: %s', async (way) => {
   await node.visit(HOST);
   expect(await connections()).toBe(1);
-  const { said: reported, ending: finished } = await startDrain(way, 60_000);
+  const { reported, ending: finished } = await startDrain(way, 60_000);
   await finished;
   expect(reported).toEqual([]);
   expect(await connections()).toBe(way === 'by its connections' ? 0 : 1);
@@ -102,7 +102,7 @@ it.each(ways)('does not wait for an idle keep-alive connection: %s', async (way)
 it.each(ways)('stops waiting for a request that exceeds the timeout: %s', async (way) => {
   const slow = node.visit(HOST, '/slow');
   await expect.poll(() => app.ask('/'), { timeout: 10_000 }).toBe('1');
-  const { said: reported, ending: finished } = await startDrain(way, 900);
+  const { reported, ending: finished } = await startDrain(way, 900);
   await finished;
   expect(reported.at(-1)).toBe('timed out with 1 still in flight');
   await app.ask('/go');

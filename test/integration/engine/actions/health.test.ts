@@ -29,7 +29,7 @@ function startWaiting(
   const deps = { engine, health: { timeout, steady: 3_600_000 } };
   const report = (_: number, detail: string) => void reported.push(detail);
   return {
-    said: reported,
+    reported,
     up: waitUntilUp(deps, { project, sites, hangTimeoutMs }, { signal, report }, NETWORK),
   };
 }
@@ -37,7 +37,7 @@ function startWaiting(
 it('waits for a container that opens its port late', async () => {
   app = await startApp({ LATE: '1' });
   const { name, listen, ask } = app;
-  const { said: reported, up } = startWaiting(app);
+  const { reported, up } = startWaiting(app);
   await expect.poll(() => reported, { timeout: 10_000 }).toEqual([`waiting for ${name}`]);
   await expect(ask('/')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   await listen();

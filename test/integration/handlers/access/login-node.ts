@@ -81,14 +81,14 @@ export async function startNode(
     logger,
     signOut: sessions.end,
     publicEndpoints: createSignInEndpoints({ settings, access, sessions, logger }),
-    answerHook: (_, response) => response.writeHead(404).end(),
+    handleGitWebhook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());
   const WhoAmI = whoAmIHandler({ memory: fakeMemory({}) });
   const server = await start(
     { Cluster: { WhoAmI, ...Cluster } },
-    { ...access, takesTokens: () => true, onBrowser: pages.accept },
+    { ...access, acceptsTokens: () => true, onBrowser: pages.accept },
   );
   const callApi = async (path: string, body: object = {}, key?: string) => {
     const payload = JSON.stringify(body);

@@ -46,7 +46,7 @@ export const after = { ...before, qualif: ['prod', 'qualif'] };
 
 /**
  * Creates the volume stores of n1 (master of prod), n2 (master of qualif) and n4 (slave of qualif).
- * Each volume contains the name of its app. `said` returns the arguments that the scripts received.
+ * Each volume contains the name of its app. `scriptOutput` returns the arguments that the scripts received.
  */
 export async function stage(kv: Kv, disk: string, folder: string) {
   const root = path.join(disk, folder);
@@ -78,7 +78,7 @@ export async function stage(kv: Kv, disk: string, folder: string) {
   }
   await writeFile(path.join(release, 'post_migrate.sh'), 'printf "<%s>" "$@" > said\n');
   await writeFile(path.join(release, 'update.sh'), 'cat said > both; printf "<%s>" "$@" >> both\n');
-  return { of, deployRoot, said: () => readFile(path.join(release, 'both'), 'utf8') };
+  return { of, deployRoot, scriptOutput: () => readFile(path.join(release, 'both'), 'utf8') };
 }
 
 type Stage = Awaited<ReturnType<typeof stage>>;

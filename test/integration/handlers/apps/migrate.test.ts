@@ -56,7 +56,7 @@ describe('a migration', () => {
     expect(await snapshotRow(staged.of('n2'), outcome?.snapshots?.[0] ?? '')).toBe('qualif');
     expect(await snapshotRow(staged.of('n4'), await newest('n4'))).toBe('prod');
     expect(await newest('n4')).toBe(await newest('n2'));
-    expect(await staged.said()).toBe(
+    expect(await staged.scriptOutput()).toBe(
       '<-R><https://h/shop><-B><prod><-r><https://h/shop><-b><qualif><-r><https://h/shop><-b><qualif>',
     );
     expect([...states.values()]).toEqual(['running', 'running']);
@@ -84,7 +84,7 @@ describe('a migration', () => {
     const target = { name: '', repo: '', branch: 'qualif' };
     await createCluster().migrate({ source, target, noUpdate: true });
     expect(await currentState()).toEqual(after);
-    await expect(staged.said()).rejects.toThrow('ENOENT');
+    await expect(staged.scriptOutput()).rejects.toThrow('ENOENT');
   });
 
   it('sends nothing within one node, and leaves the snapshot with the source', async () => {

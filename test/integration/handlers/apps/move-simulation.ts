@@ -277,7 +277,7 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
      * Checks the invariants. `missing` lists acknowledged rows that the app no longer has, and
      * `lost` those that are in no snapshot either. The app's current rows become the new baseline.
      */
-    judge: async () => {
+    checkInvariants: async () => {
       const { master } = record() ?? { master: 'n1' };
       const liveRows = new Set(await rowsIn(of(master).store.volumePath(VOLUME)));
       const missing = acknowledged.filter((row) => !liveRows.has(row));

@@ -55,9 +55,9 @@ it('an app loses no row and never runs twice under random faults during moves, r
       problem = await world.deploy(newMaster, free, true);
     }
     await world.recover();
-    const { missing, last, ...violations } = await world.judge();
+    const { missing, last, ...violations } = await world.checkInvariants();
     const replacesData = what !== 'deploy' && last?.outcome === 'done';
-    const context = { round, what, from: [old, slave], to: [master, next], told: trace, problem };
+    const context = { round, what, from: [old, slave], to: [master, next], trace, problem };
     const healthy = { lost: [], twice: [], wrong: [], gone: [] };
     expect({ ...context, ...violations, gone: replacesData ? [] : missing }).toEqual({
       ...context,

@@ -79,7 +79,7 @@ async function startSourceNode({
     port: server.port,
     givers: sources,
     take: (node = 'giver') => fetchCertificates(node, HOSTS, signal),
-    said: logLines,
+    logLines,
   };
 }
 
@@ -89,7 +89,7 @@ describe('fetching certificates from another node', () => {
   it('stores the requested certificates and their keys once, and logs no key', async () => {
     const all = [await ca.certificate('a.example.com'), await ca.certificate('b.example.com')];
     for (const each of [...all, await ca.certificate('c.example.com')]) await sourceStorage.store(each);
-    const { take: fetchCertificates, said: logLines } = await startSourceNode();
+    const { take: fetchCertificates, logLines } = await startSourceNode();
     const outcomes = (outcome: string) => all.map(({ host, issuer }) => ({ host, issuer, outcome }));
     expect(await fetchCertificates()).toEqual(outcomes('kept'));
     expect(await targetStorage.certificates([...HOSTS, 'c.example.com'])).toEqual(all);
@@ -105,7 +105,7 @@ describe('fetching certificates from another node', () => {
 
   it('rejects a certificate that was not requested', async () => {
     const unrequested = { ...(await ca.certificate('a.example.com')), host: '../../secret' };
-    const { take: fetchCertificates, said: logLines } = await startSourceNode({
+    const { take: fetchCertificates, logLines } = await startSourceNode({
       more: {
         Certificates: async function* () {
           yield unrequested satisfies SiteCertificate;
@@ -134,7 +134,7 @@ describe('fetching certificates from another node', () => {
 describe('fetching the internal root CA', () => {
   it('returns the root with the requested fingerprint, and not-found for any other', async () => {
     await sourceStorage.installRoot(ca.root);
-    const { givers: sources, said: logLines } = await startSourceNode();
+    const { givers: sources, logLines } = await startSourceNode();
     expect(await sources.root('giver', ca.root.fingerprint, signal)).toEqual(ca.root);
     const other = (await createSiteCa()).root.fingerprint;
     await expect(sources.root('giver', other, signal)).rejects.toMatchObject({ code: 'not-found' });

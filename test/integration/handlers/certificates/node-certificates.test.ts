@@ -67,7 +67,7 @@ async function startNode(name: string, issued: Date | undefined) {
   const members = async () => ['node1', 'node2'].map((each) => ({ name: each, state: 'alive' }) as Member);
   const checkCertificates = () =>
     syncNodeCertificates({ node: name, paths, tls, kv, members, logger }, signal);
-  return { tls, port: server.port, look: checkCertificates };
+  return { tls, port: server.port, checkCertificates };
 }
 
 async function queryName(tls: LiveTls, port: number, name: string): Promise<unknown> {
@@ -85,7 +85,7 @@ it('a peer with the CA key renews an expired certificate, and both peers reconne
   await expect(queryName(node1.tls, node2.port, 'node2')).rejects.toMatchObject({ code: 'unavailable' });
   await expect(queryName(node2.tls, node1.port, 'node1')).rejects.toMatchObject({ code: 'unavailable' });
   await copyFile(pathTo('ca/ca.key'), pathTo('node1/ca.key'));
-  for (const each of [node2, node1, node1, node2]) await each.look();
+  for (const each of [node2, node1, node1, node2]) await each.checkCertificates();
   expect(await queryName(node1.tls, node2.port, 'node2')).toBe('node2');
   expect(await queryName(node2.tls, node1.port, 'node1')).toBe('node1');
   for (const { tls } of [node1, node2])
@@ -119,7 +119,7 @@ it.each(['missing', 'unreadable', "another node's", 'not yet valid'])(
       out: pathTo('node2'),
       force: true,
     });
-    await node2.look();
+    await node2.checkCertificates();
     expect(await queryName(node1.tls, node2.port, 'node2')).toBe('node2');
     expect(await queryName(node2.tls, node1.port, 'node1')).toBe('node1');
   },
@@ -127,7 +127,7 @@ it.each(['missing', 'unreadable', "another node's", 'not yet valid'])(
 
 it('`covey ca renew` renews the certificates of all nodes from a Consul export and prints them for import', async () => {
   const nodes = [await startNode('node1', daysAgo(900)), await startNode('node2', daysAgo(900))];
-  for (const { look: checkCertificates } of nodes) await checkCertificates();
+  for (const { checkCertificates } of nodes) await checkCertificates();
   const exported = [...entries.values()].map(({ key, value }) => ({
     key,
     flags: 0,
@@ -140,7 +140,7 @@ it('`covey ca renew` renews the certificates of all nodes from a Consul export a
   expect(stderr).toBe('Renewed: node1, node2.\n');
   for (const { key, value } of JSON.parse(stdout ?? ''))
     put(key, Buffer.from(value, 'base64').toString(), entries.get(key)?.modifyIndex ?? 0);
-  for (const { look: checkCertificates } of nodes) await checkCertificates();
+  for (const { checkCertificates } of nodes) await checkCertificates();
   expect(await queryName(nodes[0]?.tls as LiveTls, nodes[1]?.port ?? 0, 'node2')).toBe('node2');
   expect(await readFile(pathTo('node1/state/tls/node.pem'), 'utf8')).toBe(nodes[0]?.tls.cert);
 });

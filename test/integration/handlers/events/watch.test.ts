@@ -116,13 +116,13 @@ describe('the stream of cluster events', () => {
 
   test('continues without operation events while Consul is unreachable, and reports that', async () => {
     const { memory, kv, open } = await startWatchServer();
-    memory.becomes({ nodes: nodes(), consulAnswers: false });
+    memory.becomes({ nodes: nodes(), isConsulReachable: false });
     kv.fail();
     const stream = open();
     expect((await next(stream)).text).toBe(
       'node1 is streaming cluster events; it cannot reach Consul, so operations are not reported',
     );
-    memory.becomes({ nodes: nodes('exited'), consulAnswers: false });
+    memory.becomes({ nodes: nodes('exited'), isConsulReachable: false });
     expect((await next(stream)).kind).toBe('container.died');
     memory.becomes({ nodes: nodes('exited') });
     expect((await next(stream)).kind).toBe('consul.back');

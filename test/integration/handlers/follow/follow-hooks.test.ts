@@ -70,7 +70,7 @@ async function startPeer() {
   });
   const stopping = new AbortController();
   cleanup.add(() => stopping.abort());
-  const answerHook = createGitWebhookHandler({
+  const handleGitWebhook = createGitWebhookHandler({
     kv: recordingKv,
     vault,
     follows: { get: follows },
@@ -84,12 +84,12 @@ async function startPeer() {
     ca: () => node1.ca,
     access: admission,
     logger,
-    answerHook,
+    handleGitWebhook,
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());
-  const takesWebhooks = () => [...follows().values()].some(({ webhook }) => webhook !== undefined);
-  const server = await start({}, { ...admission, onBrowser: pages.accept, takesWebhooks });
+  const acceptsWebhooks = () => [...follows().values()].some(({ webhook }) => webhook !== undefined);
+  const server = await start({}, { ...admission, onBrowser: pages.accept, acceptsWebhooks });
   const agent = new Agent({ ca: node1.ca, keepAlive: true, maxSockets: 20 });
   cleanup.add(() => agent.destroy());
 

@@ -56,10 +56,10 @@ async function startGitServer(
     master: 'n1',
   });
   return {
-    asked: received,
-    said: logLines,
+    received,
+    logLines,
     token: () => vault.set({ app, name: 'git-server-token' }, Buffer.from('secret\n'), 'alice', signal),
-    tell: (state: CommitStatusReport['state'], text: string, url?: string, ref?: string) =>
+    report: (state: CommitStatusReport['state'], text: string, url?: string, ref?: string) =>
       sendStatus({ app, tokenOf: app, follow, record }, { commit, state, text, url, ref }, signal),
   };
 }
@@ -71,7 +71,7 @@ it.each([
 ])(
   'sends each commit status to %s once and truncates a long description',
   async (_, path, url, credentials, name, failed) => {
-    const { asked: received, said: logLines, token: storeToken, tell: report } = await startGitServer(path);
+    const { received, logLines, token: storeToken, report } = await startGitServer(path);
     await storeToken();
     for (let attempt = 0; attempt < 2; attempt++) await report('pending', 'Deploying.');
     await report('failure', `web exited with 3${'.'.repeat(200)}`, 'https://shop.example.com');
@@ -99,12 +99,7 @@ it('logs a missing token, a rejection and a redirect without revealing the token
     [403, 'HTTP 403'],
     [302, 'fetch failed'],
   ] as const) {
-    const {
-      asked: received,
-      said: logLines,
-      token: storeToken,
-      tell: report,
-    } = await startGitServer('/api/v1', status);
+    const { received, logLines, token: storeToken, report } = await startGitServer('/api/v1', status);
     await report('pending', 'Deploying.');
     expect(logLines.join()).toContain(`${app} has no secret git-server-token.`);
     await storeToken();
@@ -122,7 +117,7 @@ it.each([
   ['/git/api/v1', 'git@127.0.0.1:git/shop.git', '/git/api/v1/repos/git/shop'],
   ['/git/api/v1', 'http://127.0.0.1/github/shop.git', '/git/api/v1/repos/github/shop'],
 ])("for an API at %s, removes the server's path prefix from the repository %s", async (path, repo, url) => {
-  const { asked: received, token: storeToken, tell: report } = await startGitServer(path, 201, { repo });
+  const { received, token: storeToken, report } = await startGitServer(path, 201, { repo });
   await storeToken();
   await report('success', 'Deployed.');
   expect(received).toMatchObject([{ url: `${url}/statuses/${commit}` }]);
@@ -130,10 +125,10 @@ it.each([
 
 it.each([409, 429, 503])('retries a final status after the response %d', async (status) => {
   const {
-    asked: received,
-    said: logLines,
+    received,
+    logLines,
     token: storeToken,
-    tell: report,
+    report,
   } = await startGitServer('/api/v4', 201, { first: [status, status] });
   await storeToken();
   expect(await report('success', 'Deployed.')).toBeUndefined();
@@ -145,11 +140,7 @@ it.each([
   [502, true, 3],
 ])('returns the message of a response %d, without the token', async (status, isTransient, requests) => {
   const reply = '{"message": "No access for secret"}';
-  const {
-    asked: received,
-    token: storeToken,
-    tell: report,
-  } = await startGitServer('/api/v4', status, { reply });
+  const { received, token: storeToken, report } = await startGitServer('/api/v4', status, { reply });
   await storeToken();
   const message = `HTTP ${status}: No access for [token]`;
   expect(await report('success', 'Deployed.')).toEqual({ message, isTransient });
@@ -158,7 +149,7 @@ it.each([
 
 it('treats the response of GitLab to a repeated pending status as success', async () => {
   const reply = '{"message": "Cannot transition status via :enqueue from :pending"}';
-  const { said: logLines, token: storeToken, tell: report } = await startGitServer('/api/v4', 400, { reply });
+  const { logLines, token: storeToken, report } = await startGitServer('/api/v4', 400, { reply });
   await storeToken();
   await report('pending', 'Deploying.');
   expect(logLines).toEqual([]);
@@ -168,7 +159,7 @@ it.each([
   ['/api/v4', { state: 'canceled', ref: 'cart' }],
   ['/api/v1', { state: 'error' }],
 ])('sends a canceled status to %s as %j', async (path, body) => {
-  const { asked: received, token: storeToken, tell: report } = await startGitServer(path);
+  const { received, token: storeToken, report } = await startGitServer(path);
   await storeToken();
   await report('canceled', 'Superseded.', undefined, 'cart');
   expect(received).toMatchObject([{ body }]);

@@ -18,16 +18,17 @@ beforeEach(async () => {
   await changeFollow(kv, name, call.signal, (follow) => follow && { ...follow, report });
 });
 
-const statesOf = (commit: string) => app.told.filter(([each]) => each === commit).map(([, state]) => state);
+const statesOf = (commit: string) =>
+  app.statuses.filter(([each]) => each === commit).map(([, state]) => state);
 
 it('a final status that the git server could not accept is sent again at the next poll', async () => {
   const commit = await app.push('second');
   app.server.failure = { message: 'it answers 503', isTransient: true };
-  await app.look();
+  await app.poll();
   expect((await app.kept()).reportError).toBe('it answers 503');
   app.server.failure = undefined;
-  await app.look();
-  await app.look();
+  await app.poll();
+  await app.poll();
   expect(statesOf(commit)).toEqual(['pending', 'success', 'success']);
   expect((await app.kept()).reportError).toBeUndefined();
 });
@@ -35,8 +36,8 @@ it('a final status that the git server could not accept is sent again at the nex
 it('a status that the git server rejects is not sent again, and the reason is stored', async () => {
   const commit = await app.push('second');
   app.server.failure = { message: 'it answers 403', isTransient: false };
-  await app.look();
-  await app.look();
+  await app.poll();
+  await app.poll();
   expect(statesOf(commit)).toEqual(['pending', 'success']);
   expect((await app.kept()).reportError).toBe('it answers 403');
 });
@@ -55,8 +56,8 @@ async function interruptedDeploy(): Promise<string> {
 it('a pending commit is canceled when a newer one is deployed', async () => {
   const superseded = await interruptedDeploy();
   const newer = await app.push('newer');
-  await app.look();
-  await app.look();
+  await app.poll();
+  await app.poll();
   expect(statesOf(superseded)).toEqual(['pending', 'canceled']);
   expect(statesOf(newer)).toEqual(['pending', 'success']);
 });
@@ -64,6 +65,6 @@ it('a pending commit is canceled when a newer one is deployed', async () => {
 it('a pending commit succeeds when an operator deploys it', async () => {
   const commit = await interruptedDeploy();
   await app.deploy();
-  await app.look();
+  await app.poll();
   expect(statesOf(commit)).toEqual(['pending', 'success']);
 });

@@ -24,22 +24,22 @@ beforeEach(async () => {
 const expectDeployed = async (commit: string) => expect((await app.record()).commit).toBe(commit);
 
 it("deploys only the newest commit, on the app's current nodes, until automatic deploys are disabled", async () => {
-  expect(await app.look()).toBeUndefined(); // automatic deploys are still off
+  expect(await app.poll()).toBeUndefined(); // automatic deploys are still off
   expect(await app.follow()).toMatchObject({ app: name, branch: 'master', url: '', secret: '' });
-  expect(await app.look()).toBe('done');
+  expect(await app.poll()).toBe('done');
   await app.push('second');
   const newest = await app.push('third');
-  expect(await app.look()).toBe('done');
+  expect(await app.poll()).toBe('done');
   expect(await app.record()).toMatchObject({ commit: newest, master: 'n1', slave: 'n2' });
-  expect(app.told).toEqual([
+  expect(app.statuses).toEqual([
     [newest, 'pending', 'Deploying.'],
     [newest, 'success', 'Deployed.'],
   ]);
-  expect(await app.look()).toBe('done');
+  expect(await app.poll()).toBe('done');
   expect(await app.history()).toEqual(['deploy by alice: done', 'deploy by alice (follow): done']);
   await app.follow({ off: true });
   await app.push('fourth');
-  expect(await app.look()).toBeUndefined();
+  expect(await app.poll()).toBeUndefined();
 });
 
 it("the scheduled job waits for the app's lock, and then deploys the newest of several commits", async () => {
@@ -69,20 +69,20 @@ it('a commit that fails to start is undone, reported and skipped until there is 
   await app.follow();
   const bad = await app.push('bad');
   app.app.world.fails = 'start@n1';
-  expect(await app.look()).toBe('done');
+  expect(await app.poll()).toBe('done');
   await expectDeployed(good);
   const why = expect.stringContaining('web exited with 3');
   expect(await app.kept()).toMatchObject({ waiting: { commit: bad, failed: true, why }, passed: [bad] });
-  expect(app.told.at(-1)).toEqual([bad, 'failure', why]);
+  expect(app.statuses.at(-1)).toEqual([bad, 'failure', why]);
   const history = await app.history();
   expect(history.at(-1)).toBe('deploy by alice (follow): failed');
-  expect(await app.look()).toBe('done');
+  expect(await app.poll()).toBe('done');
   expect(await app.history()).toEqual(history);
   expect(await app.kept()).toMatchObject({ waiting: { commit: bad, failed: true } });
 
   app.app.world.fails = '';
   const fixed = await app.push('mended');
-  expect(await app.look()).toBe('done');
+  expect(await app.poll()).toBe('done');
   await expectDeployed(fixed);
   const now = await app.kept();
   expect([now.waiting, now.passed]).toEqual([undefined, []]);
@@ -92,10 +92,10 @@ it('clears the failure of a commit once it is deployed manually', async () => {
   await app.follow();
   const commit = await app.push('second');
   app.app.world.fails = 'start@n1';
-  await app.look();
+  await app.poll();
   app.app.world.fails = '';
   await app.deploy();
-  await app.look();
+  await app.poll();
   await expectDeployed(commit);
   expect((await app.kept()).waiting).toBeUndefined();
 });
@@ -106,7 +106,7 @@ it('does not automatically retry a commit whose manual deploy has failed', async
   app.app.world.fails = 'start@n1';
   await expect(app.deploy()).rejects.toThrow('web exited with 3');
   const history = await app.history();
-  await app.look();
+  await app.poll();
   expect(await app.history()).toEqual(history);
   expect((await app.kept()).waiting).toMatchObject({ commit, failed: true });
 });
@@ -115,7 +115,7 @@ it('an unreadable history does not block an automatic deploy', async () => {
   await app.follow();
   const commit = await app.push('second');
   await kv.put(`covey/history/${name}`, 'x');
-  await app.look();
+  await app.poll();
   await expectDeployed(commit);
 });
 
@@ -123,13 +123,13 @@ it('a rollback stays in place until there is a new commit', async () => {
   await app.follow();
   const { commit: first = '' } = await app.record();
   const second = await app.push('second');
-  await app.look();
+  await app.poll();
   await expectDeployed(second);
   const request = { app: name, to: '', from: '', requestId: '', codeOnly: false, dataOnly: false };
   const rollbackRequest = { ...request, wait: false, planOnly: false } as RollbackRequest__Output;
   await Array.fromAsync(rollbackHandler(app.app.deps)(rollbackRequest, call));
   await expectDeployed(first);
-  await app.look();
+  await app.poll();
   await expectDeployed(first);
   expect((await app.kept()).waiting).toEqual({
     commit: second,
@@ -137,7 +137,7 @@ it('a rollback stays in place until there is a new commit', async () => {
     why: 'the app was rolled back from this commit',
   });
   const third = await app.push('third');
-  await app.look();
+  await app.poll();
   await expectDeployed(third);
 });
 
@@ -168,11 +168,11 @@ describe('an automatic deploy', () => {
     const { commit: first = '' } = await app.record();
     const second = await app.push('second');
     await begin();
-    await app.look();
+    await app.poll();
     await expectDeployed(first);
     expect((await app.kept()).waiting).toEqual({ commit: second, failed: false, why });
     await end();
-    await app.look();
+    await app.poll();
     await expectDeployed(second);
     expect((await app.kept()).waiting).toBeUndefined();
   });
@@ -182,11 +182,11 @@ it('reports a failing branch check after three attempts, and clears it on succes
   await app.follow();
   await app.git('branch', '-m', 'master', 'main');
   for (const isReported of [false, false, true]) {
-    await expect(app.look()).rejects.toMatchObject({ code: 'not-found' });
+    await expect(app.poll()).rejects.toMatchObject({ code: 'not-found' });
     expect((await app.kept()).waiting?.failed ?? false).toBe(isReported);
   }
   await app.git('branch', '-m', 'main', 'master');
-  await app.look();
+  await app.poll();
   expect((await app.kept()).waiting).toBeUndefined();
 });
 
@@ -197,10 +197,10 @@ it("an automatic deploy for a tenant uses the tenant's current permissions", asy
   const commit = await app.push('second');
   const limits = { repositories: ['git.example.com/other/*'] };
   app.users.anna = JSON.stringify({ role: 'tenant', limits, blocked: true });
-  await app.look();
+  await app.poll();
   expect((await app.kept()).waiting).toEqual({ commit, failed: true, why: 'anna is blocked.' });
   app.users.anna = JSON.stringify({ role: 'tenant', limits });
-  await app.look();
+  await app.poll();
   const why = expect.stringContaining('anna may not deploy from');
   expect((await app.kept()).waiting).toEqual({ commit, failed: true, why });
   await expectDeployed(first.commit ?? '');

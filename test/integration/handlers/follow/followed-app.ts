@@ -34,7 +34,7 @@ export const web = { state: 'running', exitCode: 0, oneOff: false, restartable: 
 
 /**
  * Sets up the app of `cluster` with a real git repository, which its master n1 polls. In the
- * result, `look` runs one scheduled poll, `kept` returns the stored follow state, and `told`
+ * result, `poll` runs one scheduled poll, `kept` returns the stored follow state, and `statuses`
  * collects the commit statuses sent to the git server.
  */
 export async function followedApp() {
@@ -53,7 +53,7 @@ export async function followedApp() {
 
   const users: Record<string, string> = { anna: JSON.stringify(tenant) };
   const containers: (typeof web)[] = [{ ...web }];
-  const told: string[][] = [];
+  const statuses: string[][] = [];
   /** How the git server responds to a commit status. */
   const server: { failure?: CommitStatusFailure | undefined; onStatus?: () => void } = {};
   const logger = createLogger({ level: 'silent' });
@@ -81,7 +81,7 @@ export async function followedApp() {
       authenticateCaller(parseAccessData({ users, tokens: {} }), credentials, Date.now()),
     deploy: Cluster.Deploy,
     sendStatus: async (_, { commit, state, text }) => {
-      told.push([commit, state, text]);
+      statuses.push([commit, state, text]);
       server.onStatus?.();
       return server.failure;
     },
@@ -99,7 +99,7 @@ export async function followedApp() {
     app,
     users,
     containers,
-    told,
+    statuses,
     server,
     git,
     kind,
@@ -148,7 +148,7 @@ export async function followedApp() {
       for await (const all of follows.changes(call.signal)) if ((all.get(name)?.asked ?? 0) === since) break;
       return reply;
     },
-    look: async () => {
+    poll: async () => {
       const [job] = await kind.jobs(await view());
       return await job?.run(call.signal);
     },

@@ -23,7 +23,7 @@ export interface ImageNode extends TestEngine {
   fetchImages(
     from: string,
     names: readonly string[],
-    options?: { signal?: AbortSignal; said?: string[] },
+    options?: { signal?: AbortSignal; progress?: string[] },
   ): Promise<{ bytes: number }>;
 }
 
@@ -46,7 +46,7 @@ async function startNode(name: string, store: Store): Promise<ImageNode> {
   return {
     ...testEngine,
     name,
-    fetchImages: (from, names, { signal = new AbortController().signal, said: progress = [] } = {}) =>
+    fetchImages: (from, names, { signal = new AbortController().signal, progress = [] } = {}) =>
       clientTransfers.take(from, names, {
         signal,
         report: (percent, line) => progress.push(`${percent} ${line}`),

@@ -33,7 +33,7 @@ describe('fetching images from a peer', () => {
     const { one, two } = nodes;
     const first = await buildReleaseImage(one, 'shop', [randomText(4 * MB), randomText(2 * MB)]);
     const progress: string[] = [];
-    const full = await two.fetchImages('one', [first], { said: progress });
+    const full = await two.fetchImages('one', [first], { progress });
     expect(full.bytes / MB).toBeCloseTo(6, 1);
     expect(progress.at(-1)).toMatch(/^99 Images: 6\.0 MB sent, [\d.]+ MB\/s$/);
     expect(await inspect(two, first)).toBe(await inspect(one, first));

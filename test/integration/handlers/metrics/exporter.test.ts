@@ -29,7 +29,7 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
     logger,
     gossip: {
       states: () => new Map([['node1', { stamp, entries }]]),
-      consulAnswers: () => true,
+      isConsulReachable: () => true,
       publish: () => undefined,
     },
     memory: fakeMemory({}),
@@ -101,7 +101,7 @@ test('a peer exports failed backups and updates, and the members of a dead node'
     registry: createMetrics('1.2.3').registry,
     recognise: undefined,
     logger,
-    gossip: { states: () => new Map(), consulAnswers: () => true, publish: () => undefined },
+    gossip: { states: () => new Map(), isConsulReachable: () => true, publish: () => undefined },
     proxies: { view: memory.view, progress: () => ({ hasApplied: true, behindSince: undefined }) },
     server: { isServing: () => true },
     memory,

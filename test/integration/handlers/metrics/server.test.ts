@@ -84,12 +84,12 @@ describe('the metrics server on loopback', () => {
   });
 
   test('responds with 500 and logs an error if the metrics cannot be collected', async () => {
-    const { said, logger } = createRecordingLogger();
+    const { logLines, logger } = createRecordingLogger();
     const broken = { ...populatedState, facts: undefined as never };
     const { url } = await startMetricsServer({ picture: broken, logger });
     expect((await fetch(`${url}/metrics`)).status).toBe(500);
     expect((await fetch(`${url}/healthz`)).status).toBe(200);
-    expect(said).toHaveLength(1);
+    expect(logLines).toHaveLength(1);
   });
 });
 
@@ -157,11 +157,11 @@ describe('the metrics server on an external address', () => {
   });
 
   test('listens only on loopback without TLS, and logs a warning', async () => {
-    const { said, logger } = createRecordingLogger();
+    const { logLines, logger } = createRecordingLogger();
     const { port, url } = await startMetricsServer({ metrics: { host: externalAddress ?? '' }, logger });
     expect((await fetch(`${url}/healthz`)).status).toBe(200);
     await expect(fetch(`http://${externalAddress}:${port}/healthz`)).rejects.toThrow('fetch failed');
-    expect(said).toEqual([
+    expect(logLines).toEqual([
       ['warn', `Serving metrics on loopback instead of ${externalAddress} because TLS is off`],
     ]);
   });
@@ -169,10 +169,10 @@ describe('the metrics server on an external address', () => {
 
 test('the metrics server logs an error instead of throwing if its port is in use', async () => {
   const { port } = await startMetricsServer();
-  const { said, logger } = createRecordingLogger();
+  const { logLines, logger } = createRecordingLogger();
   const second = await startMetricsServer({ metrics: { port: port ?? 0 }, logger });
   expect(second.port).toBeUndefined();
-  expect(said).toEqual([
+  expect(logLines).toEqual([
     [
       'error',
       expect.stringMatching(`^Cannot serve metrics on 127.0.0.1 port ${port}: .*EADDRINUSE`),

@@ -10,14 +10,14 @@ import { createCleanup } from '../../peer/support.ts';
 
 export const cleanup = createCleanup();
 
-/** Returns a logger that records the level, text and hint of each message in `said`. */
+/** Returns a logger that records the level, text and hint of each message in `logLines`. */
 export function createRecordingLogger() {
-  const said: [level: 'warn' | 'error', text: string, hint?: string][] = [];
+  const logLines: [level: 'warn' | 'error', text: string, hint?: string][] = [];
   const logger = {
-    warn: (text: string) => said.push(['warn', text]),
-    error: ({ hint }: { hint: string }, text: string) => said.push(['error', text, hint]),
+    warn: (text: string) => logLines.push(['warn', text]),
+    error: ({ hint }: { hint: string }, text: string) => logLines.push(['error', text, hint]),
   } as unknown as Logger;
-  return { said, logger };
+  return { logLines, logger };
 }
 
 /** Starts a real metrics server on a free port. By default it reports `populatedState`. */

@@ -93,7 +93,7 @@ export async function startReleaseCluster(
   const actions = actionsWith({
     git,
     deployRoot: taken,
-    takeRelease: startReleaseTransfers({ ...transferDeps, port: sourceServer.port, tls: taker }).take,
+    copyReleaseFromNode: startReleaseTransfers({ ...transferDeps, port: sourceServer.port, tls: taker }).take,
   } as unknown as StepFakes);
   const fences = await openFences(join(folder, 'state'));
   const steps = {

@@ -95,7 +95,7 @@ export async function createCluster(fields: object = {}) {
       nodes: () => state.names.map((name) => ({ name, reachable: isUp(name), load })),
       view: () => view,
       lease: () => undefined,
-      consulAnswers: () => true,
+      isConsulReachable: () => true,
       consulHasLeader: () => state.hasLeader,
     },
     gossip: { states: () => new Map(state.names.map((name) => [name, report])), contacts: () => new Map() },

@@ -30,7 +30,7 @@ async function startPeer(Cluster: Partial<RpcHandlers['Cluster']>, limits = UNAU
     access,
     limits,
     logger: pino({ level: 'silent' }),
-    answerHook: (_, response) => response.writeHead(404).end(),
+    handleGitWebhook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());

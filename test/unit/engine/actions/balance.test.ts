@@ -50,7 +50,7 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
   const { run, undo } = createBalanceStep(CHECK_ROUND_MS);
   return {
     done: calls,
-    told: reported,
+    reported,
     run: (action: Balance) => run(deps, action, options),
     undo: (action: Balance) => undo?.(deps, action, undefined, options),
   };
@@ -92,6 +92,6 @@ describe('the balance step', () => {
     const unresponsive = node({ upAfter: 1e9, timeout: 50 });
     await unresponsive.undo({ ...action, in: false });
     expect(unresponsive.done).toEqual(['shop in']);
-    expect(unresponsive.told).toEqual(['The sites of shop did not respond on this node within 0.05 s.']);
+    expect(unresponsive.reported).toEqual(['The sites of shop did not respond on this node within 0.05 s.']);
   });
 });

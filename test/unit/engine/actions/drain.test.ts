@@ -57,7 +57,7 @@ function node(responses: UpstreamRequests[][], { wait = 5_000, exitCode = 0, flu
   const { run, undo } = drainStep;
   const optionsWith = (signal = new AbortController().signal) => ({ signal, report, mandate });
   return {
-    said: reported,
+    reported,
     looks: () => polls,
     run: (signal?: AbortSignal, flush?: boolean, aside = 0) =>
       run(deps, { ...action, flush, aside }, optionsWith(signal)),
@@ -66,7 +66,7 @@ function node(responses: UpstreamRequests[][], { wait = 5_000, exitCode = 0, flu
 }
 
 it('finishes when nothing is in flight, but not before just-accepted requests have been counted', async () => {
-  const { run, said: reported, looks: polls } = node([none, one, none]);
+  const { run, reported, looks: polls } = node([none, one, none]);
   const startedAt = performance.now();
   await run();
   // On a busy machine, the third poll may be late enough to be the last.
@@ -106,7 +106,7 @@ it.each([true, false])(
 );
 
 it('reports a failed flush and continues', async () => {
-  const { run, said: reported } = node([none], {
+  const { run, reported } = node([none], {
     flush: () => Promise.reject(new CoveyError('failed', 'no sync')),
   });
   await run(undefined, true);
@@ -114,9 +114,7 @@ it('reports a failed flush and continues', async () => {
 });
 
 it('does not wait for streams or for requests to other apps', async () => {
-  const { run, said: reported } = node([
-    [inFlight('web', 'streams', 1), inFlight('other-web', 'requests', 1)],
-  ]);
+  const { run, reported } = node([[inFlight('web', 'streams', 1), inFlight('other-web', 'requests', 1)]]);
   await run();
   expect(reported).toEqual([]);
 });
@@ -131,7 +129,7 @@ it.each<[string, Parameters<typeof node>, string[]]>([
   ['the wait times out', [[one], { wait: 150 }], ['1 in flight', 'timed out with 1 still in flight']],
   ['Caddy does not respond', [[]], ['Caddy does not answer.']],
 ])('reports the problem and continues if %s', async (_, args, expected) => {
-  const { run, said: reported } = node(...args);
+  const { run, reported } = node(...args);
   await run();
   expect(reported).toEqual(expected);
 });
@@ -144,10 +142,10 @@ it('is aborted with its operation', async () => {
 it('its undo waits only briefly for the previous release, and succeeds even if that release exits', async () => {
   const up = node([]);
   await up.undo();
-  expect(up.said).toEqual([]);
+  expect(up.reported).toEqual([]);
   const down = node([], { exitCode: 3 });
   await down.undo();
-  expect(down.said).toEqual(['Container web exited with status 3.\n    no such table']);
+  expect(down.reported).toEqual(['Container web exited with status 3.\n    no such table']);
   await expect(down.undo(AbortSignal.abort(new Error('too long')))).rejects.toThrow('too long');
 });
 

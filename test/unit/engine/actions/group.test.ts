@@ -2,7 +2,7 @@ import { expect, expectTypeOf, it } from 'vitest';
 import { certificateSteps, createActions, type transferSteps } from '../../../../src/engine/actions/table.ts';
 
 it('rejects a table of steps in which a group is not bound', () => {
-  expect(() => createActions([certificateSteps.bind({ takeCertificates: async () => [] })])).toThrow(
+  expect(() => createActions([certificateSteps.bind({ copyCertificatesFromNode: async () => [] })])).toThrow(
     'The fetch step has no dependencies.',
   );
 });

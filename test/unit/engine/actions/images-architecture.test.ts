@@ -13,7 +13,7 @@ it('rebuilds an image of another architecture that is already on the node', asyn
   const {
     build,
     did: calls,
-    said: reported,
+    reported,
     pins,
   } = await createFakeNode({
     ...release,

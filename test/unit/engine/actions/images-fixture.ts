@@ -63,7 +63,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
   await writeFile(join(folder, '.env'), '');
   const names = new Map(Object.entries(setup.names ?? {}));
   const here = new Set([...names.values(), ...(setup.nameless ?? [])]);
-  const said: string[] = [];
+  const reported: string[] = [];
   /** The pulls, builds and transfers that have happened. */
   const did: string[] = [];
   const pins: PinOptions[] = [];
@@ -178,18 +178,18 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     return { bytes: 1 };
   };
   const { logLimits } = setup;
-  const takeImages = setup.given === null ? undefined : copyImages;
+  const copyImagesFromNode = setup.given === null ? undefined : copyImages;
   const tenants = {
     ownerOf: () => setup.owner,
     tenancy: async (name: string) => ({ name, runtime: 'runsc' }),
     cgroup: async (name: string) => `covey/${name}`,
   };
   const address = async (name: string) => ({ n1: '10.0.0.1', n2: '10.0.0.2' })[name];
-  const deps = { node: 'n1', address, engine, compose, takeImages, logLimits, tenants };
+  const deps = { node: 'n1', address, engine, compose, copyImagesFromNode, logLimits, tenants };
   const actions = actionsWith(deps as unknown as StepFakes);
   const options = {
     signal: new AbortController().signal,
-    report: (_: number, detail: string) => void said.push(detail),
+    report: (_: number, detail: string) => void reported.push(detail),
     mandate: { app: 'shop', fence: 1, operation: 'o' },
   };
   type Build = Extract<Action, { kind: 'build' }>;
@@ -205,7 +205,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     folder,
     names,
     here,
-    said,
+    reported,
     did,
     pins,
     run: (each: Action) => actions.run(each, options),

@@ -81,12 +81,7 @@ describe('the build step', () => {
   });
 
   it('rebuilds an image that the other node does not have, and reports this', async () => {
-    const {
-      build,
-      did: calls,
-      said: reported,
-      pins,
-    } = await createFakeNode({ ...buildable, nameless: [DB] });
+    const { build, did: calls, reported, pins } = await createFakeNode({ ...buildable, nameless: [DB] });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
     expect(calls).toEqual([`take ${retainedName(OLD)} from n1`, 'build web']);
@@ -134,7 +129,7 @@ describe('the build step', () => {
     const {
       build,
       did: calls,
-      said: reported,
+      reported,
       pins,
     } = await createFakeNode({ ...buildable, nameless: [DB], given: null });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });

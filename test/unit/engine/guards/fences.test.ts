@@ -72,7 +72,7 @@ function withConsul() {
   };
   return {
     consul,
-    told: logged,
+    logged,
     deps: { lockIndex, logger: { error: (text: string) => logged.push(text) } },
   };
 }
@@ -131,7 +131,7 @@ it('fails with `unavailable` if a lower number cannot be checked in Consul', asy
 it.each(['', '{', '[]', '{"foo": "7"}'])(
   'logs a corrupt file that contains %j, and then accepts only the lock holder',
   async (text) => {
-    const { consul, told: logged, deps } = withConsul();
+    const { consul, logged, deps } = withConsul();
     await writeFile(join(directory, 'fences.json'), text);
     await openFences(directory, deps);
     expect(logged).toEqual([

@@ -50,9 +50,9 @@ it('skips the health check while too few quorum members are running', async () =
   const quorum = { balanced: { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [], quorum: ['web'] } };
   const member = { service: 'web', role: 'replica', lagBytes: 0 };
   const web = { app: 'shop', service: 'web', state: 'running', health: 'healthy', member };
-  const told = ['n1', 'n3'].map((name) => ({ name, reachable: true, containers: [web] }));
+  const nodeReports = ['n1', 'n3'].map((name) => ({ name, reachable: true, containers: [web] }));
   const kindsWith = async (count: number) => {
-    const { done, follow } = node(quorum, { told: told.slice(0, count) });
+    const { done, follow } = node(quorum, { nodeReports: nodeReports.slice(0, count) });
     await follow();
     return done.map(({ kind }) => kind);
   };

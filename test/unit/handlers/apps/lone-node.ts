@@ -28,7 +28,7 @@ export function loneNode(
     releases,
     others = {},
     known,
-    told = [],
+    nodeReports = [],
   }: {
     failsAt?: string;
     isWanted?: boolean;
@@ -38,7 +38,7 @@ export function loneNode(
     /** The last known state of `shop`, which is stored if Consul has a different record. */
     known?: string;
     /** The status that each node reports. */
-    told?: readonly NodeStatus[];
+    nodeReports?: readonly NodeStatus[];
   } = {},
 ) {
   const done: Action[] = [];
@@ -88,7 +88,7 @@ export function loneNode(
       release: async () => undefined,
     }),
     members: async () => [],
-    memory: { nodes: () => told },
+    memory: { nodes: () => nodeReports },
     performerFor: () => ({
       run: async ({ action }: { action: Action }) => {
         done.push(action);

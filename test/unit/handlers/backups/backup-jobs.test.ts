@@ -40,10 +40,10 @@ it("backs up this master's apps, starting with the one that has waited longest",
 
 it('skips an app with a recent backup, and retries a failed backup', async () => {
   const last = new Map([['shop', { good: { at: Date.now(), node: 'node2' } }]]);
-  const { backedUp, said } = start({ ...none, every: DAY, last }, 'blog');
+  const { backedUp, logLines } = start({ ...none, every: DAY, last }, 'blog');
   await vi.waitFor(() => expect(backedUp.length).toBeGreaterThan(2));
   expect(new Set(backedUp)).toEqual(new Set(['blog']));
-  expect(said.join()).toContain('Cannot back up the app: the store is away');
+  expect(logLines.join()).toContain('Cannot back up the app: the store is away');
 });
 
 it.each([[undefined], [none]])('has no jobs without a backup schedule: %j', (backupState) => {

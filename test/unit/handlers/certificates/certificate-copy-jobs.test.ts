@@ -51,47 +51,47 @@ function setUp(view: ClusterView, times = { first: 5, every: 60_000, retry: 5 })
   const world = {
     asked: [] as string[],
     reloads: 0,
-    give: async () => [] as { host: string; issuer: string; outcome: string }[],
+    copy: async () => [] as { host: string; issuer: string; outcome: string }[],
   };
-  const said: string[] = [];
+  const logLines: string[] = [];
   const kind = certificateCopyJobs({
     node: 'node2',
     fetchCertificates: async (node, hosts) => {
       world.asked.push(`${node} ${hosts.join()}`);
-      return world.give();
+      return world.copy();
     },
     reload: () => {
       world.reloads += 1;
     },
-    logger: createLogger({ level: 'info' }, { write: (line: string) => said.push(line) }),
+    logger: createLogger({ level: 'info' }, { write: (line: string) => logLines.push(line) }),
     times,
   });
-  const { said: failed, change } = startSchedule([kind], view);
-  return Object.assign(world, { said, failed, change });
+  const { logLines: failed, change } = startSchedule([kind], view);
+  return Object.assign(world, { logLines, failed, change });
 }
 
 it("a slave copies its apps' certificates, and copies them again from a new master", async () => {
   // The first interval is long enough that no second copy starts during this test.
   const world = setUp(viewWith(shop()), { first: 300, every: 60_000, retry: 5 });
-  world.give = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'kept' }];
-  await expect.poll(() => world.said.length, { interval: 5 }).toBe(1);
-  expect(world.said[0]).toContain("Copied the app's certificates");
-  world.give = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'is here' }];
+  world.copy = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'kept' }];
+  await expect.poll(() => world.logLines.length, { interval: 5 }).toBe(1);
+  expect(world.logLines[0]).toContain("Copied the app's certificates");
+  world.copy = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'is here' }];
   world.change(viewWith(shop({ branch: 'other' })));
   world.change(viewWith(shop({ master: 'node3' })));
   await expect.poll(() => world.asked, { interval: 5 }).toEqual(['node1 a.lab', 'node3 a.lab']);
-  expect(world.said).toHaveLength(1);
+  expect(world.logLines).toHaveLength(1);
 });
 
 it('a slave copies often at first, because the master may still be obtaining a certificate', async () => {
   const world = setUp(viewWith(shop()));
   await expect.poll(() => world.asked.length, { interval: 5 }).toBeGreaterThan(3);
-  expect(world.said).toEqual([]);
+  expect(world.logLines).toEqual([]);
 });
 
 it('retries a failed copy, and logs the failure once', async () => {
   const world = setUp(viewWith(shop()));
-  world.give = async () => {
+  world.copy = async () => {
     throw new CoveyError('unavailable', 'node1 is off');
   };
   await expect.poll(() => world.asked.length, { interval: 5 }).toBeGreaterThan(3);
@@ -109,7 +109,7 @@ it.each([
 ])('%s', async (_, more, reloads) => {
   const world = setUp(viewWith(shop(more)), { first: 5, every: 10, retry: 5 });
   const outcomes = ['kept', 'is here', 'is of no use'];
-  world.give = async () => [
+  world.copy = async () => [
     { host: 'a.lab', issuer: 'ca', outcome: outcomes[world.asked.length - 1] ?? 'is here' },
   ];
   await expect.poll(() => world.asked.length, { interval: 5 }).toBeGreaterThan(3);

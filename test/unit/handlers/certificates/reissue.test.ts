@@ -71,7 +71,7 @@ async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 
     const others = (await storage.listFromOtherRoots(ours.root)).map(({ name }) => name);
     return found === undefined ? undefined : others.includes(host) ? 'other' : 'ours';
   };
-  return { storage, reissue, steps, said: logLines, caddy, issuer, reloads: () => reloads };
+  return { storage, reissue, steps, logLines, caddy, issuer, reloads: () => reloads };
 }
 
 it('reissues only the served internal certificates that chain to another root', async () => {
@@ -88,8 +88,8 @@ it('reissues only the served internal certificates that chain to another root', 
   expect(await node.issuer('gone.org')).toBe('other');
   const stored = await node.storage.certificates(['a.org']);
   expect(stored.map(({ issuer }) => issuer)).toEqual(['acme.example.com', 'local']);
-  expect(node.said.join('')).toContain('Reissued internal certificates');
-  expect(node.said.join('')).not.toContain('PRIVATE KEY');
+  expect(node.logLines.join('')).toContain('Reissued internal certificates');
+  expect(node.logLines.join('')).not.toContain('PRIVATE KEY');
 });
 
 it('does nothing if no served certificate chains to another root', async () => {

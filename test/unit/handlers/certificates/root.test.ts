@@ -38,8 +38,8 @@ function cluster() {
     if (own) await storage.installRoot(own.root);
     for (const each of keeps) await storage.store(each);
     roots.set(node, storage.root);
-    const said: string[] = [];
-    const logger = createLogger({ level: 'info' }, { write: (line: string) => said.push(line) });
+    const logLines: string[] = [];
+    const logger = createLogger({ level: 'info' }, { write: (line: string) => logLines.push(line) });
     const stop = new AbortController();
     let reloads = 0;
     const reissued: string[] = [];
@@ -87,7 +87,7 @@ function cluster() {
       await end();
       await rm(directory, { recursive: true });
     });
-    return { folder: directory, storage, said, end, reissued, reloads: () => reloads };
+    return { folder: directory, storage, logLines, end, reissued, reloads: () => reloads };
   }
   return { kv, lost, asked, live, start };
 }
@@ -119,11 +119,11 @@ it("another node replaces its root with the cluster's and reloads Caddy once", a
   await expect.poll(() => node.reloads(), { interval: 5 }).toBe(1);
   const remaining = await node.storage.certificates(['served.example.com', 'gone.example.com']);
   expect(remaining.map(({ host }) => host)).toEqual(['served.example.com']);
-  expect(node.said.join('')).toContain("now issues internal certificates with the cluster's root CA");
+  expect(node.logLines.join('')).toContain("now issues internal certificates with the cluster's root CA");
   // The reissue runs immediately, and again on each poll.
   await expect.poll(() => node.reissued.length, { interval: 5 }).toBeGreaterThan(1);
   expect(new Set(node.reissued)).toEqual(new Set([first.root.fingerprint]));
-  expect(node.said.join('')).not.toMatch(/PRIVATE KEY|redacted/);
+  expect(node.logLines.join('')).not.toMatch(/PRIVATE KEY|redacted/);
   const { length } = world.asked;
   // Later polls do not query other nodes.
   await world.start('node3', { own: first });
@@ -140,8 +140,8 @@ it("a node keeps its own root and warns once while no node can send the cluster'
   const node = await world.start('node2', { own: second });
   await expect.poll(() => world.asked.filter((name) => name === 'node3').length).toBeGreaterThan(2);
   expect(await node.storage.root()).toEqual(second.root);
-  expect(node.said.filter((line) => line.includes("Cannot fetch the cluster's root CA"))).toHaveLength(1);
-  expect(node.said.join('')).toContain(
+  expect(node.logLines.filter((line) => line.includes("Cannot fetch the cluster's root CA"))).toHaveLength(1);
+  expect(node.logLines.join('')).toContain(
     "Cannot fetch the cluster's root CA from another node. node1: it is off. node3: another root.",
   );
   // The node that published the root is queried first.
@@ -159,7 +159,7 @@ it("a node logs that it cannot fetch the cluster's root if no other node is aliv
   alone.kv.entry = kv.entry;
   const node = await alone.start('node2', { own: second });
   await expect
-    .poll(() => node.said.join(''), { interval: 5 })
+    .poll(() => node.logLines.join(''), { interval: 5 })
     .toContain("Cannot fetch the cluster's root CA from another node. No other node is alive.");
 });
 
@@ -186,7 +186,7 @@ it("an invalid value of the root's Consul key is logged", async () => {
   world.kv.entry = { key: INTERNAL_ROOT_KEY, value: '{}', modifyIndex: 1, createIndex: 1 };
   const node = await world.start('node1', { own: first });
   await expect
-    .poll(() => node.said.join(''), { interval: 5 })
+    .poll(() => node.logLines.join(''), { interval: 5 })
     .toContain('The Consul key covey/internal-root has an invalid value.');
 });
 
@@ -194,7 +194,7 @@ it("a peer that cannot access Caddy's directory logs a warning and publishes no 
   const world = cluster();
   const node = await world.start('node1', { path: '/no/such/folder' });
   await expect
-    .poll(() => node.said.join(''), { interval: 5 })
+    .poll(() => node.logLines.join(''), { interval: 5 })
     .toContain(
       "Internal certificates may not chain to the cluster's root CA: The peer cannot access Caddy's certificate directory.",
     );

@@ -58,7 +58,7 @@ afterEach(() => {
 /** Starts the slave node2. Its master has renewed the lease twice, and `renew` renews it again. */
 async function slave(
   first: MemoryState,
-  options: { failing?: CoveyError[]; journal?: string; answers?: boolean; newer?: boolean } = {},
+  options: { failing?: CoveyError[]; journal?: string; isMachineReachable?: boolean; newer?: boolean } = {},
 ) {
   const keys = watchableKeys();
   const memory = mutableMemory(first);
@@ -78,7 +78,7 @@ async function slave(
     memory: { ...memory, nodes: () => memory.nodes(), lease: signs.leaseOf },
     signs,
     time,
-    answers: async () => options.answers ?? false,
+    isMachineReachable: async () => options.isMachineReachable ?? false,
     takeOver: async ({ app, fence }) => {
       failovers.push(
         `${app} from ${fence.holder}, ${fence.incarnation} ${fence.counter} at ${fence.notBefore}`,
@@ -141,7 +141,7 @@ describe('a slave', () => {
   });
 
   it("does not fail over if the master's machine still responds", async () => {
-    const { memory, failovers, logged } = await slave(cluster('alive'), { answers: true });
+    const { memory, failovers, logged } = await slave(cluster('alive'), { isMachineReachable: true });
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 60_000);
     expect(failovers).toEqual([]);

@@ -58,7 +58,7 @@ function cluster(state = 'alive') {
     backups: {
       list: async (app: string) =>
         app === APP ? [1, 2].map((at) => ({ app, id: `b${at}`, at, node: 'n1', volumes: [VOLUME] })) : [],
-      look: async function* (id: string, path: string) {
+      browse: async function* (id: string, path: string) {
         yield Buffer.from(`${id} ${path}`);
       },
     },

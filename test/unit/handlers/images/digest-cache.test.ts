@@ -19,30 +19,30 @@ function setUp(fails: (image: string) => boolean = () => false) {
   }, signal);
   return {
     asked,
-    look: (image: string, overrides = {}) => newest(image, { tenant: undefined, now: false, ...overrides }),
+    lookUp: (image: string, overrides = {}) => newest(image, { tenant: undefined, now: false, ...overrides }),
   };
 }
 
 it('caches a digest for four hours for each tenant, unless `now` is set', async () => {
-  const { asked, look } = setUp();
-  await Promise.all([look('node:24'), look('node:24')]);
+  const { asked, lookUp } = setUp();
+  await Promise.all([lookUp('node:24'), lookUp('node:24')]);
   vi.advanceTimersByTime(4 * HOUR - 1);
-  expect(await look('node:24')).toMatchObject({ digest: 'sha256:1', error: '' });
-  await look('node:24', { tenant: 'alice' });
+  expect(await lookUp('node:24')).toMatchObject({ digest: 'sha256:1', error: '' });
+  await lookUp('node:24', { tenant: 'alice' });
   expect(asked).toEqual(['node:24', 'alice: node:24']);
-  expect(await look('node:24', { now: true })).toMatchObject({ digest: 'sha256:3' });
+  expect(await lookUp('node:24', { now: true })).toMatchObject({ digest: 'sha256:3' });
   vi.advanceTimersByTime(4 * HOUR);
-  expect(await look('node:24')).toMatchObject({ digest: 'sha256:4' });
+  expect(await lookUp('node:24')).toMatchObject({ digest: 'sha256:4' });
 });
 
 it("returns a registry's error and retries after 15 minutes", async () => {
-  const { asked, look } = setUp((image) => image.startsWith('away'));
-  expect(await look('away.lab/x:1')).toMatchObject({ digest: '', error: 'no route' });
-  expect(await look('node:24')).toMatchObject({ error: '' });
-  await look('away.lab/x:1');
+  const { asked, lookUp } = setUp((image) => image.startsWith('away'));
+  expect(await lookUp('away.lab/x:1')).toMatchObject({ digest: '', error: 'no route' });
+  expect(await lookUp('node:24')).toMatchObject({ error: '' });
+  await lookUp('away.lab/x:1');
   expect(asked).toEqual(['away.lab/x:1', 'node:24']);
   vi.advanceTimersByTime(HOUR / 4);
-  await look('away.lab/x:1');
+  await lookUp('away.lab/x:1');
   expect(asked).toHaveLength(3);
 });
 

@@ -61,7 +61,7 @@ describe('the status of an app', () => {
     const health = {
       nodes,
       members: [member('node1'), member('node2')],
-      consulAnswers: true,
+      isConsulReachable: true,
       hasLeader: true,
     };
     expect(appHealthState(app, health)).toBe(state);

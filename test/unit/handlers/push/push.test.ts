@@ -34,7 +34,7 @@ function node(overrides: Partial<PushedHere> = {}) {
       await settle();
     },
     objects: async () => [],
-    give: async function* () {},
+    sendPack: async function* () {},
     ...overrides,
   };
   const members = async () => [

@@ -43,18 +43,18 @@ async function setUpConflicts({
   more?: object;
   data?: Data;
 } = {}) {
-  const said = fakeKv();
-  const gate = createRecordGate({ kv: said, logger, signal }, undefined);
-  const look = async () => {
-    const [apps, known] = [await said.list('app/'), await said.list('covey/known/')];
+  const consulKv = fakeKv();
+  const gate = createRecordGate({ kv: consulKv, logger, signal }, undefined);
+  const readView = async () => {
+    const [apps, known] = [await consulKv.list('app/'), await consulKv.list('covey/known/')];
     return viewOf(gate({ apps, known, maintenance: [], members: [] }));
   };
-  for (const app of ['blog', 'shop']) said.write(`app/${app}`, record(5, 'n2', more));
-  await look();
-  said.write('app/shop', record(3, 'n1', more));
-  said.write('covey/journal/shop', 'of the backup');
-  await said.remove('app/blog');
-  let view = await look();
+  for (const app of ['blog', 'shop']) consulKv.write(`app/${app}`, record(5, 'n2', more));
+  await readView();
+  consulKv.write('app/shop', record(3, 'n1', more));
+  consulKv.write('covey/journal/shop', 'of the backup');
+  await consulKv.remove('app/blog');
+  let view = await readView();
   const locked: string[] = [];
   const done: [node: string, action: Action][] = [];
   const lock = {
@@ -65,7 +65,7 @@ async function setUpConflicts({
   const deps = fakeContext({
     node: 'n1',
     logger,
-    kv: withLastKnownRecords(said),
+    kv: withLastKnownRecords(consulKv),
     deployRoot: '/deploy',
     members: async () => [
       { name: 'n1', address: '', state: isThere ? 'alive' : 'failed' },
@@ -75,12 +75,12 @@ async function setUpConflicts({
       members: () => [],
       view: () => view,
       nodes: () => [],
-      consulAnswers: () => true,
+      isConsulReachable: () => true,
       consulHasLeader: () => true,
       follows: () => new Map(),
       backups: () => undefined,
       async *changes() {
-        view = await look();
+        view = await readView();
         yield;
       },
     },
@@ -110,9 +110,9 @@ async function setUpConflicts({
       },
     }),
   });
-  while ((await said.list('covey/known/')).length < 2) await new Promise(setImmediate);
-  view = await look();
-  return { said, deps, look, locked, done, lock: lock as unknown as Lock };
+  while ((await consulKv.list('covey/known/')).length < 2) await new Promise(setImmediate);
+  view = await readView();
+  return { consulKv, deps, readView, locked, done, lock: lock as unknown as Lock };
 }
 
 const container = {
@@ -150,14 +150,14 @@ it("lists the last known and Consul's record of each app, and reports them in th
 });
 
 it('restores the last known records verbatim', async () => {
-  const { said, deps, look, locked } = await setUpConflicts();
+  const { consulKv, deps, readView, locked } = await setUpConflicts();
   const reply = await settleRecordsHandler(deps)({ apps: [], accept: false }, call);
   expect(reply.records?.map(({ app }) => app)).toEqual(['blog', 'shop']);
   expect(locked).toEqual(['lock/app/blog', 'lock/app/shop']);
-  for (const app of ['blog', 'shop']) expect(await textOf(said, `app/${app}`)).toBe(record(5, 'n2'));
-  expect([await said.list('covey/known/'), await said.list('covey/journal/')]).toEqual([[], []]);
-  expect((await look()).disputes).toBeUndefined();
-  expect(await textOf(said, 'covey/history/shop')).toContain('"records restore"');
+  for (const app of ['blog', 'shop']) expect(await textOf(consulKv, `app/${app}`)).toBe(record(5, 'n2'));
+  expect([await consulKv.list('covey/known/'), await consulKv.list('covey/journal/')]).toEqual([[], []]);
+  expect((await readView()).disputes).toBeUndefined();
+  expect(await textOf(consulKv, 'covey/history/shop')).toContain('"records restore"');
 });
 
 describe("restoring a record whose release is newer than Consul's backup", () => {
@@ -175,10 +175,10 @@ describe("restoring a record whose release is newer than Consul's backup", () =>
   ]);
   const restored = async (data: Data) => {
     const all = await setUpConflicts({ more, data });
-    all.said.write('covey/releases/shop', storedReleases);
+    all.consulKv.write('covey/releases/shop', storedReleases);
     await settleRecordsHandler(all.deps)({ apps: ['shop'], accept: false }, call);
-    expect(await textOf(all.said, 'app/shop')).toBe(record(5, 'n2', more));
-    return { ...all, releases: await textOf(all.said, 'covey/releases/shop') };
+    expect(await textOf(all.consulKv, 'app/shop')).toBe(record(5, 'n2', more));
+    return { ...all, releases: await textOf(all.consulKv, 'covey/releases/shop') };
   };
 
   it('adds the release with its running images', async () => {
@@ -201,66 +201,66 @@ describe("restoring a record whose release is newer than Consul's backup", () =>
 });
 
 it("accepts Consul's record of only the named app, and no node reverts to the old record", async () => {
-  const { said, deps, look } = await setUpConflicts();
+  const { consulKv, deps, readView } = await setUpConflicts();
   await settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call);
-  let now = await look();
+  let now = await readView();
   expect(now.apps).toMatchObject([{ name: 'blog' }, { name: 'shop', record: { master: 'n1' } }]);
   expect(now.disputes).toMatchObject([{ app: 'blog' }]);
   // A node that was down and has only the previously known record.
   const late = createRecordGate(
-    { kv: said, logger, signal },
+    { kv: consulKv, logger, signal },
     { apps: [{ key: 'app/shop', value: record(5, 'n2'), modifyIndex: 900 }], maintenance: [], members: [] },
   );
-  const sources = { apps: await said.list('app/'), known: [], maintenance: [], members: [] };
+  const sources = { apps: await consulKv.list('app/'), known: [], maintenance: [], members: [] };
   expect(late(sources)).toMatchObject({ disputes: [], apps: [{ key: 'app/shop' }] });
   await settleRecordsHandler(deps)({ apps: ['blog'], accept: true }, call);
-  now = await look();
+  now = await readView();
   expect([now.apps.map(({ name }) => name), now.disputes]).toEqual([['shop'], undefined]);
   expect(await loadDestroyedRevision(deps, 'blog', signal)).toBe(5);
 });
 
 it("changes nothing if one app has no conflict, or if Consul's record has changed since", async () => {
-  const { said, deps } = await setUpConflicts();
-  const before = new Map(said.entries);
+  const { consulKv, deps } = await setUpConflicts();
+  const before = new Map(consulKv.entries);
   await expect(
     settleRecordsHandler(deps)({ apps: ['blog', 'wiki'], accept: true }, call),
   ).rejects.toMatchObject({
     code: 'not-found',
   });
-  expect(said.entries).toEqual(before);
-  said.write('app/shop', record(4, 'n3'));
+  expect(consulKv.entries).toEqual(before);
+  consulKv.write('app/shop', record(4, 'n3'));
   await expect(settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call)).rejects.toMatchObject({
     code: 'conflict',
   });
-  expect(await textOf(said, 'app/shop')).toBe(record(4, 'n3'));
+  expect(await textOf(consulKv, 'app/shop')).toBe(record(4, 'n3'));
   // A restore works whatever Consul has now, because the last known record is unchanged.
   await settleRecordsHandler(deps)({ apps: ['shop'], accept: false }, call);
-  expect(await textOf(said, 'app/shop')).toBe(record(5, 'n2'));
+  expect(await textOf(consulKv, 'app/shop')).toBe(record(5, 'n2'));
 });
 
 it("rejects Consul's record if its master is not alive", async () => {
-  const { said, deps } = await setUpConflicts({ isThere: false });
-  const before = new Map(said.entries);
+  const { consulKv, deps } = await setUpConflicts({ isThere: false });
+  const before = new Map(consulKv.entries);
   await expect(settleRecordsHandler(deps)({ apps: [], accept: true }, call)).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('Cannot use n1 as the master: Consul reports the node as'),
   });
-  expect(said.entries).toEqual(before);
+  expect(consulKv.entries).toEqual(before);
 });
 
 describe('accepting a record that names another master', () => {
   const more = { volumes: ['db', 'files', 'never-made'], outside: { volumes: ['cache'] } };
   const n2 = { live: ['db', 'files', 'cache'] };
   const of = async (data: Data) => {
-    const { said, deps } = await setUpConflicts({ more, data });
-    const before = new Map(said.entries);
+    const { consulKv, deps } = await setUpConflicts({ more, data });
+    const before = new Map(consulKv.entries);
     const { records: all = [] } = await recordsHandler(deps)({}, call);
     const accepted = settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call);
-    return { before, said, accepted, shop: all.find(({ app }) => app === 'shop') };
+    return { before, consulKv, accepted, shop: all.find(({ app }) => app === 'shop') };
   };
 
   it("lists that node's data, and succeeds if it has each volume live or as a snapshot", async () => {
-    const { accepted, said, shop } = await of({
+    const { accepted, consulKv, shop } = await of({
       n1: { live: ['cache', 'files'], kept: ['db', 'files'] },
       n2,
     });
@@ -270,20 +270,20 @@ describe('accepting a record that names another master', () => {
       { volume: 'cache', live: true, newest: '', newestAt: 0 },
     ]);
     await accepted;
-    expect(await textOf(said, 'app/shop')).toContain('"master": "n1"');
+    expect(await textOf(consulKv, 'app/shop')).toContain('"master": "n1"');
   });
 
   it.each([
     ['a replicated volume', { live: ['cache'], kept: ['db'] }, 'files'],
     ['a volume that is not replicated', { kept: ['db', 'files'] }, 'cache'],
   ])('is rejected if that node lacks %s', async (_what, n1, missing) => {
-    const { accepted, said, before } = await of({ n1, n2 });
+    const { accepted, consulKv, before } = await of({ n1, n2 });
     await expect(accepted).rejects.toMatchObject({
       code: 'refused',
       message: `Consul's record of shop names n1 as the master, but that node has neither a live copy nor a snapshot of volume ${missing}.`,
       hint: expect.stringContaining('`covey records restore shop`, then `covey move shop --to n1`'),
     });
-    expect(said.entries).toEqual(before);
+    expect(consulKv.entries).toEqual(before);
   });
 
   it('fails if that node is unreachable, or if it lacks a volume and the current master is unreachable', async () => {
@@ -292,23 +292,23 @@ describe('accepting a record that names another master', () => {
     await expect(unreachable.accepted).rejects.toMatchObject({ code: 'unavailable' });
     const alone = await of({ n1: { kept: ['db', 'files'], live: ['cache'] } });
     await expect(alone.accepted).rejects.toMatchObject({ message: expect.stringContaining('never-made') });
-    for (const { said, before } of [unreachable, alone]) expect(said.entries).toEqual(before);
+    for (const { consulKv, before } of [unreachable, alone]) expect(consulKv.entries).toEqual(before);
   });
 });
 
 it('restores the last known record once before an operation', async () => {
-  const { said, deps, lock } = await setUpConflicts();
+  const { consulKv, deps, lock } = await setUpConflicts();
   expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(true);
-  expect(await textOf(said, 'app/shop')).toBe(record(5, 'n2'));
+  expect(await textOf(consulKv, 'app/shop')).toBe(record(5, 'n2'));
   expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(false);
   expect(await restoreKnownRecord(deps, 'new', lock)).toBe(false);
 });
 
 it('recovery drops a journal from an older backup even before a node has published the conflict', async () => {
-  const said = fakeKv();
-  said.write('app/shop', record(5, 'n2'));
-  const remembered = await said.list('app/');
-  said.write('app/shop', record(3, 'n1'));
+  const consulKv = fakeKv();
+  consulKv.write('app/shop', record(5, 'n2'));
+  const remembered = await consulKv.list('app/');
+  consulKv.write('app/shop', record(3, 'n1'));
   const action = {
     kind: 'stop',
     folder: '/deploy/shop-x',
@@ -319,7 +319,7 @@ it('recovery drops a journal from an older backup even before a node has publish
   const steps = [{ id: 'stop@n1', node: 'n1', title: 'stop', afterCommit: false, action }];
   const plan = { app: 'shop', operation: 'deploy', steps, warnings: [] } satisfies Plan;
   const entry = newJournalEntry({ requestId: 'r', coordinator: 'n1', plan });
-  said.write('covey/journal/shop', JSON.stringify({ ...entry, begun: ['stop@n1'] }));
+  consulKv.write('covey/journal/shop', JSON.stringify({ ...entry, begun: ['stop@n1'] }));
   const undone: string[] = [];
   const performer: Performer = {
     run: async () => undefined,
@@ -328,12 +328,12 @@ it('recovery drops a journal from an older backup even before a node has publish
   const deps = fakeContext({
     node: 'n1',
     logger,
-    kv: withLastKnownRecords(said, () => remembered),
+    kv: withLastKnownRecords(consulKv, () => remembered),
     timeouts: { undo: 1_000 },
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
   });
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;
   const options = { app: 'shop', waitsForAllNodes: true, isMasterLost: false, onChange: () => undefined };
   await recoverOperation(deps, { ...options, lock, performer, logger });
-  expect([undone, await said.list('covey/journal/')]).toEqual([[], []]);
+  expect([undone, await consulKv.list('covey/journal/')]).toEqual([[], []]);
 });

@@ -51,7 +51,7 @@ it('returns all files, or with --diff only those that differ', async () => {
     node: 'n1',
     show: async (app) => {
       inspectedApps.push(app);
-      return { wanted: texts({ Caddyfile: 'b {\n}\n' }), live: texts(), refused: [] };
+      return { desired: texts({ Caddyfile: 'b {\n}\n' }), live: texts(), refused: [] };
     },
   });
   expect(await handler(request, call)).toMatchObject({
@@ -70,7 +70,7 @@ it('reports a difference only if a file differs or a part is in quarantine', asy
   const refused: { app: string; part: 'record'; error: string }[] = [];
   const handler = nodeRenderHandler({
     node: 'n1',
-    show: async () => ({ wanted: texts(), live: texts(), refused }),
+    show: async () => ({ desired: texts(), live: texts(), refused }),
   });
   expect(await handler({ ...request, diff: true }, call)).toEqual({
     node: 'n1',

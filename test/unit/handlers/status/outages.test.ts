@@ -184,7 +184,11 @@ describe('Consul without a leader', () => {
 
   it('is reported as the only Consul problem if the agent also refuses to list the members', async () => {
     const scenario = { ...cluster(['n1', 'n3'], {}), members: cluster([], {}).members };
-    const { problems, kinds } = await statusOf({ ...scenario, consulHasLeader: false, consulAnswers: false });
+    const { problems, kinds } = await statusOf({
+      ...scenario,
+      consulHasLeader: false,
+      isConsulReachable: false,
+    });
     expect(problems?.[0]).toContain('1 of 3 servers up');
     expect(kinds).toEqual(['consul', 'node', 'node']);
   });

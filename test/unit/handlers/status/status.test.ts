@@ -123,7 +123,7 @@ it('reports a broken link only to a peer that other nodes can reach', async () =
 });
 
 it('reports only that Consul is unreachable, and uses the cached state', async () => {
-  expect(await problems({ nodes: [healthy], records: { shop: record }, consulAnswers: false })).toEqual([
+  expect(await problems({ nodes: [healthy], records: { shop: record }, isConsulReachable: false })).toEqual([
     'consul-unreachable n1',
   ]);
 });

@@ -46,7 +46,7 @@ const make = (options: {
     gossip: {
       states: () => new Map(options.states),
       members: () => options.members,
-      consulAnswers: () => options.answers ?? true,
+      isConsulReachable: () => options.answers ?? true,
       consulHasLeader: () => true,
       contacts: () => new Map(Object.entries(options.contacts ?? {})),
       toLocalTime: (name, _, at) => at - (options.ahead?.[name] ?? 0),

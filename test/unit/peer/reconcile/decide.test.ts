@@ -79,23 +79,27 @@ describe('an app whose master is this node', () => {
       'settled',
     ],
     ['waits for the lease', { ...own, isForbidden: true }, 'wait'],
-    ['waits for an operation', { ...own, asked: locked }, 'wait'],
-    ['waits for an undo', { ...own, asked: { ...unlocked, isToBeUndone: true } }, 'wait'],
+    ['waits for an operation', { ...own, preconditions: locked }, 'wait'],
+    ['waits for an undo', { ...own, preconditions: { ...unlocked, isToBeUndone: true } }, 'wait'],
     ['waits after a failed start', { ...own, inBackOff: new Set(['start'] as const) }, 'wait'],
-    ['starts if all preconditions are met', { ...own, asked: { ...unlocked, master: 'n1' } }, 'start'],
+    [
+      'starts if all preconditions are met',
+      { ...own, preconditions: { ...unlocked, master: 'n1' } },
+      'start',
+    ],
     [
       'does not start if Consul names another master',
-      { ...own, asked: { ...unlocked, master: 'n2' } },
+      { ...own, preconditions: { ...unlocked, master: 'n2' } },
       'settled',
     ],
     [
       'does not start if its record has been deleted',
-      { ...own, asked: { ...unlocked, master: undefined } },
+      { ...own, preconditions: { ...unlocked, master: undefined } },
       'settled',
     ],
     [
       'needs an operator if it has lost a volume',
-      { ...own, asked: { ...unlocked, lost: 'n1 has lost shop_db' } },
+      { ...own, preconditions: { ...unlocked, lost: 'n1 has lost shop_db' } },
       'ask',
     ],
     [
@@ -111,7 +115,7 @@ describe('an app whose master is this node', () => {
     ],
     [
       'keeps old directories during an operation',
-      { ...withOldDir, containers: [web()], asked: locked },
+      { ...withOldDir, containers: [web()], preconditions: locked },
       'wait',
     ],
     [
@@ -142,11 +146,15 @@ describe('an app of another master', () => {
       { isBoot: true, isCurrent: false, containers: [web(old)] },
       'stop',
     ],
-    ['is not stopped during an operation', { isBoot: true, containers: [web(old)], asked: locked }, 'wait'],
+    [
+      'is not stopped during an operation',
+      { isBoot: true, containers: [web(old)], preconditions: locked },
+      'wait',
+    ],
     ['is cleaned up if a container is left', { containers: [web(old)] }, 'clear'],
     ['is cleaned up if only a volume is left', { volumes: ['shop_db'] }, 'clear'],
     ['is cleaned up if only a directory is left', { folders: ['/deploy/shop-old'] }, 'clear'],
-    ['is not cleaned up during an operation', { volumes: ['shop_db'], asked: locked }, 'wait'],
+    ['is not cleaned up during an operation', { volumes: ['shop_db'], preconditions: locked }, 'wait'],
     ['is not cleaned up until the records are current', { isCurrent: false, volumes: ['shop_db'] }, 'wait'],
     [
       'is not cleaned up again during the back-off',

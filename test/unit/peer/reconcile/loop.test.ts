@@ -83,7 +83,7 @@ it.concurrent('starts a locked app once the lock is released, and does not resta
 
 it.concurrent('starts an app that a resolved record conflict returns to this node, but not one assigned by a manual edit', async () => {
   const others = view(app('a', 'n2'), app('b', 'n2'));
-  const dispute = { app: 'a', known: '', said: '', index: 1 };
+  const dispute = { app: 'a', known: '', inConsul: '', index: 1 };
   let now: ClusterView = { ...others, disputes: [dispute] };
   const { loop, done, end, eventually, runTwoPasses } = node({ view: () => now });
   await loop.ready;

@@ -38,7 +38,7 @@ describe('a recorded stop', () => {
     ['stops a container that runs anyway', { containers: [of('web', 'running')] }, 'stop'],
     [
       'leaves a container alone while `covey start` holds the lock',
-      { containers: [of('web', 'running')], asked: { isLocked: true, isToBeUndone: false } },
+      { containers: [of('web', 'running')], preconditions: { isLocked: true, isToBeUndone: false } },
       'wait',
     ],
     ['leaves a one-off container alone', { containers: [of('web', 'running', { oneOff: true })] }, 'settled'],

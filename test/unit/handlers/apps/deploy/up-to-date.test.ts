@@ -13,7 +13,7 @@ const image = { image: 'postgres:17', newest: 'sha256:a', running: 'sha256:a', o
  * Runs the check before an update of `shop`. Returns its result and everything that it reported.
  */
 async function checkImages(outdated: () => Promise<object[]>, requestId = 'r1') {
-  const said: unknown[] = [];
+  const reported: unknown[] = [];
   const deps = fakeContext({
     kv: { get: async () => ({ value: JSON.stringify(record), modifyIndex: 7 }) },
     peer: fakePeers({
@@ -24,16 +24,16 @@ async function checkImages(outdated: () => Promise<object[]>, requestId = 'r1') 
     app: 'shop',
     requestId,
     signal,
-    emit: ({ warning }: { warning: string }) => void said.push(warning),
-    repeated: (...release: unknown[]) => void said.push(release),
+    emit: ({ warning }: { warning: string }) => void reported.push(warning),
+    repeated: (...release: unknown[]) => void reported.push(release),
   } as unknown as AppOperation;
-  return { isDone: await finishIfUpToDate(deps, operation), said };
+  return { isDone: await finishIfUpToDate(deps, operation), reported };
 }
 
 it('reports that nothing is deployed if all images are up to date', async () => {
   expect(await checkImages(async () => [image, { ...image, image: `x@${image.newest}` }])).toEqual({
     isDone: true,
-    said: ['Nothing is deployed: the images of shop are up to date.', ['d1', 7]],
+    reported: ['Nothing is deployed: the images of shop are up to date.', ['d1', 7]],
   });
 });
 
@@ -49,16 +49,16 @@ it.each<[string, object[]]>([
   ['a base image is unknown', [{ ...image, image: '' }]],
   ['the master reports no images', []],
 ])('continues with the update if %s', async (_, images) => {
-  expect(await checkImages(async () => images)).toEqual({ isDone: false, said: [] });
+  expect(await checkImages(async () => images)).toEqual({ isDone: false, reported: [] });
 });
 
 it("continues with the update if the master's query fails or the request is repeated", async () => {
   const unreachable = () => Promise.reject(new CoveyError('failed', 'no such call'));
   expect(await checkImages(unreachable)).toEqual({
     isDone: false,
-    said: ['Cannot check for newer images before pulling them: no such call.'],
+    reported: ['Cannot check for newer images before pulling them: no such call.'],
   });
-  expect(await checkImages(async () => [image], 'd1')).toEqual({ isDone: false, said: [] });
+  expect(await checkImages(async () => [image], 'd1')).toEqual({ isDone: false, reported: [] });
 });
 
 it('fails if no registry has a newer image and one is unreachable', async () => {

@@ -60,7 +60,9 @@ it('retries soon if another verification is running, but not after a failure', a
   const busy = start({ blog: good(6) }, new CoveyError('locked', 'another one is being proven'));
   await vi.waitFor(() => expect(busy.verified).toEqual(['shop', 'shop']));
   const broken = start({ blog: good(6) }, new CoveyError('failed', 'it ended'));
-  await vi.waitFor(() => expect(broken.said.join()).toContain('Cannot verify the newest backup: it ended'));
+  await vi.waitFor(() =>
+    expect(broken.logLines.join()).toContain('Cannot verify the newest backup: it ended'),
+  );
   expect(broken.verified).toEqual(['shop']);
 });
 

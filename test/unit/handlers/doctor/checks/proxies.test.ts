@@ -22,10 +22,15 @@ describe('the HAProxy and Caddy checks', () => {
 
   const node = { node: 'n1', container: 'h' };
   it.each([
-    [{ said: 'a', is: 'a' }, 'a', 'ok', 'HAProxy runs the configuration on disk (a)'],
-    [{ said: 'a', is: 'a' }, 'b', 'error', 'HAProxy runs configuration b, but a is on disk'],
-    [{ said: 'a', is: 'a' }, undefined, 'error', 'the running configuration was not written by the peer'],
-    [{ said: 'a', is: 'b' }, 'a', 'error', 'haproxy.cfg on disk was edited manually'],
+    [{ declared: 'a', actual: 'a' }, 'a', 'ok', 'HAProxy runs the configuration on disk (a)'],
+    [{ declared: 'a', actual: 'a' }, 'b', 'error', 'HAProxy runs configuration b, but a is on disk'],
+    [
+      { declared: 'a', actual: 'a' },
+      undefined,
+      'error',
+      'the running configuration was not written by the peer',
+    ],
+    [{ declared: 'a', actual: 'b' }, 'a', 'error', 'haproxy.cfg on disk was edited manually'],
     [undefined, 'a', 'error', 'haproxy.cfg on disk was not written by the peer'],
   ])('rate the digests %j on disk and %j live as %s', (disk, live, state, found) => {
     expect(checkHaproxyConfiguration(node, disk, live)).toMatchObject({ state, found });
@@ -37,7 +42,7 @@ describe('the HAProxy and Caddy checks', () => {
       ...node,
       state: async () => 'running',
       live: async () => (++calls < 2 ? 'old' : 'new'),
-      disk: async () => ({ said: 'new', is: 'new' }),
+      disk: async () => ({ declared: 'new', actual: 'new' }),
     });
     expect(await configuration?.run(AbortSignal.timeout(5_000))).toMatchObject({ state: 'ok' });
   });

@@ -79,7 +79,7 @@ describe('a node', () => {
     ],
     [
       'not lost if Consul reported the failure but is now unreachable',
-      { members: failed, consulAnswers: false },
+      { members: failed, isConsulReachable: false },
       ['consul.lost node1'],
     ],
     [

@@ -63,7 +63,7 @@ export const viewOf = (
 export const observation = (more: Partial<ClusterObservation> = {}): ClusterObservation => ({
   at: NOW,
   self: 'node1',
-  consulAnswers: true,
+  isConsulReachable: true,
   replicas: [],
   view: viewOf({}),
   members: [member('node1'), member('node2'), member('node3')],

@@ -81,8 +81,8 @@ it('reports when maintenance starts and ends', () => {
 });
 
 it('reports when Consul is lost and back, for the observing node', () => {
-  expect(eventsBetween({}, { consulAnswers: false })).toEqual(['consul.lost node1']);
-  expect(eventsBetween({ consulAnswers: false }, {})).toEqual(['consul.back node1']);
+  expect(eventsBetween({}, { isConsulReachable: false })).toEqual(['consul.lost node1']);
+  expect(eventsBetween({ isConsulReachable: false }, {})).toEqual(['consul.back node1']);
 });
 
 describe('a quarantine', () => {

@@ -169,7 +169,7 @@ describe('scheduled purges', () => {
 
   it('stay due after a failure or a conflict with a transfer, and do not delay other volumes', async () => {
     const volumes = ['bad', 'busy', 'fine'];
-    const { times, world, purged, said } = await setUp(
+    const { times, world, purged, logLines } = await setUp(
       { bad: 1, busy: 2, fine: Date.now() + 300 },
       { apps: [shop({ volumes })] },
     );
@@ -181,7 +181,7 @@ describe('scheduled purges', () => {
     await expect.poll(() => purged.length).toBe(3);
     await expect.poll(() => times.of('fine')).toBeGreaterThan(Date.now() + DAY - MINUTE);
     expect([times.of('bad'), times.of('busy')]).toEqual([1, 2]);
-    expect(said).toEqual([expect.stringContaining('Cannot purge snapshots: no')]);
+    expect(logLines).toEqual([expect.stringContaining('Cannot purge snapshots: no')]);
   });
 
   it.each([
