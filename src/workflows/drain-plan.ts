@@ -82,7 +82,7 @@ export function planDrain(
     const { name, repo, branch } = app;
     const { node: slave, reason } = replicas
       ? otherSlaveFor(app, master, candidates)
-      : { node: app.slave && node };
+      : { node: app.slave && slaveAfterMove(app, master, candidates) };
     if (slave === undefined) {
       unplaced.push({ app: name, error: `No node can store its replica: ${reason}.` });
       return;
@@ -162,6 +162,15 @@ function otherMasterFor(
   return withDrainedAsFallback(candidates, (nodes) =>
     canRunOnSlave(app, nodes) ? { node: app.slave } : chooseMaster(pairing, nodes, needs),
   );
+}
+
+/** The old master has the data, so it becomes the slave unless that puts both copies in one zone. */
+function slaveAfterMove(app: AppSummary, master: string, candidates: readonly NodeCandidate[]): string {
+  const zoneOf = (node: string) => candidates.find(({ name }) => name === node)?.zone;
+  const zone = zoneOf(master);
+  if (zone === undefined || zone !== zoneOf(app.master)) return app.master;
+  const { node } = chooseSlave(master, candidates, needsOf(app));
+  return node !== undefined && (zoneOf(node) ?? zone) !== zone ? node : app.master;
 }
 
 /** An app loses its replica only if no third node is up, and never because of capacity or a cordon. */

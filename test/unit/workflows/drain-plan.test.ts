@@ -278,6 +278,16 @@ describe('the targets of a drain', () => {
     expect(placements([owned], three, { to: 'n3' })).toEqual(['a: n2/']);
   });
 
+  it.each([
+    ['in another zone', { zone: 'y' }, 'a: n2/n3'],
+    ['in the same zone', { zone: 'x' }, 'a: n2/n1'],
+    ['without a zone', {}, 'a: n2/n1'],
+    ['cordoned', { zone: 'y', cordon: 'cordoned' }, 'a: n2/n1'],
+  ])('for an app in one zone, with a third node that is %s (%j), are %s', (_, third, expected) => {
+    const nodes = nodesWith({ zone: 'x' }, { zone: 'x' }, third);
+    expect(placements([app('a', 'n1', 'n2')], nodes)).toEqual([expected]);
+  });
+
   it('are in different zones for a master and its slave if possible', () => {
     const nodes = nodesWith({ zone: 'x' }, { zone: 'y' }, { zone: 'y' }, { zone: 'x', masters: 9 });
     expect(placements([app('a', 'n1', 'n2')], nodes, { replicas: true })).toEqual(['a: n2/n4']);
