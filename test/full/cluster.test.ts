@@ -87,7 +87,7 @@ describe('two fresh machines', () => {
       if (line.includes('Building the peer image')) interrupted.kill('SIGKILL');
     const retriedAt = performance.now();
     await must(['cluster', 'add', 'root@server2', ...STORE]);
-    expect(initDurationMs + performance.now() - retriedAt).toBeLessThan(MAX_SETUP_MS);
+    expect.soft(initDurationMs + performance.now() - retriedAt).toBeLessThan(MAX_SETUP_MS);
     const { nodes } = JSON.parse((await covey(['nodes', '--json'])).stdout);
     expect(nodes).toMatchObject([
       { name: 'server1', address: addresses.server1, state: 'alive', silent: false },
@@ -123,10 +123,8 @@ describe('two fresh machines', () => {
       await machines.on(name, 'sed', '-i', '/^CONSUL=/d', '/etc/covey/node.env');
       await machines.on(name, '/opt/covey/node/install.sh', '--start');
     }
-    await until(async () => (await consulAccessStates()).join() === 'warning,warning' || undefined, {
-      timeout: 60_000,
-      describe: () => 'the cluster does not open',
-    });
+    // The installer restarts the peers, and `covey doctor` prints no JSON until one is ready.
+    await expect.poll(consulAccessStates, { timeout: 60_000, interval: 200 }).toEqual(['warning', 'warning']);
     const statuses: number[] = [];
     const closing = new AbortController();
     const requestLoop = (async () => {
