@@ -8,7 +8,7 @@ export async function waitForPeer(node: string): Promise<void> {
   await eventually(
     () => covey(node, 'health'),
     ({ exitCode }) => exitCode === 0,
-    180_000,
+    120_000,
   );
 }
 
