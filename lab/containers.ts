@@ -9,16 +9,17 @@ const ENGINE_CAPABILITIES =
   'SYS_ADMIN NET_ADMIN SYS_PTRACE SYS_MODULE SYS_CHROOT MKNOD DAC_READ_SEARCH SYS_RAWIO IPC_LOCK LINUX_IMMUTABLE SYS_NICE ' +
   'SYSLOG NET_BROADCAST SYS_TIME LEASE SYS_TTY_CONFIG';
 
-/**
- * Returns the `docker run|create` options for a container that mounts disks and runs its own Docker
- * Engine.
- */
-export function engineOptions(cgroupVersion: string): string[] {
+/** Returns the `docker run|create` options for a container that mounts disks and runs containers. */
+export function nestingOptions(): string[] {
   const options = ENGINE_CAPABILITIES.split(' ').flatMap((name) => ['--cap-add', name]);
   for (const name of ['seccomp', 'apparmor', 'systempaths'])
     options.push('--security-opt', `${name}=unconfined`);
-  options.push('--device-cgroup-rule', 'a *:* rwm', '--tmpfs', '/run:exec,mode=755');
-  options.push('--env', `LAB_STORE=${host.store}`);
+  return [...options, '--device-cgroup-rule', 'a *:* rwm', '--tmpfs', '/run:exec,mode=755'];
+}
+
+/** Returns `nestingOptions` plus the options for a container that starts a Docker Engine itself. */
+export function engineOptions(cgroupVersion: string): string[] {
+  const options = [...nestingOptions(), '--env', `LAB_STORE=${host.store}`];
   // With cgroup v2, the container gets its own tree and remounts it as writable.
   if (cgroupVersion === '1')
     options.push('--volume', '/sys/fs/cgroup:/sys/fs/cgroup:rw', '--cgroupns', 'host');

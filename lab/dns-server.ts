@@ -30,18 +30,21 @@ export interface DnsServer {
 
 /**
  * Starts a server with an empty zone on the lab's network, replacing any previous one. With
- * `loopbackPort`, it listens on the host's loopback address instead and needs no lab.
+ * `loopbackPort`, it listens on the host's loopback address instead and needs no lab. With
+ * `hostAddress` too, it listens on that address of the host, such as a Docker network's gateway.
  */
 export async function startDnsServer({
   zone = 'covey.test',
   loopbackPort,
+  hostAddress = '127.0.0.1',
 }: {
   zone?: string;
   loopbackPort?: number;
+  hostAddress?: string;
 } = {}): Promise<DnsServer> {
   await ensureImages(() => undefined, undefined, images.dns);
   const container = loopbackPort ? `covey-test-dns-${loopbackPort}` : names.dns;
-  const address = loopbackPort ? '127.0.0.1' : `${await ensureNetwork()}.4`;
+  const address = loopbackPort ? hostAddress : `${await ensureNetwork()}.4`;
   const port = loopbackPort ?? 53;
   const secret = randomBytes(32).toString('base64');
   const network = loopbackPort

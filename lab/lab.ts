@@ -21,7 +21,7 @@ import {
 import { withPeerImage } from './past-peer.ts';
 import { buildPeer, buildPeerPackage, loadPeerImage } from './peer-image.ts';
 import { type Log, pipe, type RunOptions, type RunResult, step } from './run.ts';
-import { images, label, names, root } from './settings.ts';
+import { images, label, names, root, SERVER_RELEASES, systemdImage } from './settings.ts';
 import { composeUp, probes, waitFor } from './stack.ts';
 
 export interface LabOptions {
@@ -301,7 +301,13 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
     const repository = images.machine.replace(/:.*/, '');
     const present = await docker(['images', '--format', '{{.Repository}}:{{.Tag}}', repository]);
     for (const tag of present.split('\n').filter(Boolean)) await docker(['rmi', tag]);
-    for (const tag of [images.plain, images.git, images.peerDeps]) {
+    for (const tag of [
+      images.plain,
+      images.git,
+      images.peerDeps,
+      images.registry,
+      ...SERVER_RELEASES.map(systemdImage),
+    ]) {
       if (await inspect('image', tag, '{{.Id}}')) await docker(['rmi', tag]);
     }
   }

@@ -82,7 +82,14 @@ export const images = {
   git: 'covey-lab/git:latest',
   dns: 'covey-lab/dns:latest',
   pebble: 'covey-lab/pebble:latest',
+  registry: 'covey-lab/registry:latest',
 } as const;
+
+/** The Debian releases that covey supports on servers. */
+export const SERVER_RELEASES = ['bookworm', 'trixie'] as const;
+export type ServerRelease = (typeof SERVER_RELEASES)[number];
+
+export const systemdImage = (release: ServerRelease): string => `covey-lab/systemd:${release}`;
 
 /** Returns a short, stable hash of several texts or buffers, for detecting changes. */
 export function digest(...parts: (string | Uint8Array)[]): string {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { exclusive } from '../exclusive.ts';
 import { type Log, limited, run, step } from '../run.ts';
-import { assertMachineKind, digest, host, images, root } from '../settings.ts';
+import { assertMachineKind, digest, host, images, root, SERVER_RELEASES, systemdImage } from '../settings.ts';
 import { type Mirror, machineMirror } from './apt.ts';
 import { build, createPuller, directoryDigest, localImage, recipeLabel, removeOldImages } from './build.ts';
 import { buildDebianImage, debianDigest } from './debian.ts';
@@ -117,6 +117,15 @@ const recipes: Recipe[] = [
   { ...labRecipe(images.plain, 'plain', [images.machine], { MACHINE: images.machine }), onDemand: true },
   { ...labRecipe(images.dns, 'dns', [images.trixie]), onDemand: true },
   { ...labRecipe(images.pebble, 'pebble', [images.trixie]), onDemand: true },
+  { ...labRecipe(images.registry, 'registry', [images.trixie]), onDemand: true },
+  ...SERVER_RELEASES.map(
+    (release): Recipe => ({
+      ...labRecipe(systemdImage(release), 'systemd', [images.trixie, debianTag(release)], {
+        DEBIAN: release,
+      }),
+      onDemand: true,
+    }),
+  ),
 ];
 
 /** The images that are loaded into every machine's engine, in addition to the peer's image. */

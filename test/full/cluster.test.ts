@@ -4,8 +4,8 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requestSite } from '../../lab/http-client.ts';
 import { until } from '../../lab/run.ts';
+import { createSystemdMachines, type SystemdMachines } from '../../lab/systemd/machines.ts';
 import { folder, install, pack, useInstallDirectory } from '../integration/peer/installed.ts';
-import { type FreshMachines, freshMachines } from './fresh/machines.ts';
 
 useInstallDirectory();
 
@@ -34,7 +34,7 @@ interface Finding {
   state: string;
 }
 
-let machines: FreshMachines;
+let machines: SystemdMachines;
 let program: string;
 const addresses: Record<string, string> = {};
 
@@ -63,7 +63,7 @@ async function must(args: string[]): Promise<string> {
 beforeAll(async () => {
   program = await install(await pack(), 'laptop');
   await mkdir(join(folder, 'machines'));
-  machines = await freshMachines(join(folder, 'machines'));
+  machines = await createSystemdMachines(join(folder, 'machines'), console.error);
   addresses.server1 = await machines.add('server1', 'bookworm');
   addresses.server2 = await machines.add('server2', 'trixie');
 });
