@@ -78,7 +78,8 @@ async function expectOldAppToTakeWrites(): Promise<void> {
 function runImport(app: string, ...flags: string[]) {
   const placement = ['--domain', `${hostOf(app)}=web:8000`, '--master', 'node1', '--slave', 'node2'];
   const args = ['import', `${old.destination}:${DIRECTORY}`, ...placement, '--yes', ...flags];
-  return laptop.attempt('', args, { PATH: `${old.programs}:${process.env.PATH}` });
+  // A killed CLI cannot remove the directory of its SSH socket.
+  return laptop.attempt('', args, { PATH: `${old.programs}:${process.env.PATH}`, TMPDIR: laptop.pathOf('') });
 }
 
 async function rowsOf(app: string): Promise<string[]> {
