@@ -69,4 +69,6 @@ class Guestbook(BaseHTTPRequestHandler):
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     query(SCHEMA)
+    # The default of 5 drops connections when the requests held during a move arrive together.
+    ThreadingHTTPServer.request_queue_size = 1024
     ThreadingHTTPServer(("", 8000), Guestbook).serve_forever()
