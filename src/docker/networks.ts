@@ -48,6 +48,14 @@ export interface NetworkApi {
    * no address pool is free.
    */
   createNetwork(name: string, options: DockerCallOptions & { bridge: string }): Promise<void>;
+  /**
+   * If the host's MTU is below Docker's default, creates the missing bridge networks with that MTU.
+   * Otherwise does nothing.
+   */
+  createLowMtuNetworks(
+    networks: readonly { name: string; labels: Record<string, string> }[],
+    options?: DockerCallOptions,
+  ): Promise<void>;
   /** Returns the host's address on a bridge network, or undefined if there is no such network. */
   gateway(network: string, options?: DockerCallOptions): Promise<string | undefined>;
   /** Removes a network, unless running containers are attached to it. */
@@ -67,12 +75,17 @@ export interface NetworkApi {
 const PROBE_LABEL = 'covey.try';
 
 const MTU_OPTION = 'com.docker.network.driver.mtu';
+const DOCKER_DEFAULT_MTU = 1500;
 
 /** Docker's status for removing a network with containers, or attaching a container twice. */
 const IN_USE_STATUS = 403;
 
 /** A probe takes a fraction of a second per network, so an older one has been left behind. */
 const STALE_PROBE_SECONDS = 60;
+
+/** install.sh gives the cluster's network the MTU of the host's default route. */
+const hostMtuOf = (networks: readonly Docker.NetworkInspectInfo[]): string | undefined =>
+  networks.find(({ Name }) => Name === CLUSTER_NETWORK)?.Options?.[MTU_OPTION];
 
 export function createNetworkApi(docker: Docker, call: RunDockerRequest): NetworkApi {
   const list = (filters: Record<string, string[]>, options: DockerCallOptions | undefined) =>
@@ -81,6 +94,13 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
     ignoreDockerStatus(
       call(`remove network ${name}`, options, (abortSignal) => docker.getNetwork(id).remove({ abortSignal })),
       statuses,
+    );
+  const createBridge = (network: Docker.NetworkCreateOptions, options?: DockerCallOptions) =>
+    ignoreDockerStatus(
+      call(`create network ${network.Name}`, options, (abortSignal) =>
+        docker.createNetwork({ ...network, Driver: 'bridge', CheckDuplicate: true, abortSignal }),
+      ),
+      [409],
     );
 
   return {
@@ -134,17 +154,19 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       }),
 
     async createNetwork(name, { bridge, ...options }) {
-      // install.sh gives this network the MTU of the host's default route.
-      const found = await list({ name: [CLUSTER_NETWORK] }, options);
-      const mtu = found.find(({ Name }) => Name === CLUSTER_NETWORK)?.Options?.[MTU_OPTION];
-      const network = {
-        Name: name,
-        Driver: 'bridge',
-        CheckDuplicate: true,
-        Options: { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU_OPTION]: mtu }) },
-      };
-      const create = (abortSignal: AbortSignal) => docker.createNetwork({ ...network, abortSignal });
-      await ignoreDockerStatus(call(`create network ${name}`, options, create), [409]);
+      const mtu = hostMtuOf(await list({ name: [CLUSTER_NETWORK] }, options));
+      const Options = { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU_OPTION]: mtu }) };
+      await createBridge({ Name: name, Options }, options);
+    },
+
+    async createLowMtuNetworks(networks, options) {
+      if (networks.length === 0) return;
+      const existing = await list({}, options);
+      const mtu = hostMtuOf(existing);
+      if (mtu === undefined || Number(mtu) >= DOCKER_DEFAULT_MTU) return;
+      for (const { name, labels } of networks)
+        if (!existing.some(({ Name }) => Name === name))
+          await createBridge({ Name: name, Labels: labels, Options: { [MTU_OPTION]: mtu } }, options);
     },
 
     gateway: async (network, options) => {

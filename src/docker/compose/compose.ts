@@ -23,6 +23,7 @@ import {
   tenantOfPinnedModel,
   unpinModel,
 } from './pinned.ts';
+import { type PlainNetwork, plainNetworksOf } from './plain-networks.ts';
 import { readPreviewHosts, toPreviewModel } from './preview.ts';
 import {
   findComposeFile,
@@ -58,6 +59,8 @@ export interface ComposeSettings {
    * Prepares a tenant's network before containers of the tenant's release are created or started.
    */
   joinNetwork?: (tenant: string, signal: AbortSignal | undefined) => Promise<void>;
+  /** May create networks of a release before compose does. */
+  createNetworks?: (networks: readonly PlainNetwork[], signal: AbortSignal | undefined) => Promise<void>;
   /**
    * If absent, external secrets are left to compose, which fails to start services that use them.
    */
@@ -359,13 +362,14 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
   }
 
   /**
-   * Prepares the network that a release's containers need. Returns the timeout for starting them in
+   * Prepares the networks that a release's containers need. Returns the timeout for starting them in
    * milliseconds, which includes the time that compose may wait for healthy dependencies.
    */
-  async function prepareStart(dir: string, { signal }: ComposeOptions): Promise<number> {
+  async function prepareStart(dir: string, project: string, { signal }: ComposeOptions): Promise<number> {
     const model = await readPinnedModel(dir);
     const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
     if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
+    await settings.createNetworks?.(plainNetworksOf(model, project), signal);
     return 15 * MINUTE_MS + totalHealthTimeoutMs(model);
   }
 
@@ -558,7 +562,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async create(dir, project, options = {}) {
-      await prepareStart(dir, options);
+      await prepareStart(dir, project, options);
       await composeWithSecrets(dir, project, ['create', '--no-build'], {
         ...options,
         timeoutMs: 15 * MINUTE_MS,
@@ -566,13 +570,13 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async start(dir, project, { services: selected = [], ...options } = {}) {
-      const timeoutMs = await prepareStart(dir, options);
+      const timeoutMs = await prepareStart(dir, project, options);
       await composeWithSecrets(dir, project, ['start', ...selected], { ...options, timeoutMs });
     },
 
     async up(dir, project, { services: selected, forceRecreate, ...options } = {}) {
       const args = upArguments({ ...options, forceRecreate });
-      const commandOptions = { ...options, timeoutMs: await prepareStart(dir, options) };
+      const commandOptions = { ...options, timeoutMs: await prepareStart(dir, project, options) };
       const start = async (runnable?: RunnableModel) => {
         // Load the model only now: compose reads secret variables into it from the secret files.
         const partialModel =
@@ -596,12 +600,12 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       const args = ['up', '--detach', '--no-build', '--no-recreate', ...counts];
       await composeWithSecrets(dir, project, args, {
         ...options,
-        timeoutMs: await prepareStart(dir, options),
+        timeoutMs: await prepareStart(dir, project, options),
       });
     },
 
     async createOneOffTemplate(dir, project, { signal, ...container }) {
-      await prepareStart(dir, { signal });
+      await prepareStart(dir, project, { signal });
       const create = async (runnable?: RunnableModel) => {
         const full = runnable?.model ?? (await escapedConfig(dir, project, { signal }));
         const { model, args, template } = planOneOffTemplate(full, container);

@@ -35,6 +35,7 @@ export function releasesFeature(
     variables: files.variables,
     driver: config.driver.name,
     joinNetwork: tenants.join,
+    createNetworks: (networks, signal) => docker.createLowMtuNetworks(networks, { signal }),
   });
   const compose = composeWithRemovalHook(plainCompose, async (target) => {
     for (const feature of assembled().features) await feature.beforeContainerRemoval?.(target);
