@@ -89,6 +89,10 @@ const TIMER_SLACK_MS = 10;
 /** The polling interval while an app waits for a condition that triggers no event. */
 const POLL_INTERVAL_MS = 5_000;
 
+/** After a boot, apps are down while they wait for Consul or the lease, so the loop polls faster. */
+const STARTUP_PERIOD_MS = 60_000;
+const STARTUP_POLL_INTERVAL_MS = 1_000;
+
 /** The time between two passes if nothing changes. */
 const IDLE_INTERVAL_MS = 60_000;
 
@@ -121,14 +125,17 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
   let stoppedBefore = new Map<string, readonly string[]>();
 
   const wakeIn = (ms: number) => void setTimeout(wake, ms + TIMER_SLACK_MS).unref();
+  const startupEndsAt = performance.now() + STARTUP_PERIOD_MS;
   let pollTimer: NodeJS.Timeout | undefined;
   /** Schedules a polling pass. All callers share one timer, or each pass would add another. */
   function wakeSoon(): void {
     if (pollTimer) return;
+    const isStarting = due.size > 0 && performance.now() < startupEndsAt;
+    const intervalMs = isStarting ? STARTUP_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
     pollTimer = setTimeout(() => {
       pollTimer = undefined;
       wake();
-    }, POLL_INTERVAL_MS).unref();
+    }, intervalMs).unref();
   }
 
   function logOnce(app: string, text: string, level: 'warn' | 'error' = 'warn'): void {
