@@ -41,15 +41,18 @@ export async function* prepareDrain(
   calls: Pick<ClusterCalls, 'call'>,
   { node, waits }: { node: string; waits: boolean },
   signal: AbortSignal,
-): AsyncGenerator<{ message: string } | { warning: Problem }> {
+): AsyncGenerator<{ message: string; isAboutCordon?: true } | { warning: Problem }> {
   try {
     await calls.call('Cordon', { node, cordon: 'drained' }, signal);
   } catch (thrown) {
     if (!isUnknownCall(thrown)) throw thrown;
     // An upgrade drains nodes through older peers, which have neither cordons nor managed DNS.
-    return yield { message: `${node} is not cordoned, because the peer runs an older version of covey.` };
+    return yield {
+      message: `${node} is not cordoned, because the peer runs an older version of covey.`,
+      isAboutCordon: true,
+    };
   }
-  yield { message: `${node} is cordoned until you run \`covey uncordon ${node}\`.` };
+  yield { message: `${node} is cordoned until you run \`covey uncordon ${node}\`.`, isAboutCordon: true };
   yield* withdrawTraffic(calls, { node, waits }, signal);
 }
 

@@ -1,0 +1,98 @@
+// Moves apps off a node without an operator's review, and therefore only if all their data moves too.
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
+import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
+import type { PlanReply__Output as PlanReply } from '../../generated/covey/v1/PlanReply.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { singleLine } from '../../lib/output-block.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
+import { readProgressWarning, readWarnings } from '../../lib/warnings.ts';
+import type { ClusterCalls } from '../calls.ts';
+import { runDrain } from '../drain.ts';
+import { assertQuorumSurvives, type DrainMove, planDrain } from '../drain-plan.ts';
+
+export interface Evacuation {
+  moves: DrainMove[];
+  /** The running apps that cannot leave the node. */
+  staying: { app: string; reason: string }[];
+}
+
+/**
+ * Plans the moves of a node's running apps.
+ * @throws CoveyError `refused` if a quorum service needs the node
+ */
+export async function planEvacuation(
+  calls: ClusterCalls,
+  node: string,
+  signal: AbortSignal,
+): Promise<Evacuation> {
+  const { apps } = await calls.call<AppsReply>('Apps', {}, signal);
+  const { nodes } = await calls.call<NodesReply>('Nodes', {}, signal);
+  assertQuorumSurvives(node, { apps, nodes });
+  const running = apps.filter(({ state }) => state !== 'stopped');
+  const own = running.filter(({ master, even }) => master === node && !even);
+  const hasTarget = nodes.some(({ name, state, witness }) => name !== node && state === 'alive' && !witness);
+  const drain = hasTarget
+    ? planDrain({ node, to: '', replicas: false }, { apps: running, nodes })
+    : undefined;
+  const evacuation: Evacuation = { moves: [], staying: [] };
+  for (const app of own) {
+    const move = drain?.moves.find((each) => each.app === app.name);
+    const unplaced = drain?.unplaced.find((each) => each.app === app.name)?.error;
+    const reason = move
+      ? await moveObstacle(calls, app, move, signal)
+      : (unplaced ?? (app.error || 'No other node can run it.'));
+    if (reason !== undefined) evacuation.staying.push({ app: app.name, reason });
+    else if (move) evacuation.moves.push(move);
+  }
+  return evacuation;
+}
+
+/** Returns why the app cannot move with all its data, or undefined if it can. */
+export async function moveObstacle(
+  calls: ClusterCalls,
+  { unreplicated }: Pick<App, 'unreplicated'>,
+  { repo, branch, to }: DrainMove,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (unreplicated.length > 0) return `Its data in ${unreplicated.join(', ')} is not replicated.`;
+  try {
+    // Records of older versions do not list unreplicated data, but a plan finds it.
+    const deploy = { repo, branch, ...to, sameCommit: true, wait: true };
+    const reply = await calls.call<PlanReply>('Plan', { deploy }, signal);
+    const warning = [...readWarnings(reply), ...readWarnings(reply.plan ?? {})].find(leavesDataBehind);
+    return warning && `A move would not include all its data. ${warning.message}`;
+  } catch (thrown) {
+    const { code, message } = asCoveyError(thrown);
+    if (code === 'refused' || code === 'invalid') return singleLine(message);
+    throw thrown;
+  }
+}
+
+const DATA_WARNINGS = ['data-not-replicated', 'volume-not-moved', 'release-directory-writable'];
+/** Peers of 0.2.0 send these warnings without a reason. */
+const OLD_DATA_WARNING = /not replicated|the next release begins without/;
+
+const leavesDataBehind = ({ reason, message }: Problem): boolean =>
+  reason === 'unclassified' ? OLD_DATA_WARNING.test(message) : DATA_WARNINGS.includes(reason);
+
+/** Moves an app at its running commit, unless it has already left the move's source. */
+export async function moveApp(
+  calls: ClusterCalls,
+  move: DrainMove,
+  report: (message: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  report(`Moving ${move.app} to ${move.to.master}.`);
+  for await (const event of runDrain([move], {
+    node: move.from.master,
+    deployOptions: { sameCommit: true, wait: true },
+    listApps: () => calls.call('Apps', {}, signal),
+    deploy: (request) => calls.deploy(request, signal),
+    signal,
+  })) {
+    if (event.kind === 'failed') throw event.error;
+    const warning = event.kind === 'progress' && readProgressWarning(event.progress);
+    if (warning) report(`warning: ${problemText(warning)}`);
+  }
+}
