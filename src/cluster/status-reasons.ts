@@ -70,6 +70,7 @@ export const STATUS_REASONS = {
   'verification-failed': error('backup'),
   'verification-late': error('backup'),
   'node-cordoned': notice('node'),
+  'mixed-versions': notice('node'),
   'dns-ttl-longer': notice('dns'),
   'floating-ip-node-unable': notice('address'),
   'maintenance-restored': notice('maintenance'),

@@ -14,6 +14,7 @@ import { createNodeObserver } from './node-observer.ts';
 import { recoverClusterHandler, recoveryPeerHandlers } from './recovery/handlers.ts';
 import type { NodeRecovery } from './recovery/node-recovery.ts';
 import { NODE_ACCESS_RULES } from './rules.ts';
+import { mixedVersionsSource, osUpdatesCheck } from './updates.ts';
 import { relayLeaseHandler } from './voters/lease-relay.ts';
 import { detectLostServer } from './voters/lost-server.ts';
 import { manageVoters, setConsulRoleHandler, VOTER_STABLE_AFTER_MS } from './voters/manager.ts';
@@ -68,6 +69,8 @@ export function nodesFeature(
   const agentDeps = { node, members: consul.members, agent: recovery.agent };
   return {
     rules: NODE_ACCESS_RULES,
+    periodicChecks: [osUpdatesCheck(config.state)],
+    problems: mixedVersionsSource,
     handlers: {
       Cluster: {
         Nodes: nodesHandler({ memory }),
