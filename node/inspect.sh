@@ -20,6 +20,8 @@ tell user "$(id -u)"
   tell title "${PRETTY_NAME-}"
 )
 tell arch "$(uname -m)"
+tell bootId "$(cat /proc/sys/kernel/random/boot_id)"
+[ ! -d /run/systemd/system ] || tell systemd yes
 tell host "$(uname -n)"
 # Print the address that SSH connected to, then all local addresses.
 tell asked "$(echo "${SSH_CONNECTION-}" | cut -d ' ' -f 3)"
@@ -45,6 +47,14 @@ if command -v docker > /dev/null; then
     *name=userns*) tell dockerVariant userns-remap ;;
   esac
   docker ps --format 'container={{.Names}}' 2> /dev/null
+  made_of='{{index .Config.Labels "covey.made-of"}}'
+  tell image "$(docker image inspect --format "$made_of" covey/peer:latest 2> /dev/null)"
+  tell running "$(docker container inspect --format "$made_of" covey-peer 2> /dev/null)"
+fi
+# apt's locks matter only if install.sh has packages to install.
+if ! { command -v mkfs.btrfs && command -v openssl && docker compose version; } > /dev/null 2>&1; then
+  tell aptLock "$(lslocks --raw --noheadings --output PATH,COMMAND,PID 2> /dev/null |
+    awk '$1 ~ "^/var/(lib/dpkg|lib/apt/lists|cache/apt/archives)/lock" { print $2 " (PID " $3 ")"; exit }')"
 fi
 
 # Print each listening port with its process. In these tables, state 0A (field 4) means listening,

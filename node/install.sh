@@ -31,6 +31,9 @@
 #   --store-size SIZE   set the size of that file, which is allocated immediately
 #                       (default: 50G, or 70% of the free space if that is less)
 #   --storage-only      set up only the directories and the volume store, without Docker
+#   --packages-only     only install the missing packages and pull the images of the services
+#   --image-only        only build the peer image
+#   --drained           if HAProxy is replaced, close its ports and let its requests finish first
 #
 # The settings are saved in /etc/covey, so later runs do not need them again.
 set -eu
@@ -45,7 +48,7 @@ die() {
 }
 
 NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE=''
-storage_only='' start='' bundle='' join_only='' zone='' witness=''
+storage_only='' packages_only='' image_only='' drained='' start='' bundle='' join_only='' zone='' witness=''
 # Read a bundle. It contains the settings, followed by each file under a line `== NAME`.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
 part() { awk -v head="== $1" '/^== / { on = ($0 == head); next } on' "$bundle"; }
@@ -58,6 +61,9 @@ while [ $# -gt 0 ]; do
   case $1 in
     --insecure) INSECURE=true ;;
     --storage-only) storage_only=true ;;
+    --packages-only) packages_only=true ;;
+    --image-only) image_only=true ;;
+    --drained) drained=true ;;
     --start) start=true ;;
     --witness) witness=true ;;
     --help | -h)
@@ -188,10 +194,15 @@ packages() {
   set -- $to_install
   [ $# -gt 0 ] || return 0
   say "Installing $*"
+  installed_packages > $etc/packages-before
   # Some of these conflict with another Docker installation. --no-remove protects that one and its
   # containers.
   apt install -q -y --no-install-recommends --no-remove "$@"
+  # uninstall.sh removes Docker only if it is in this list.
+  installed_packages | comm -13 $etc/packages-before - >> $etc/installed-packages
+  rm $etc/packages-before
 }
+installed_packages() { dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p' | sort; }
 # Waits for an installation that is already running, which is common just after boot.
 apt() { DEBIAN_FRONTEND=noninteractive LC_ALL=C apt-get -o DPkg::Lock::Timeout=300 "$@" < /dev/null; }
 # DPkg::Lock::Timeout does not cover the lock of the package lists, so this polls it for up to 5 minutes.
@@ -461,7 +472,18 @@ guard() {
   [ -d /etc/apt/apt.conf.d ] || return 0
   write /etc/apt/apt.conf.d/20covey 644 << END
 DPkg::Pre-Install-Pkgs { "[ ! -x /usr/local/sbin/covey-guard ] || /usr/local/sbin/covey-guard packages"; };
+DPkg::Post-Invoke { "systemctl start --no-block covey-os-updates.service 2> /dev/null || true"; };
 END
+}
+
+# Installs the units for a graceful shutdown and for the count of security updates.
+units() {
+  for each in lifecycle os-updates; do write /usr/local/sbin/covey-$each 755 < "$here/$each"; done
+  [ -d /run/systemd/system ] || return 0
+  for each in "$here"/systemd/*; do write "/etc/systemd/system/${each##*/}" 644 < "$each"; done
+  # This also makes systemd order the store's new line in /etc/fstab.
+  systemctl daemon-reload
+  systemctl enable --quiet --now covey-lifecycle.service covey-os-updates.timer
 }
 
 # Starts Docker if needed. The package normally does that, but not on a machine without an init
@@ -493,16 +515,21 @@ image() {
     [ -n "$made_of" ] && [ "$present" != "$made_of" ] || return 0
   fi
   say 'Building the peer image'
-  docker build --label "covey.made-of=$made_of" --tag covey/peer:latest "$here/.."
+  # Docker's default network ignores the host's MTU.
+  docker build --network host --label "covey.made-of=$made_of" --tag covey/peer:latest "$here/.."
 }
 
-# Pulls the other images in the background while the peer image is built. If a pull fails, `up`
-# retries it and reports the error.
+# Pulls the missing images of the other services.
 pull() {
-  sed -n 's/^ *image: //p' "$here/../docker-compose.yml" | while read -r each; do
-    case $each in covey/*) continue ;; esac
-    docker image inspect "$each" > /dev/null 2>&1 || docker pull -q "$each" > /dev/null 2>&1 < /dev/null &
-  done
+  sed -n '/covey\//d; s/^ *image: //p' "$here/../docker-compose.yml" | while read -r each; do
+    docker image inspect "$each" > /dev/null 2>&1 || echo "$each"
+  done | xargs --no-run-if-empty -n 1 -P 3 docker pull -q
+}
+
+# Returns true if `up` will recreate the container of HAProxy.
+replaces_haproxy() {
+  running=$(docker inspect --format 'haproxy {{index .Config.Labels "com.docker.compose.config-hash"}}' covey-haproxy 2> /dev/null) &&
+    [ "$running" != "$(docker compose --project-directory "$here/.." config --hash haproxy)" ]
 }
 
 # Installs the Compose plugin from the peer image if it is missing. That binary also runs on older
@@ -532,15 +559,22 @@ network() {
 [ -n "$storage_only" ] || check_docker
 folders
 [ -n "$storage_only" ] || packages
+if [ -n "$packages_only$image_only" ]; then
+  engine
+  if [ -n "$image_only" ]; then image; else pull; fi
+  exit 0
+fi
 storage
 [ -z "$storage_only" ] || exit 0
 settings
 [ -z "$bundle" ] || certificates
 defaults
 engine
+units
 # The peer mounts these with propagation, and compose 2.40 does not create the source of such a mount.
 for each in /var/lib/docker /var/lib/containerd; do [ -e "$each" ] || mkdir -m 711 "$each"; done
-[ -z "$start" ] || pull
+# This runs while the peer image is built. If a pull fails, `up` retries it and reports the error.
+[ -z "$start" ] || pull > /dev/null 2>&1 &
 network
 compose
 if [ -z "$INSECURE" ] && [ ! -e $etc/tls/node.pem ]; then
@@ -561,7 +595,9 @@ if [ -z "$start" ]; then
 fi
 image
 say "Starting the node's services"
+if [ -n "$drained" ] && replaces_haproxy; then sh "$here/lifecycle" stop-proxy; fi
 docker compose --project-directory "$here/.." up --detach --quiet-pull
+sh "$here/lifecycle" start-proxy
 # Consul and the peer read their settings only at startup.
 if [ "$started" = "$(consul)" ] && ! settled; then
   say 'Restarting Consul and the peer because their settings changed'

@@ -159,7 +159,10 @@ export async function listSavedClusters(): Promise<SavedCluster[]> {
  * Returns a cluster's directory under `~/.covey`. Errors: `invalid` without a home or for a bad
  * name.
  */
-export function localClusterDir(kind: 'clusters' | 'authorities', name: string): string {
+export function localClusterDir(
+  kind: 'clusters' | 'authorities' | 'machines' | 'uninstalled',
+  name: string,
+): string {
   if (CLUSTER_NAME.test(name)) return join(coveyHomeDir(), kind, name);
   throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid cluster name.`, {
     hint: 'Use at most 63 letters, digits, ".", "_" and "-", and start with a letter or digit.',

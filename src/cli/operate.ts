@@ -79,7 +79,7 @@ export function assertCanConfirm({ plan, yes }: { plan: boolean; yes: boolean })
 /** Prompts on the terminal. Returns true only for "y" or "yes". */
 export async function askForConfirmation(
   question: string,
-  { signal, shorten }: CliSession,
+  { signal, shorten }: Pick<CliSession, 'signal' | 'shorten'>,
 ): Promise<boolean> {
   const prompt = `${await shorten(question)} [y/N] `;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });

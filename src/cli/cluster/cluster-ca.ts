@@ -30,6 +30,10 @@ export interface ClusterCa {
   saveSettings(settings: Record<string, string>): Promise<void>;
 }
 
+/** Ignores newlines, because a node's copy of the certificate has additional empty lines. */
+export const caDigestOf = (certificate: string): string =>
+  createHash('sha256').update(certificate.replaceAll('\n', '')).digest('hex');
+
 export const clusterCaDir = (cluster: string): string => localClusterDir('authorities', cluster);
 
 /**
@@ -64,8 +68,7 @@ function toClusterCa(dir: string, ca: string, settings: string): ClusterCa {
   const setting = (key: string) => new RegExp(`^${key}=(.*)$`, 'm').exec(settings)?.[1] ?? '';
   return {
     dir,
-    // Newlines are ignored, because a node's copy from a bundle has additional empty lines.
-    digest: createHash('sha256').update(ca.replaceAll('\n', '')).digest('hex'),
+    digest: caDigestOf(ca),
     firstNodeAddress: setting('ADDRESS'),
     operator: () => loadOperatorCertificate(dir),
     saveSettings: async (changed) => {

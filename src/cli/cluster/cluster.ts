@@ -1,10 +1,12 @@
 import { Command, Option } from 'commander';
 import { listSavedClusters, selectedClusterName, setDefaultCluster } from '../clusters.ts';
-import { isJson } from '../options.ts';
+import { isJson, PLAN_HELP, YES_HELP } from '../options.ts';
 import { formatTable, print, printJson } from '../output.ts';
 import { interruptible } from '../session.ts';
 import type { RecoverOptions } from './recover.ts';
-import type { NodeSetupAction, NodeSetupOptions } from './set-up.ts';
+import { handOverCommand, rebootCommand, upgradeCommand } from './rolling/commands.ts';
+import type { NodeSetupOptions } from './set-up.ts';
+import type { UninstallOptions } from './uninstall.ts';
 
 /** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
 export function clusterCommand(): Command {
@@ -14,9 +16,12 @@ export function clusterCommand(): Command {
     .addCommand(initCommand())
     .addCommand(addNodeCommand())
     .addCommand(upgradeCommand())
+    .addCommand(rebootCommand())
+    .addCommand(handOverCommand())
     .addCommand(secureCommand())
     .addCommand(recoverCommand())
     .addCommand(rejoinCommand())
+    .addCommand(uninstallCommand())
     .addCommand(useCommand())
     .addCommand(listCommand());
 }
@@ -26,17 +31,17 @@ function initCommand(): Command {
     '--certificates <kind>',
     'choose the issuer of site certificates (default: acme)',
   );
-  return addNewNodeOptions(machineCommand('init', 'create a cluster with this machine as its first node'))
+  return addNewNodeOptions(machineCommand('init', 'create a cluster from one or more machines'))
     .addOption(certificatesOption.choices(['acme', 'internal']))
     .addHelpText(
       'after',
-      '\nExamples:\n  covey cluster init root@server1' +
+      '\nExamples:\n  covey cluster init admin@server1 admin@server2 admin@server3' +
         '\n  covey cluster init root@server1 --address 10.0.0.1 --dry-run',
     );
 }
 
 function addNodeCommand(): Command {
-  return addNewNodeOptions(machineCommand('add', 'add a machine to the cluster as a node'))
+  return addNewNodeOptions(machineCommand('add', 'add machines to the cluster as nodes'))
     .option('--witness', 'add a small node that votes in Consul, but gets no apps and no traffic')
     .addHelpText(
       'after',
@@ -44,11 +49,27 @@ function addNodeCommand(): Command {
     );
 }
 
-function upgradeCommand(): Command {
-  return machineCommand('upgrade', 'upgrade a node to the version of this CLI').addHelpText(
-    'after',
-    '\nExample:\n  covey cluster upgrade root@server2',
-  );
+const uninstallHelp = `
+Stops all apps and removes covey, its settings and its keys from every node.
+Volumes, snapshots and release directories stay, unless you pass
+\`--delete-data\`. To clean up only machines that have left the cluster, list them.
+
+Examples:
+  covey cluster uninstall --plan
+  covey cluster uninstall root@server4 --delete-data`;
+
+function uninstallCommand(): Command {
+  return new Command('uninstall')
+    .description('remove covey from all nodes, or from former nodes')
+    .argument('[machines...]', 'SSH destinations (default: all nodes of the cluster)')
+    .option('--delete-data', 'also delete all volumes, snapshots and release directories')
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
+    .addHelpText('after', uninstallHelp)
+    .action(async (targets: string[], options: UninstallOptions, command: Command) => {
+      const { uninstall } = await import('./uninstall.ts');
+      await interruptible((signal) => uninstall(targets, options, command, signal));
+    });
 }
 
 const secureHelp = `
@@ -112,28 +133,34 @@ function rejoinCommand(): Command {
 
 function addNewNodeOptions(command: Command): Command {
   return command
-    .option('--name <name>', "set the node's name (default: the machine's host name)")
+    .option('--name <name>', "set the nodes' names, separated by commas (default: the host names)")
     .option(
       '--address <ip>',
-      'set the address at which the other nodes reach the node (default: the address that SSH connected to)',
+      'set the addresses at which the nodes reach each other, separated by commas (default: the addresses that SSH connected to)',
     )
-    .option('--zone <name>', "set the node's failure zone, such as a rack or a data center")
+    .option(
+      '--zone <name>',
+      'set the failure zone, such as a rack, of all nodes or of each, separated by commas',
+    )
     .option(
       '--store-size <size>',
       'set the size of the volume store (default: 50G, or less if the disk is too small; 256M for a witness)',
     );
 }
 
-function machineCommand(action: NodeSetupAction, description: string): Command {
+function machineCommand(action: 'init' | 'add', description: string): Command {
   return new Command(action)
     .description(description)
-    .argument('<machine>', 'SSH destination, such as root@server1 or ssh://root@server1:2222')
-    .option('--dry-run', 'inspect the machine and print the steps without changing anything')
-    .action(async (target: string, _: object, command: Command) => {
+    .argument(
+      '<machines...>',
+      'SSH destinations with root or passwordless sudo, such as admin@server1 or ssh://root@server1:2222',
+    )
+    .option('--dry-run', 'inspect the machines and print the steps without changing anything')
+    .action(async (targets: string[], _: object, command: Command) => {
       const options = command.optsWithGlobals<NodeSetupOptions>();
-      const { setUpNode } = await import('./set-up.ts');
+      const { setUpNodes } = await import('./set-up.ts');
       await interruptible((signal) =>
-        setUpNode(action, target, { ...options, json: isJson(command) }, signal),
+        setUpNodes(action, targets, { ...options, json: isJson(command) }, signal),
       );
     });
 }

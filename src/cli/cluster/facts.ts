@@ -1,6 +1,8 @@
+import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
+import type { SshMachine } from './ssh.ts';
 
 /**
  * The access states of a node's Consul, from open to anyone to nodes only. See `node/consul.sh`.
@@ -12,7 +14,13 @@ export type ConsulState = (typeof CONSUL_STATES)[number];
 export interface MachineFacts {
   /** The machine's time, in Unix seconds. */
   clock: number;
+  /** True if the SSH user is root or has passwordless sudo. */
   isRoot: boolean;
+  /** Changes with every boot. */
+  bootId: string;
+  hasSystemd: boolean;
+  /** The process that holds a lock of apt, if the installation needs apt. Otherwise empty. */
+  aptLock: string;
   /** The distribution, such as `debian` or `ubuntu`, and those that it is derived from. */
   systems: string[];
   title: string;
@@ -36,6 +44,9 @@ export interface MachineFacts {
    * missing.
    */
   files: string;
+  /** The digests of the packages in the peer's image and in its container. Empty if unknown. */
+  image: string;
+  running: string;
   docker: string;
   /** `snap` or `userns-remap` if covey cannot run on this Docker; otherwise empty. */
   dockerVariant: string;
@@ -72,9 +83,25 @@ const SINGLE_VALUE_KEYS = [
   'consul',
   'settled',
   'closes',
+  'bootId',
+  'systemd',
+  'aptLock',
+  'image',
+  'running',
 ] as const;
 
 const nonNegativeInteger = z.coerce.number().int().min(0);
+
+/** Inspects a machine without changing it, and tests whether it can reach the nodes at these addresses. */
+export async function inspectMachine(
+  machine: SshMachine,
+  signal: AbortSignal,
+  nodeAddresses: readonly string[] = [],
+): Promise<MachineFacts> {
+  const input = await readFile(new URL('../../../node/inspect.sh', import.meta.url));
+  const options = { label: 'The inspection script', signal, input, allowsAnyUser: true };
+  return parseMachineFacts(machine.target, await machine.run(['sh', '-s', '--', ...nodeAddresses], options));
+}
 
 /** Parses the output of `inspect.sh`. Errors: `failed` if the text is not such output. */
 export function parseMachineFacts(target: string, text: string): MachineFacts {
@@ -109,6 +136,11 @@ export function parseMachineFacts(target: string, text: string): MachineFacts {
     node: { name: values.node, address: values.nodeAddress },
     caDigest: values.authority,
     files: values.files,
+    image: values.image,
+    running: values.running,
+    bootId: values.bootId,
+    hasSystemd: values.systemd === 'yes',
+    aptLock: values.aptLock,
     docker: values.docker,
     dockerVariant: values.dockerVariant,
     containers: valuesOf('container'),

@@ -1,6 +1,7 @@
 import { GIB } from '../../lib/bytes.ts';
 import { nodePorts } from '../../lib/node-ports.ts';
 import type { MachineFacts } from './facts.ts';
+import { NOT_ROOT_PROBLEM } from './ssh.ts';
 
 /** The requested settings for a machine, and the state of the cluster. */
 export interface PreflightOptions {
@@ -56,6 +57,7 @@ export function runPreflightChecks(facts: MachineFacts, options: PreflightOption
   const problems = [
     systemProblem(facts),
     dockerProblem(facts),
+    aptProblem(facts),
     membership,
     nameProblem(name, address, options),
     addressProblem(name, address, facts, options),
@@ -87,9 +89,7 @@ type Problem = string | undefined;
 function systemProblem({ isRoot, systems, title }: MachineFacts): Problem {
   if (!systems.some((system) => system === 'debian' || system === 'ubuntu'))
     return `The machine runs ${title}, but this command supports only Debian and Ubuntu. Install the node manually (docs/getting-started/manual-install.md).`;
-  return isRoot
-    ? undefined
-    : 'The SSH user is not root. Connect as root@HOST, and add your key to /root/.ssh/authorized_keys on the machine.';
+  return isRoot ? undefined : NOT_ROOT_PROBLEM;
 }
 
 function dockerProblem({ dockerVariant }: MachineFacts): Problem {
@@ -98,6 +98,10 @@ function dockerProblem({ dockerVariant }: MachineFacts): Problem {
   if (dockerVariant === 'userns-remap')
     return "Docker uses `userns-remap`, which forbids the host network that covey's services need. Use another machine.";
   return undefined;
+}
+
+function aptProblem({ aptLock }: MachineFacts): Problem {
+  return aptLock === '' ? undefined : `apt is locked by ${aptLock}. Wait until that program has finished.`;
 }
 
 function membershipProblem(

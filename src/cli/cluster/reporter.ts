@@ -19,6 +19,8 @@ export interface PlannedSetupStep {
 export interface SetupReporter {
   machine(facts: MachineFacts, preflight: PreflightResult): void;
   plan(steps: readonly PlannedSetupStep[], problems: readonly string[]): void;
+  /** Reports progress that belongs to no step. */
+  note(message: string): void;
   /** Reports a step that an earlier run has completed. */
   alreadyDone(step: PlannedSetupStep): void;
   /** Runs a step. If it fails, the error names the step. */
@@ -29,9 +31,13 @@ export interface SetupReporter {
   secured(nodes: readonly string[]): void;
 }
 
-export function createSetupReporter(json: boolean): SetupReporter {
-  const emit = (line: string, object: object) => (json ? printJson(object) : print(line));
+/** @param node labels the output, for a command that works on several machines */
+export function createSetupReporter(json: boolean, node?: string): SetupReporter {
+  const prefix = node === undefined ? '' : `[${sanitizeLine(node)}] `;
+  const emit = (line: string, object: object) =>
+    json ? printJson({ node, ...object }) : print(prefix + line);
   return {
+    note: (message) => emit(sanitizeLine(message), { detail: sanitizeLine(message) }),
     machine: ({ title, arch, free, containers }, { name, address, isNode }) => {
       if (json) return;
       const warning = isNode ? undefined : publicAddressWarning(address);
@@ -44,7 +50,7 @@ export function createSetupReporter(json: boolean): SetupReporter {
         print(`  existing containers are not changed: ${foreign.join(', ')}`);
     },
     plan: (steps, problems) => {
-      if (json) return printJson({ problems, steps });
+      if (json) return printJson({ node, problems, steps });
       for (const problem of problems) print(`  problem: ${problem}`);
       for (const { name, about: description, isDone } of steps)
         print(`${name}: ${isDone ? 'already done' : `would ${description}`}`);
@@ -64,7 +70,7 @@ export function createSetupReporter(json: boolean): SetupReporter {
         const { code, message, hint } = asCoveyError(thrown);
         const resumeHint = 'Nothing has to be undone. Run the same command again to resume from this step.';
         // The step's own error, with the name of the step.
-        throw new CoveyError(code, `Step "${name}" failed: ${message}`, {
+        throw new CoveyError(code, `Step "${name}" failed${node ? ` on ${node}` : ''}: ${message}`, {
           cause: thrown,
           hint: hint === undefined ? resumeHint : `${hint}\n${resumeHint}`,
         });

@@ -1,15 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { listSavedClusters } from '../clusters.ts';
 import { clusterCaDir, openClusterCa } from './cluster-ca.ts';
-import { CONSUL_STATES, type ConsulState, type MachineFacts, parseMachineFacts } from './facts.ts';
+import { CONSUL_STATES, type ConsulState, inspectMachine, type MachineFacts } from './facts.ts';
+import { NODE_INSTALL_DIR } from './installer.ts';
 import { createSetupReporter } from './reporter.ts';
 import { createSshMachine, type SshMachine } from './ssh.ts';
-import { NODE_INSTALL_DIR } from './steps.ts';
 
 interface Node {
   machine: SshMachine;
@@ -38,12 +37,10 @@ export async function secureCluster(
   signal: AbortSignal,
 ): Promise<void> {
   const reporter = createSetupReporter(json);
-  const input = await readFile(new URL('../../../node/inspect.sh', import.meta.url));
   const nodes = await Promise.all(
     targets.map(async (target): Promise<Node> => {
       const machine = createSshMachine(target);
-      const output = await machine.run(['sh', '-s'], { label: 'The inspection script', signal, input });
-      return { machine, facts: parseMachineFacts(target, output) };
+      return { machine, facts: await inspectMachine(machine, signal) };
     }),
   );
   const problems = await findProblems(nodes, signal);

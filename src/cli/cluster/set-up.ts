@@ -1,18 +1,24 @@
-import { lookup } from 'node:dns/promises';
-import { readFile } from 'node:fs/promises';
-import { parseSize } from '../../access/sizes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import { listSavedClusters, selectedClusterName } from '../clusters.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
+import {
+  type Candidate,
+  findClusterConflicts,
+  findDuplicates,
+  inspectCandidate,
+  type NodeSetupAction,
+  parseStoreSize,
+  valuesPerMachine,
+} from './candidates.ts';
 import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './cluster-ca.ts';
-import { type MachineFacts, parseMachineFacts } from './facts.ts';
-import { archiveNodeFiles } from './files.ts';
-import { fetchClusterNodes, findReachableAddress } from './join.ts';
-import { type PreflightResult, runPreflightChecks, WITNESS_STORE_BYTES } from './preflight.ts';
-import { createSetupReporter } from './reporter.ts';
-import { createSshMachine, resolveSshHost, sshHostOf } from './ssh.ts';
-import { isRunningNode, planNodeSetup } from './steps.ts';
+import { archiveNodeFiles, type NodeFiles } from './files.ts';
+import { fetchClusterNodes } from './join.ts';
+import { onAllMachines } from './parallel.ts';
+import { sharePeerImage } from './peer-image.ts';
+import { createSetupReporter, type SetupReporter } from './reporter.ts';
+import { createSshMachine, sshHostOf } from './ssh.ts';
+import { planNodeSetup } from './steps.ts';
 
 /** Options of `covey cluster init` and `add`. */
 export interface NodeSetupOptions {
@@ -27,180 +33,200 @@ export interface NodeSetupOptions {
   json: boolean;
 }
 
-const nowSeconds = () => Date.now() / 1000;
+const MAX_MACHINES = 50;
 
-/** `init` creates a cluster, `add` adds a node, and `upgrade` installs this version on a node. */
-export type NodeSetupAction = 'init' | 'add' | 'upgrade';
+/** The command, and the cluster as it was before the command. */
+interface SetupContext {
+  action: NodeSetupAction;
+  options: NodeSetupOptions;
+  cluster: string;
+  existingCa: ClusterCa | undefined;
+  /** The peers that the CLI has saved. */
+  peers: readonly string[];
+  nodes: Awaited<ReturnType<typeof fetchClusterNodes>>;
+  files: NodeFiles;
+  signal: AbortSignal;
+}
+
+interface PlannedMachine extends Candidate {
+  steps: ReturnType<typeof planNodeSetup>;
+  reporter: SetupReporter;
+}
 
 /**
- * Sets up a machine as a node, or upgrades a node. All checks run before anything changes. An
- * interrupted run resumes when it is repeated.
+ * Sets up machines as nodes, or upgrades one node. All checks run on all machines before anything
+ * changes. An interrupted run resumes when it is repeated.
  */
-export async function setUpNode(
+export async function setUpNodes(
   action: NodeSetupAction,
-  target: string,
+  targets: readonly string[],
   options: NodeSetupOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const machine = createSshMachine(target);
-  const reporter = createSetupReporter(options.json);
-  const storeSize =
-    options.storeSize === undefined ? undefined : parseStoreSize(options.storeSize, options.witness);
+  const requests = parseRequests(targets, options);
   const cluster = (await selectedClusterName(options.cluster)) ?? 'default';
   const dir = clusterCaDir(cluster);
   const existingCa = await openClusterCa(dir);
   const peers = (await listSavedClusters()).find(({ name }) => name === cluster)?.peers ?? [];
   const nodes = action === 'init' ? [] : await existingNodes(action, cluster, peers, existingCa, signal);
-  const files = await archiveNodeFiles();
-
-  const inspectionStartedAt = nowSeconds();
-  const input = await readFile(new URL('../../../node/inspect.sh', import.meta.url));
-  const alive = nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : []));
-  const argv = ['sh', '-s', '--', ...alive];
-  const facts = parseMachineFacts(
-    target,
-    await machine.run(argv, { label: 'The inspection script', signal, input }),
-  );
-  const preflight = runPreflightChecks(facts, {
-    name: options.name,
-    address: options.address,
-    storeSize,
-    zone: options.zone,
-    isWitness: options.witness,
+  const context = {
+    action,
+    options,
+    cluster,
+    existingCa,
+    peers,
     nodes,
-    caDigest: existingCa?.digest,
-    inspectionStartedAt,
-    inspectionFinishedAt: nowSeconds(),
-  });
-  const node = { name: preflight.name, address: preflight.address };
-  const addresses = action === 'add' ? nodes.map(({ address }) => address) : peers.map(sshHostOf);
-  const candidateAddresses = await listCandidateAddresses(node.address, await resolveSshHost(target, signal));
-  // The preflight checks already report an address that does not belong to the machine.
-  const isMachineAddress = facts.addresses.includes(node.address);
-  const reachable = isMachineAddress ? await findReachableAddress(candidateAddresses) : node.address;
-  const cliAddress = reachable ?? node.address;
-  const otherAddresses = addresses.filter((address) => address !== node.address && address !== cliAddress);
-  const problems = [
-    ...preflight.problems,
-    ...findClusterConflicts(action, facts, { ...preflight, cliAddress }, { cluster, existingCa, peers }),
-    // An upgrade can do its work without reaching the API port.
-    ...(reachable === undefined && action !== 'upgrade' ? [unreachableApiProblem(candidateAddresses)] : []),
-  ];
-  reporter.machine(facts, preflight);
+    files: await archiveNodeFiles(),
+    signal,
+  };
+  const machines = planMachines(await inspectAll(requests, context), context);
 
   const createCaStep = {
     name: 'authority',
     about: `create the cluster's CA and gossip key in ${dir}`,
     isDone: existingCa !== undefined,
   };
-  // If the CLI reaches the new node at a different address than the nodes do, assume the same for
-  // the existing nodes, and keep their saved addresses.
-  const usesNodeAddresses = action === 'add' && cliAddress === node.address;
-  const existingPeers = usesNodeAddresses
-    ? otherAddresses.map((address) => `${address}:${DEFAULT_PEER_PORT}`)
-    : peers;
-  const steps = planNodeSetup({
-    cluster,
-    machine,
-    facts,
-    node,
-    cliAddress,
-    otherAddresses,
-    files,
-    signal,
-    peers: [...new Set([...existingPeers, `${cliAddress}:${DEFAULT_PEER_PORT}`])],
-    isUpgrade: action === 'upgrade',
-    storeSize: options.storeSize,
-    zone: options.zone,
-    isWitness: options.witness,
-  });
-  if (options.dryRun) {
-    if (problems.length > 0) process.exitCode = EXIT_PROBLEMS;
-    const planned = [createCaStep, ...steps].map(({ name, about, isDone }) => ({ name, about, isDone }));
-    return reporter.plan(planned, problems);
+  for (const [index, machine] of machines.entries()) {
+    machine.reporter.machine(machine.facts, machine);
+    if (!options.dryRun) continue;
+    if (machine.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
+    const steps = [...(index === 0 ? [createCaStep] : []), ...machine.steps];
+    machine.reporter.plan(
+      steps.map(({ name, about, isDone }) => ({ name, about, isDone })),
+      machine.problems,
+    );
   }
-  if (problems.length > 0) {
-    const description = action === 'upgrade' ? `upgrade ${target}` : `set up ${target} as a node`;
-    throw new CoveyError('refused', `Cannot ${description}:\n  ${problems.join('\n  ')}`, {
-      hint: 'Nothing was changed. Fix these problems, then run the command again.',
-    });
-  }
+  if (options.dryRun) return;
+  assertNoProblems(action, machines);
+
+  const reporter = createSetupReporter(options.json);
   if (existingCa) reporter.alreadyDone(createCaStep);
-  const ca =
-    existingCa ??
-    (await reporter.step(createCaStep, () => createClusterCa(dir, node.address, options.certificates ?? '')));
-  for (const step of steps) {
+  const createCa = () => createClusterCa(dir, machines[0]?.address ?? '', options.certificates ?? '');
+  const ca = existingCa ?? (await reporter.step(createCaStep, createCa));
+  await onAllMachines(machines, (machine) => runSteps(machine, ['files', 'packages', 'image'], ca));
+  // The first node of a cluster has to elect itself before the others can join.
+  for (const group of action === 'init' ? [machines.slice(0, 1), machines.slice(1)] : [machines]) {
+    await onAllMachines(group, (machine) => runSteps(machine, ['node', 'health'], ca));
+    for (const machine of group) await runSteps(machine, ['access'], ca);
+  }
+  for (const machine of machines)
+    reporter.finished(cluster, machine, (await selectedClusterName()) === cluster);
+}
+
+type MachineRequest = Pick<Candidate, 'machine' | 'zone'> & {
+  name: string | undefined;
+  address: string | undefined;
+  storeSize: number | undefined;
+};
+
+function parseRequests(targets: readonly string[], options: NodeSetupOptions): MachineRequest[] {
+  if (targets.length > MAX_MACHINES)
+    throw new CoveyError('invalid', `A cluster can have at most ${MAX_MACHINES} nodes.`, {
+      hint: 'Divide the machines among several clusters with `--cluster NAME`.',
+    });
+  const valuesOf = (option: 'name' | 'address' | 'zone') =>
+    valuesPerMachine(option, options[option], targets.length);
+  return targets.map((target, index) => ({
+    machine: createSshMachine(target),
+    name: valuesOf('name')[index],
+    address: valuesOf('address')[index],
+    zone: valuesOf('zone')[index],
+    storeSize:
+      options.storeSize === undefined ? undefined : parseStoreSize(options.storeSize, options.witness),
+  }));
+}
+
+/** Returns the machines with all their problems. The cluster's first node comes first. */
+async function inspectAll(requests: readonly MachineRequest[], context: SetupContext): Promise<Candidate[]> {
+  const { action, options, existingCa, nodes, signal } = context;
+  const common = {
+    nodes,
+    isWitness: options.witness,
+    caDigest: existingCa?.digest,
+    liveAddresses: nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : [])),
+    needsApi: action !== 'upgrade',
+    onWait: options.dryRun ? undefined : createSetupReporter(options.json).note,
+  };
+  const inspected = await onAllMachines(requests, ({ machine, ...request }) =>
+    inspectCandidate(machine, { ...common, ...request }, signal),
+  );
+  const rank = ({ address }: Candidate) => (address === existingCa?.firstNodeAddress ? 0 : 1);
+  return inspected
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map((candidate, index, all) => ({
+      ...candidate,
+      problems: [
+        ...candidate.problems,
+        ...findClusterConflicts(index === 0 ? action : 'add', candidate.facts, candidate, context),
+        ...findDuplicates(candidate, all.slice(0, index)),
+      ],
+    }));
+}
+
+function planMachines(candidates: readonly Candidate[], context: SetupContext): PlannedMachine[] {
+  const { action, options, cluster, peers, nodes, files, signal } = context;
+  const areSeveral = candidates.length > 1;
+  const sharedImage = areSeveral ? sharePeerImage(candidates, files.digest, signal) : undefined;
+  const existingAddresses = action === 'add' ? nodes.map(({ address }) => address) : peers.map(sshHostOf);
+  const toPeer = (address: string) => `${address}:${DEFAULT_PEER_PORT}`;
+  return candidates.map((candidate, index) => {
+    const { machine, facts, name, address, cliAddress, zone } = candidate;
+    const earlier = candidates.slice(0, index);
+    const isOther = (each: string) => each !== address && each !== cliAddress;
+    // If the CLI reaches the new node at a different address than the nodes do, assume the same for
+    // the existing nodes, and keep their saved addresses.
+    const existingPeers =
+      action === 'add' && cliAddress === address ? existingAddresses.filter(isOther).map(toPeer) : peers;
+    // Two new nodes must not find each other instead of the cluster, so they join only its first node.
+    const toJoin = action === 'init' && earlier[0] ? [earlier[0].address] : existingAddresses;
+    const steps = planNodeSetup({
+      cluster,
+      machine,
+      facts,
+      node: { name, address },
+      cliAddress,
+      files,
+      sharedImage,
+      zone,
+      signal,
+      otherAddresses: toJoin.filter(isOther),
+      peers: [
+        ...new Set([...existingPeers, ...[...earlier, candidate].map((each) => toPeer(each.cliAddress))]),
+      ],
+      isUpgrade: action === 'upgrade',
+      storeSize: options.storeSize,
+      isWitness: options.witness,
+    });
+    return {
+      ...candidate,
+      steps,
+      reporter: createSetupReporter(options.json, areSeveral ? name : undefined),
+    };
+  });
+}
+
+function assertNoProblems(action: NodeSetupAction, candidates: readonly Candidate[]): void {
+  const failures = candidates
+    .filter(({ problems }) => problems.length > 0)
+    .map(
+      ({ machine: { target }, problems }) =>
+        `${action === 'upgrade' ? `upgrade ${target}` : `set up ${target} as a node`}:\n  ${problems.join('\n  ')}`,
+    );
+  if (failures.length === 0) return;
+  throw new CoveyError('refused', `Cannot ${failures.join('\nCannot ')}`, {
+    hint: 'Nothing was changed. Fix these problems, then run the command again.',
+  });
+}
+
+async function runSteps(
+  { steps, reporter }: PlannedMachine,
+  names: readonly string[],
+  ca: ClusterCa,
+): Promise<void> {
+  for (const step of steps.filter(({ name }) => names.includes(name))) {
     if (step.isDone) reporter.alreadyDone(step);
     else await reporter.step(step, (onProgress) => step.run(ca, onProgress));
   }
-  reporter.finished(cluster, node, (await selectedClusterName()) === cluster);
-}
-
-/**
- * Returns the addresses at which the CLI may reach a node: its own, and the one that SSH connects
- * to. They differ behind a NAT or with `--address`.
- */
-export async function listCandidateAddresses(address: string, destination: string): Promise<string[]> {
-  // A failed lookup is ignored: the name may resolve only on an SSH proxy.
-  const resolved = await lookup(destination, { family: 4 }).catch(() => undefined);
-  return [...new Set([address, resolved?.address ?? address])];
-}
-
-export const unreachableApiProblem = (candidateAddresses: readonly string[]): string =>
-  `The CLI cannot reach the API port ${DEFAULT_PEER_PORT} at ${candidateAddresses.join(' or ')}. ` +
-  'Open the port in the firewalls, connect through a VPN, or run the command from a machine in the same network that will not be a node.';
-
-/** `covey doctor` always reports a smaller store as too full, except on a witness. */
-const MIN_STORE_BYTES = 2 * 1024 ** 3;
-
-/** Parses a size such as `200G` into bytes, as `truncate` does. Errors: `invalid`. */
-export function parseStoreSize(text: string, isWitness = false): number {
-  const bytes = /^[1-9]\d{0,5}[MGT]$/.test(text) ? parseSize(text) : 0;
-  if (bytes >= (isWitness ? WITNESS_STORE_BYTES : MIN_STORE_BYTES)) return bytes;
-  throw new CoveyError('invalid', `"${text}" is not a valid size for the volume store.`, {
-    hint: 'Set `--store-size` to a whole number with M, G or T, such as 200G. The minimum is 2G, or 256M for a witness.',
-  });
-}
-
-/** Returns the problems that arise from the action and the cluster, not from the machine alone. */
-export function findClusterConflicts(
-  action: NodeSetupAction,
-  facts: Pick<MachineFacts, 'files' | 'caDigest' | 'containers'>,
-  {
-    address,
-    isNode,
-    cliAddress = address,
-  }: Pick<PreflightResult, 'address' | 'isNode'> & { cliAddress?: string },
-  context: {
-    cluster: string;
-    existingCa: Pick<ClusterCa, 'firstNodeAddress' | 'dir'> | undefined;
-    peers: readonly string[];
-  },
-): string[] {
-  const { cluster, existingCa, peers } = context;
-  const problems: string[] = [];
-  const hasOthers = peers.some((peer) => ![address, cliAddress].includes(sshHostOf(peer)));
-  if (action === 'init' && existingCa === undefined && peers.length > 0)
-    problems.push(
-      `The cluster ${cluster} already exists and was created elsewhere. To create another cluster, pass \`--cluster NAME\`.`,
-    );
-  // A first node that lost its disk would create a second cluster next to the other nodes. To
-  // rejoin them, it needs the addresses that they use among themselves, which only `add` fetches.
-  const cannotRejoin = !isNode || (cliAddress !== address && !isRunningNode(facts));
-  if (
-    action === 'init' &&
-    existingCa &&
-    (existingCa.firstNodeAddress !== address || (hasOthers && cannotRejoin))
-  )
-    problems.push(clusterExistsProblem(cluster, existingCa));
-  if (action === 'upgrade' && !isNode)
-    problems.push(`The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add\`.`);
-  // The package would overwrite the clone.
-  if (isNode && facts.files === 'other' && (action === 'upgrade' || !isRunningNode(facts)))
-    problems.push(
-      'The node was installed from a clone of covey. Upgrade it manually (docs/guides/nodes.md, "Upgrade").',
-    );
-  return problems;
 }
 
 async function existingNodes(
@@ -221,10 +247,3 @@ async function existingNodes(
     },
   );
 }
-
-const clusterExistsProblem = (
-  cluster: string,
-  { firstNodeAddress, dir }: Pick<ClusterCa, 'firstNodeAddress' | 'dir'>,
-) =>
-  `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey cluster add\`, or create another cluster with \`--cluster NAME\`. ` +
-  `If the node at ${firstNodeAddress} was never used, move ${dir} to another path. Do not delete it: it contains the only copy of the CA key.`;

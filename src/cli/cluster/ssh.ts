@@ -25,6 +25,20 @@ interface CallOptions {
   input?: string | Uint8Array;
   /** Receives the command's output line by line. If it is set, `run` returns no output. */
   onLine?: (line: string) => void;
+  /** Runs the command as the SSH user if sudo is not available. */
+  allowsAnyUser?: boolean;
+}
+
+export const NOT_ROOT_PROBLEM =
+  'The SSH user is not root and has no passwordless sudo. Connect as root, or add `USER ALL=(ALL) NOPASSWD: ALL` to a file in /etc/sudoers.d.';
+
+/** sudo would remove SSH_CONNECTION, which has the address and port that SSH connected to. */
+const BECOME_ROOT = `[ "$(id -u)" != 0 ] || exec "$@"; ! sudo -n env true 2> /dev/null || exec sudo -n -H env SSH_CONNECTION="$SSH_CONNECTION" "$@"`;
+
+/** Returns a command that runs `argv` as root, through sudo if necessary. */
+export function asRoot(argv: readonly string[], allowsAnyUser = false): string[] {
+  const fallback = allowsAnyUser ? 'exec "$@"' : `echo ${shellQuote(NOT_ROOT_PROBLEM)} >&2; exit 1`;
+  return ['sh', '-c', `${BECOME_ROOT}; ${fallback}`, 'sh', ...argv];
 }
 
 /** The exit status with which `ssh` reports its own failure, as opposed to the command's. */
@@ -47,11 +61,18 @@ export function sshArguments(
   return [...options, target, argv.map(shellQuote).join(' ')];
 }
 
+/** Like `createSshLogin`, but runs all commands as root. */
+export function createSshMachine(target: string): SshMachine {
+  const login = createSshLogin(target);
+  return { target, run: (argv, options) => login.run(asRoot(argv, options.allowsAnyUser), options) };
+}
+
 /**
+ * Returns a machine on which commands run as the SSH user.
  * @param extraOptions further arguments for `ssh`
  * @throws CoveyError `invalid` if `target` is not a valid SSH destination
  */
-export function createSshMachine(target: string, extraOptions: readonly string[] = []): SshMachine {
+export function createSshLogin(target: string, extraOptions: readonly string[] = []): SshMachine {
   const hasPort = /:\d+$/.test(target);
   // ssh accepts an IPv6 address only without brackets and without a port.
   const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));

@@ -2,22 +2,14 @@ import { saveCluster } from '../clusters.ts';
 import type { ClusterCa } from './cluster-ca.ts';
 import type { MachineFacts } from './facts.ts';
 import type { NodeFiles } from './files.ts';
+import { copyNodeFiles, NODE_INSTALL_DIR, runInstaller } from './installer.ts';
+import { saveSshDestination } from './inventory.ts';
 import { type NamedNodeAddress, waitUntilNodeHealthy } from './join.ts';
+import { preparationSteps, type SharedPeerImage } from './peer-image.ts';
 import type { PlannedSetupStep, SetupProgressListener } from './reporter.ts';
 import type { SshMachine } from './ssh.ts';
 
-/** The directory in which the package is installed on a node. */
-export const NODE_INSTALL_DIR = '/opt/covey';
 const SERVICES = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
-
-/** Unpacks into a temporary directory first, so that a partial package is never installed. */
-const UNPACK_SCRIPT = `set -eu
-rm -rf "$1.new"
-mkdir -p "$1.new"
-tar -xzf - -C "$1.new"
-echo "$2" > "$1.new/.made-of"
-rm -rf "$1"
-mv "$1.new" "$1"`;
 
 /** The inputs for setting up a node. */
 export interface NodeSetup {
@@ -32,6 +24,8 @@ export interface NodeSetup {
   /** The peers to save for the CLI, as `host:port`. */
   peers: readonly string[];
   files: NodeFiles;
+  /** Set if several machines are set up together. */
+  sharedImage?: SharedPeerImage | undefined;
   /** True if a node that is already running should also receive these files. */
   isUpgrade: boolean;
   /** In the format of `install.sh --store-size`. */
@@ -62,6 +56,7 @@ export function planNodeSetup({
   otherAddresses,
   peers,
   files,
+  sharedImage,
   isUpgrade,
   storeSize,
   zone,
@@ -73,22 +68,28 @@ export function planNodeSetup({
   const isInstalled = isRunningNode(facts) && !isUpgrade;
   const settings = [...(zone === undefined ? [] : ['--zone', zone]), ...(isWitness ? ['--witness'] : [])];
   const keepsIdentity = isUpgrade || isInstalled;
+  const installation = sharedImage
+    ? 'create the volume store and start the node'
+    : `install ${facts.docker === '' ? 'Docker and other ' : ''}missing packages, build the peer's image and start the node`;
   return [
     {
       name: 'files',
       about: `copy covey to ${NODE_INSTALL_DIR}`,
       isDone: isInstalled || hasFiles,
-      run: async () => {
-        const argv = ['sh', '-c', UNPACK_SCRIPT, 'sh', NODE_INSTALL_DIR, files.digest];
-        await machine.run(argv, { label: 'Unpacking covey', signal, input: files.archive });
-      },
+      run: () => copyNodeFiles(machine, files, signal),
     },
+    ...(sharedImage === undefined
+      ? []
+      : preparationSteps({ machine, facts }, sharedImage, signal).map(
+          ({ run, ...step }): Step => ({
+            ...step,
+            isDone: isInstalled,
+            run: (_, onProgress) => run(onProgress),
+          }),
+        )),
     {
       name: 'node',
-      about:
-        isInstalled && settings.length > 0
-          ? "apply the node's settings"
-          : `install ${facts.docker === '' ? 'Docker and other ' : ''}missing packages, build the peer's image and start the node`,
+      about: isInstalled && settings.length > 0 ? "apply the node's settings" : installation,
       isDone: isInstalled && settings.length === 0,
       run: async (ca, onProgress) => {
         const options = [
@@ -96,15 +97,10 @@ export function planNodeSetup({
           ...(otherAddresses.length === 0 ? ['--expect', '1'] : []),
           ...(storeSize === undefined ? [] : ['--store-size', storeSize]),
         ];
-        const installArgs = [...(keepsIdentity ? ['--same'] : options), ...settings];
-        await machine.run(['sh', `${NODE_INSTALL_DIR}/node/join.sh`, ...installArgs, '--start'], {
-          label: '`node/install.sh`',
+        await runInstaller(machine, [...(keepsIdentity ? [] : options), ...settings, '--start'], {
+          onProgress,
           signal,
-          input: keepsIdentity ? '' : await ca.bundle({ ...node, cliAddress }, otherAddresses),
-          onLine: (line) => {
-            const [, message] = /^install: (.*)$/.exec(line) ?? [];
-            if (message !== undefined) onProgress(message);
-          },
+          ...(!keepsIdentity && { bundle: await ca.bundle({ ...node, cliAddress }, otherAddresses) }),
         });
       },
     },
@@ -120,6 +116,7 @@ export function planNodeSetup({
       isDone: false,
       run: async (ca) => {
         await saveCluster({ name: cluster, peers, keys: await ca.operator() });
+        await saveSshDestination(cluster, node.name, machine.target);
       },
     },
   ];

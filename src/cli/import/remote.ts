@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execa, type ResultPromise } from 'execa';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { runCommand } from '../../lib/command.ts';
-import { createSshMachine, sshArguments } from '../cluster/ssh.ts';
+import { createSshLogin, sshArguments } from '../cluster/ssh.ts';
 
 const STREAM_SETTINGS = {
   stdin: 'pipe',
@@ -72,7 +72,7 @@ export async function connectRemoteHost(
   const env = loadFullEnvironment();
   const removeDirectory = () => rm(directory, { recursive: true, force: true });
   try {
-    const machine = createSshMachine(destination, options);
+    const machine = createSshLogin(destination, options);
     await machine.run(['true'], { label: 'The login shell', signal });
     return {
       name: destination,

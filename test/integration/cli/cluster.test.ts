@@ -6,6 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
+import { listCandidateAddresses } from '../../../src/cli/cluster/candidates.ts';
 import { clusterCaDir, createClusterCa, openClusterCa } from '../../../src/cli/cluster/cluster-ca.ts';
 import { archiveNodeFiles } from '../../../src/cli/cluster/files.ts';
 import {
@@ -13,7 +14,6 @@ import {
   findReachableAddress,
   waitUntilNodeHealthy,
 } from '../../../src/cli/cluster/join.ts';
-import { listCandidateAddresses } from '../../../src/cli/cluster/set-up.ts';
 import { createSshMachine, resolveSshHost } from '../../../src/cli/cluster/ssh.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';

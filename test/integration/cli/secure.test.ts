@@ -15,10 +15,10 @@ const SSH = `#!/bin/sh
 for command in "$@"; do target=$machine machine=$command; done
 cd "$MACHINES/\${target#root@}" || exit 255
 case $command in
-  'sh -s') cat > /dev/null; cat facts; echo "consul=$(cat state)"; [ -e unsettled ] || echo settled=yes ;;
+  *'sh -s --') cat > /dev/null; cat facts; echo "consul=$(cat state)"; [ -e unsettled ] || echo settled=yes ;;
   *'nodes --json') cat ../nodes ;;
   *'doctor --json'*) cat doctor ;;
-  sed*) cat key ;;
+  *'sed -n'*) cat key ;;
   *COVEY_ENCRYPT*)
     state=\${command##* }
     cat > key

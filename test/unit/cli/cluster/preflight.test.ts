@@ -37,6 +37,11 @@ it('parses the output of inspect.sh, and rejects other output', () => {
   expect(fresh).toEqual({
     clock: 1000,
     isRoot: true,
+    bootId: '',
+    hasSystemd: false,
+    aptLock: '',
+    image: '',
+    running: '',
     systems: ['debian'],
     title: 'Debian GNU/Linux 13 (trixie)',
     arch: 'x86_64',

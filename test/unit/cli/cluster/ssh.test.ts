@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { parseStoreSize } from '../../../../src/cli/cluster/set-up.ts';
+import { parseStoreSize } from '../../../../src/cli/cluster/candidates.ts';
 import { createSshMachine, sshConnectionError, sshHostOf } from '../../../../src/cli/cluster/ssh.ts';
 
 it.each([

@@ -1,7 +1,7 @@
 import { expect, it, test } from 'vitest';
+import { findClusterConflicts, unreachableApiProblem } from '../../../../src/cli/cluster/candidates.ts';
 import type { ClusterCa } from '../../../../src/cli/cluster/cluster-ca.ts';
 import { parseMachineFacts } from '../../../../src/cli/cluster/facts.ts';
-import { findClusterConflicts, unreachableApiProblem } from '../../../../src/cli/cluster/set-up.ts';
 import { type NodeSetup, planNodeSetup } from '../../../../src/cli/cluster/steps.ts';
 
 const services = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
