@@ -10,17 +10,21 @@ export interface Write {
   sentAt: number;
   endedAt: number;
   isAcknowledged: boolean;
+  /** The HTTP status, or the error. */
+  outcome: number | string;
 }
 
 export type Client = ReturnType<typeof startClient>;
 
 /**
  * Starts a client that writes one row per interval over HTTPS. It caches the site's addresses for
- * their TTL and uses them in turn. Unlike a browser, it does not retry with another address.
+ * their TTL and uses them in turn. It never repeats a request.
+ * @param options.triesNextAddress connects to the next address if one refuses, as browsers and curl do
  */
 export function startClient(
   { host, ca, dnsServer }: { host: string; ca: string; dnsServer: string },
   intervalMs: number,
+  { triesNextAddress = false, timeoutMs = REQUEST_TIMEOUT_MS, prefix = 'row' } = {},
 ) {
   const resolver = new Resolver({ timeout: 1_000, tries: 1 });
   resolver.setServers([dnsServer]);
@@ -48,13 +52,18 @@ export function startClient(
   }
 
   async function write(number: number): Promise<void> {
-    const row = `row${number}`;
+    const row = `${prefix}${number}`;
     const sentAt = Date.now();
     const addresses = await resolve();
-    const via = addresses[number % addresses.length];
-    const request = { host, ca, path: '/notes', form: { text: row }, within: REQUEST_TIMEOUT_MS };
-    const page = via ? await requestSite({ via, ...request }).catch(() => undefined) : undefined; // A failed request is not acknowledged.
-    writes.push({ row, sentAt, endedAt: Date.now(), isAcknowledged: page?.status === 201 });
+    const request = { host, ca, path: '/notes', form: { text: row }, within: timeoutMs };
+    let outcome: Write['outcome'] = 'no address';
+    for (const offset of addresses.keys()) {
+      const via = addresses[(number + offset) % addresses.length] ?? '';
+      const result = await requestSite({ via, ...request }).catch((error: Error) => error);
+      outcome = result instanceof Error ? `${via}: ${result.message}` : result.status;
+      if (!triesNextAddress || !hasCode(result, 'ECONNREFUSED')) break;
+    }
+    writes.push({ row, sentAt, endedAt: Date.now(), outcome, isAcknowledged: outcome === 201 });
   }
 
   const timer = setInterval(() => {
@@ -64,6 +73,7 @@ export function startClient(
 
   return {
     acknowledged: () => writes.filter(({ isAcknowledged }) => isAcknowledged),
+    failed: () => writes.filter(({ isAcknowledged }) => !isAcknowledged),
     /** The number of DNS responses without an address. */
     emptyResponses: () => emptyResponses,
     /**

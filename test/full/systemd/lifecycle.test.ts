@@ -1,0 +1,215 @@
+// One cluster from empty servers to its removal. Each test continues with the state of the previous one.
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it, vi } from 'vitest';
+import { requestSite } from '../../../lab/http-client.ts';
+import { folder } from '../../integration/peer/installed.ts';
+import {
+  addresses,
+  covey,
+  dns,
+  expectHealthy,
+  guestbook,
+  HOST,
+  LONG_TEST_MS,
+  machines,
+  must,
+  placement,
+  query,
+  SERVERS,
+  siteCa,
+  underLoad,
+  untilOutput,
+  useServers,
+  WAIT,
+  writeProject,
+} from './servers.ts';
+
+vi.setConfig({ testTimeout: LONG_TEST_MS });
+useServers(['trixie', 'trixie', 'bookworm']);
+
+const INIT =
+  'cluster init admin@server1 root@server2 admin@server3 --certificates internal --store-size 3G'.split(' ');
+const shell = (server: string, script: string) => machines.on(server, 'sh', '-ec', script);
+const bootIds = () =>
+  Promise.all(SERVERS.map((server) => shell(server, 'cat /proc/sys/kernel/random/boot_id')));
+const notices = async () => (await query('status')).notices.join('\n');
+
+/** Installs version 1 of a package, and offers version 2 from a security repository. */
+const OFFER_SECURITY_UPDATE = `mkdir -p /srv/updates/p/DEBIAN && cd /srv/updates
+for version in 1 2; do
+  printf 'Package: lab-fix\\nVersion: %s\\nArchitecture: all\\nMaintainer: lab\\nDescription: a fix\\n' $version > p/DEBIAN/control
+  dpkg-deb --build p $version.deb
+done
+dpkg --install 1.deb
+{ cat p/DEBIAN/control; echo 'Filename: ./2.deb'; stat -c 'Size: %s' 2.deb; echo "SHA256: $(sha256sum 2.deb | cut -c 1-64)"; } > Packages
+printf 'Suite: lab-security\\nDate: %s\\nSHA256:\\n %s %s Packages\\n' "$(date -Ru)" $(sha256sum Packages | cut -c 1-64) $(stat -c %s Packages) > Release
+echo 'deb [trusted=yes] file:/srv/updates ./' > /etc/apt/sources.list.d/lab.list
+systemctl stop covey-os-updates
+rm -rf /var/cache/covey-apt/partial
+touch /run/reboot-required
+systemctl start covey-os-updates`;
+
+it('`cluster init` changes no server if one user has no sudo', async () => {
+  await shell('server3', 'mv /etc/sudoers.d/admin /root');
+  const result = await covey(INIT);
+  await shell('server3', 'mv /root/admin /etc/sudoers.d');
+  expect(result).toMatchObject({ exitCode: 72, all: expect.stringContaining('has no passwordless sudo') });
+  for (const server of SERVERS) expect(await shell(server, 'ls /opt')).toBe('');
+});
+
+it('`cluster init` waits for apt, and sets up three servers with one build', async () => {
+  await shell('server2', 'systemd-run --unit busy apt-get -o "APT::Update::Pre-Invoke::=sleep 600" update');
+  await expect
+    .poll(async () => (await covey([...INIT, '--dry-run'])).all, WAIT)
+    .toContain('apt is locked by apt-get');
+  const init = covey(INIT);
+  await untilOutput(init, 'has locked apt on root@server2');
+  await shell('server2', 'systemctl stop busy');
+  const { exitCode, all } = await init;
+  expect(exitCode, all).toBe(0);
+  expect(all.match(/Building the peer image/g)).toHaveLength(1);
+  expect((await query('nodes')).nodes).toMatchObject(SERVERS.map((name) => ({ name, state: 'alive' })));
+  expect((await must(INIT)).match(/node: already done/g)).toHaveLength(3);
+});
+
+it("`up` serves an app over HTTPS, on a network with the host's MTU", async () => {
+  await writeProject(guestbook({ ports: ['8000:8000'] }, { volumes: { data: {} } }));
+  await must(['up', '--domain', HOST, '--master', 'server1', '--slave', 'server2', '--yes']);
+  const ca = await siteCa();
+  for (const via of Object.values(addresses))
+    await expect.poll(() => requestSite({ via, host: HOST, ca }), WAIT).toMatchObject({ status: 200 });
+  expect(await shell('server1', 'docker exec $(docker ps -q -f name=-db-) cat /sys/class/net/eth0/mtu')).toBe(
+    await shell('server1', 'cat /sys/class/net/host0/mtu'),
+  );
+});
+
+it('`status` shows pending security updates and a required reboot', async () => {
+  await shell('server2', OFFER_SECURITY_UPDATE);
+  await expect.poll(notices, WAIT).toMatch(/server2.*pending security updates: \d+; reboot required/);
+});
+
+it('`cluster reboot --update` fails no request, even if the CLI is killed and a drained node loses power', async () => {
+  const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', HOST, '--ttl', '5'];
+  await must(['dns', 'set', dns.zone, ...zone], { input: dns.credentialsText });
+  await expectHealthy();
+  expect(await must(['cluster', 'reboot', '--plan'])).toMatch(
+    /server1: reboot\n {2}book\S* moves to server2 and back/,
+  );
+  const before = await bootIds();
+  const command = ['cluster', 'reboot', '--update'];
+  await underLoad(async () => {
+    const killed = covey(command);
+    await untilOutput(killed, '[server1] drain:');
+    const second = covey(command);
+    await untilOutput(killed, '[server1] health:');
+    expect((await second).all).toContain(
+      'Another `covey cluster upgrade` or `covey cluster reboot` is running.',
+    );
+    killed.kill('SIGKILL');
+    await killed;
+
+    const interrupted = covey(command);
+    await untilOutput(interrupted, '[server3] update:');
+    await machines.cutPower('server3');
+    await machines.powerOn('server3');
+    const { exitCode, all } = await interrupted;
+    expect(all).not.toContain('[server1] reboot:');
+    // If the power fails before apt has started, the command only waits for the node.
+    if (exitCode !== 0) expect(await must(command)).not.toMatch(/\[server[12]\]/);
+  });
+  expect((await bootIds()).filter((id) => before.includes(id))).toEqual([]);
+  expect(await shell('server2', 'dpkg-query --show lab-fix')).toBe('lab-fix\t2');
+  expect((await placement()).master).toBe('server1');
+  await expect.poll(() => dns.query(HOST), WAIT).toHaveLength(3);
+  await expect.poll(notices, WAIT).not.toMatch(/drained|security updates|reboot required/);
+});
+
+it('`systemctl reboot` first moves an app with automatic failover to its slave', async () => {
+  await expect
+    .poll(async () => (await query('status')).risks, WAIT)
+    .toMatchObject([{ failover: 'automatic' }]);
+  const { master, slave } = await placement();
+  // An ordinary reboot does not wait for DNS, so the clients use only the other nodes.
+  await must(['dns', 'off', dns.zone]);
+  const others = SERVERS.filter((server) => server !== master);
+  await dns.update(
+    `update delete ${HOST}. A`,
+    ...others.map((server) => `update add ${HOST}. 5 A ${addresses[server]}`),
+  );
+  await underLoad(() => machines.reboot(master));
+  expect((await placement()).master).toBe(slave);
+  await expectHealthy();
+});
+
+it('during `systemctl reboot`, another app gets no 502, and Docker does not wait for the volume driver', async () => {
+  await must(['failover', 'book', 'off']);
+  const { master, slave } = await placement();
+  const request = { via: addresses[slave], host: HOST, path: '/health', ca: await siteCa() };
+  const outcomes = new Set();
+  let hasBooted = false;
+  const reboot = machines.reboot(master).finally(() => {
+    hasBooted = true;
+  });
+  const isServingAgain = async () => {
+    const wasBooted = hasBooted;
+    const outcome = await requestSite(request).then(({ status }) => status, String);
+    outcomes.add(outcome);
+    return wasBooted && outcome === 200;
+  };
+  await Promise.all([reboot, expect.poll(isServingAgain, { ...WAIT, interval: 200 }).toBe(true)]);
+  console.error(outcomes);
+  expect.soft([...outcomes].filter((outcome) => outcome === 500 || outcome === 502)).toEqual([]);
+  const log = await shell(master, 'journalctl --boot -1 --unit docker --unit covey-lifecycle');
+  expect(log).toContain('Moved 0 of 0 apps');
+  expect(log.split('Moved 0 of 0 apps')[1]).not.toContain('Unable to connect to plugin');
+  expect((await placement()).master).toBe(master);
+  await expectHealthy();
+});
+
+const LEFTOVERS = `find /etc /opt /run /srv /usr/local /var/cache /var/lib /var/log -path /var/lib/docker -prune -o -path /run/systemd -prune \\
+  -o '(' -iname '*covey*' -o -name '*buttervolume*' -o -name index.html ')' -print; grep buttervolume /etc/fstab /proc/mounts || true`;
+
+it("`cluster uninstall MACHINE` refuses a member, and deletes a former member's data but no other container", async () => {
+  const { slave } = await placement();
+  const command = ['cluster', 'uninstall', `admin@${slave}`, '--delete-data', '--yes'];
+  expect(await covey(command)).toMatchObject({
+    exitCode: 72,
+    all: expect.stringContaining('still a member'),
+  });
+  await shell(
+    slave,
+    'docker run --detach --name other covey-test/guestbook-web:1 sleep 3600; touch /deploy/notes',
+  );
+  await must(['drain', slave, '--replicas', '--yes']);
+  await must(['leave', slave]);
+  await must(command);
+  expect(await shell(slave, LEFTOVERS)).toBe('');
+  expect(await shell(slave, 'docker ps --all --format {{.Names}}; ls -A /deploy')).toBe('other\nnotes');
+});
+
+it('`cluster uninstall` removes everything except the data', async () => {
+  const { master, slave } = await placement();
+  await must(['cluster', 'uninstall', '--yes']);
+  for (const server of [master, slave])
+    expect(await shell(server, `${LEFTOVERS}; command -v dockerd || true`)).toBe('/var/lib/buttervolume.img');
+  const files = await shell(
+    master,
+    'mount -o loop,ro /var/lib/buttervolume.img /mnt; ls /mnt/volumes/*/data',
+  );
+  expect(files).toContain('PG_VERSION');
+  // PostgreSQL removes this file in a clean shutdown.
+  expect(files).not.toContain('postmaster.pid');
+  const home = join(folder, 'home/.covey');
+  const local = await readdir(home, { recursive: true });
+  expect(local.filter((path) => /[.](key|pem|env)$/.test(path))).toEqual([]);
+  expect(
+    await readFile(
+      join(
+        home,
+        local.find((path) => path.endsWith('consul.json')),
+      ),
+      'utf8',
+    ),
+  ).toContain('app/book');
+});

@@ -1,0 +1,152 @@
+// Three empty servers with systemd, a DNS server, and a laptop with the installed CLI.
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect } from 'vitest';
+import { type DnsServer, startDnsServer } from '../../../lab/dns-server.ts';
+import { inspect } from '../../../lab/docker.ts';
+import { build } from '../../../lab/host/build.ts';
+import { requestSite } from '../../../lab/http-client.ts';
+import { root, type ServerRelease } from '../../../lab/settings.ts';
+import { createSystemdMachines, type SystemdMachines } from '../../../lab/systemd/machines.ts';
+import { folder, install, pack, useInstallDirectory } from '../../integration/peer/installed.ts';
+import { dockerTools } from '../../support/docker-tools.ts';
+import { freePort } from '../../support/free-port.ts';
+import { startClient } from '../node-loss/client.ts';
+
+export const SERVERS = ['server1', 'server2', 'server3'];
+export const HOST = 'book.covey.test';
+export const WAIT = { timeout: 180_000, interval: 1_000 };
+export const LONG_TEST_MS = 1_800_000;
+
+export let machines: SystemdMachines;
+export let dns: DnsServer;
+export const addresses: Record<string, string> = {};
+let installed: string;
+let dockerConfig: string;
+
+export function useServers(releases: ServerRelease[]): void {
+  useInstallDirectory();
+  beforeAll(async () => {
+    ({ dockerConfig } = await dockerTools());
+    installed = await install(await pack(), 'laptop');
+    for (const name of ['machines', 'book']) await mkdir(join(folder, name));
+    machines = await createSystemdMachines(join(folder, 'machines'), console.error);
+    for (const [index, name] of SERVERS.entries())
+      addresses[name] = await machines.add(name, releases[index]);
+    const hostAddress = await inspect('network', machines.network, '{{(index .IPAM.Config 0).Gateway}}');
+    dns = await startDnsServer({ hostAddress, loopbackPort: await freePort() });
+    for (const service of ['web', 'db']) {
+      const tag = `covey-test/guestbook-${service}:1`;
+      await build({ tag, recipe: 'guestbook', context: join(root, 'examples/guestbook', service) });
+      await machines.mirror(tag);
+    }
+  }, LONG_TEST_MS);
+  afterAll(async () => {
+    await dns?.remove();
+    await machines?.remove();
+  });
+}
+
+/** Returns the compose file of a guest book on PostgreSQL. JSON is valid YAML. */
+export const guestbook = (web: object, top: object): string =>
+  JSON.stringify({
+    services: {
+      web: {
+        image: 'covey-test/guestbook-web:1',
+        restart: 'unless-stopped',
+        depends_on: { db: { condition: 'service_healthy' } },
+        healthcheck: {
+          test: ['CMD', 'bash', '-c', ': </dev/tcp/127.0.0.1/8000'],
+          interval: '2s',
+          retries: 60,
+        },
+        ...web,
+        environment: { DATABASE: 'postgresql://book:book@db/book', ...web.environment },
+      },
+      db: {
+        image: 'covey-test/guestbook-db:1',
+        restart: 'unless-stopped',
+        environment: { POSTGRES_USER: 'book', POSTGRES_PASSWORD: 'book' },
+        volumes: ['data:/var/lib/postgresql'],
+        healthcheck: {
+          test: ['CMD', 'pg_isready', '-h', '127.0.0.1', '-U', 'book'],
+          interval: '2s',
+          retries: 60,
+        },
+      },
+    },
+    ...top,
+  });
+
+export const writeProject = (compose: string) => writeFile(join(folder, 'book/compose.yaml'), compose);
+
+/** Runs the installed CLI in the project's directory, and logs the output of `covey cluster`. */
+export function covey(args: string[], { program = installed, input = '' } = {}) {
+  const subprocess = execa(join(program, 'bin/covey'), args, {
+    env: {
+      PATH: `${machines.programs}:${process.env.PATH}`,
+      HOME: join(folder, 'home'),
+      DOCKER_CONFIG: dockerConfig,
+    },
+    extendEnv: false,
+    reject: false,
+    input,
+    cwd: join(folder, 'book'),
+    all: true,
+  });
+  if (args[0] === 'cluster') subprocess.all.on('data', (chunk) => process.stderr.write(chunk));
+  return subprocess;
+}
+
+export async function must(args: string[], options = {}): Promise<string> {
+  const { exitCode, all } = await covey(args, options);
+  expect(exitCode, `covey ${args.join(' ')}\n${all}`).toBe(0);
+  return all;
+}
+
+export const query = async (...args: string[]) => JSON.parse((await covey([...args, '--json'])).stdout);
+
+export const placement = async () => {
+  const [{ master, slave }] = (await query('apps')).apps;
+  return { master, slave };
+};
+
+export const expectHealthy = () =>
+  expect.poll(async () => (await query('status')).problems, WAIT).toEqual([]);
+
+/** Resolves when a running command prints the text. Rejects if the command exits first. */
+export function untilOutput(subprocess: ReturnType<typeof covey>, text: string): Promise<void> {
+  let output = '';
+  return new Promise((resolve, reject) => {
+    subprocess.all.on('data', (chunk) => {
+      output += chunk;
+      if (output.includes(text)) resolve();
+    });
+    subprocess.then(
+      () => reject(new Error(`The command exited before it printed "${text}":\n${output}`)),
+      reject,
+    );
+  });
+}
+
+export const siteCa = async () => (await covey(['ca', 'root'])).stdout;
+
+/** Runs `work` while a client writes rows. Asserts that no request fails and that no row is lost. */
+export async function underLoad(work: () => Promise<unknown>, options = {}): Promise<void> {
+  const ca = await siteCa();
+  const settings = { timeoutMs: 90_000, prefix: `${Date.now()}-`, ...options };
+  const client = startClient({ host: HOST, ca, dnsServer: dns.server }, 400, settings);
+  await work().finally(client.stop);
+  console.error(`${client.acknowledged().length} rows were acknowledged.`);
+  const { body } = await requestSite({
+    via: addresses[(await placement()).master],
+    host: HOST,
+    path: '/notes',
+    ca,
+  });
+  const stored = new Set(JSON.parse(body).map(({ text }) => text));
+  expect(client.acknowledged().filter(({ row }) => !stored.has(row))).toEqual([]);
+  expect(client.failed()).toEqual([]);
+  expect(client.acknowledged().length).toBeGreaterThan(10);
+}

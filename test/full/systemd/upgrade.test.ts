@@ -1,0 +1,120 @@
+// A rolling upgrade of a cluster that the CLI of the previous release has set up.
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { beforeAll, expect, it } from 'vitest';
+import { withCheckout } from '../../../lab/past-peer.ts';
+import { RELEASES } from '../../../lab/releases.ts';
+import { pipe, run } from '../../../lab/run.ts';
+import { images, serviceImages } from '../../../lab/settings.ts';
+import { version } from '../../../src/lib/version.ts';
+import { folder, install } from '../../integration/peer/installed.ts';
+import {
+  addresses,
+  covey,
+  dns,
+  expectHealthy,
+  guestbook,
+  HOST,
+  LONG_TEST_MS,
+  machines,
+  must,
+  placement,
+  query,
+  SERVERS,
+  underLoad,
+  untilOutput,
+  useServers,
+  WAIT,
+} from './servers.ts';
+
+useServers(['trixie', 'trixie', 'trixie']);
+
+const BOOK = guestbook(
+  {
+    environment: { CADDYFILE: `https://${HOST} {\n  reverse_proxy http://$CONTAINER:8000\n}\n` },
+    networks: ['default', 'cluster_default'],
+  },
+  {
+    volumes: { data: { driver: 'anybox/buttervolume:latest', labels: { 'covey.replicate': '10s' } } },
+    networks: { cluster_default: { external: true } },
+  },
+);
+const WITH_LOCAL_VOLUME = JSON.stringify({
+  services: { job: { image: images.caddy, command: ['caddy', 'respond'], volumes: ['files:/files'] } },
+  volumes: { files: {} },
+});
+
+const installRelease = () =>
+  withCheckout(RELEASES['0.2.0'], undefined, async (checkout) => {
+    const tags = serviceImages(await readFile(join(checkout, 'docker-compose.yml'), 'utf8'));
+    for (const [service, tag] of Object.entries(tags)) await machines.mirror(images[service], tag);
+    await run(['npm', 'ci', '--ignore-scripts', '--no-audit'], { cwd: checkout });
+    const output = await run(['npm', 'pack', '--pack-destination', folder], { cwd: checkout });
+    return install(join(folder, output.split('\n').at(-1)), 'release');
+  });
+
+beforeAll(async () => {
+  const program = await installRelease();
+  await must(['cluster', 'init', 'root@server1', '--certificates', 'internal', '--store-size', '3G'], {
+    program,
+  });
+  const ssh = join(machines.programs, 'ssh');
+  for (const server of SERVERS.slice(1)) {
+    // That release would build the same image on each server.
+    await machines.on(
+      server,
+      'sh',
+      '-c',
+      'apt-get update && apt-get install -y --no-install-recommends docker.io docker-cli',
+    );
+    await pipe(
+      [ssh, 'root@server1', 'docker', 'save', images.peer],
+      [ssh, `root@${server}`, 'docker', 'load'],
+    );
+    await must(['cluster', 'add', `root@${server}`, '--store-size', '3G'], { program });
+  }
+  const book = await machines.publish('book', { 'docker-compose.yml': BOOK });
+  await must(['deploy', book, 'master', '--master', 'server1', '--slave', 'server2'], { program });
+  const local = await machines.publish('local', { 'docker-compose.yml': WITH_LOCAL_VOLUME });
+  await must(['deploy', local, 'master', '--master', 'server3'], { program });
+  await dns.update(...SERVERS.map((server) => `update add ${HOST}. 5 A ${addresses[server]}`));
+  await expectHealthy();
+}, LONG_TEST_MS);
+
+it('refuses to start while an app has data that would not move', async () => {
+  const { exitCode, all } = await covey(['cluster', 'upgrade']);
+  expect(exitCode).toBe(72);
+  expect(all).toMatch(/local\S+ stays: Its data in \S+_files is not replicated/);
+  await must(['destroy', 'local', '--yes']);
+});
+
+it(
+  'upgrades all nodes without a failed request, even if the CLI is killed twice',
+  async () => {
+    // The old release does not manage DNS, so clients reach a node while its HAProxy is replaced.
+    await underLoad(
+      async () => {
+        for (const text of ['Moving book', "[server2]   Starting the node's services"]) {
+          const killed = covey(['cluster', 'upgrade']);
+          await untilOutput(killed, text);
+          killed.kill('SIGKILL');
+          await killed;
+        }
+        const onFirstNode = async () => (await query('status', '--peer', addresses.server1)).details;
+        await expect
+          .poll(onFirstNode, WAIT)
+          .toContainEqual(expect.objectContaining({ reason: 'mixed-versions' }));
+        expect(await must(['cluster', 'upgrade'])).not.toContain('[server1]');
+      },
+      { triesNextAddress: true },
+    );
+    expect((await query('nodes')).nodes).toMatchObject(
+      SERVERS.map((name) => ({ name, version, cordon: '' })),
+    );
+    for (const server of SERVERS)
+      expect(await machines.on(server, 'docker', 'ps', '--format', '{{.Image}}')).toContain(images.haproxy);
+    expect(await placement()).toEqual({ master: 'server1', slave: 'server2' });
+    expect(await must(['cluster', 'upgrade'])).toContain('No node needs');
+  },
+  LONG_TEST_MS,
+);
