@@ -8,8 +8,8 @@ import { root } from './root.ts';
 const intro = `# Peer settings
 
 The peer reads its settings from \`/etc/covey/covey.yml\`, or from the file that \`COVEY_CONFIG\` specifies. Environment
-variables override the file, and the file overrides the defaults. A key with a dot, such as \`log.level\`, is nested in
-the file:
+variables override the file, and the file overrides the [cluster settings](../guides/cluster-settings.md) and the
+defaults. A key with a dot, such as \`log.level\`, is nested in the file:
 
 \`\`\`yaml
 node: node1

@@ -22,6 +22,12 @@ export const INTERNAL_ROOT_KEY = 'covey/internal-root';
 /** The base domain, as plain text. A new app without a domain gets `NAME.BASE`. */
 export const BASE_DOMAIN_KEY = 'covey/base-domain';
 
+/** The other settings of `covey config`. See `SettingsDocument`. */
+export const CLUSTER_SETTINGS_KEY = 'covey/config';
+
+/** Starts the names of the settings' secrets. `covey secret` and compose files cannot use such a name. */
+export const SETTING_SECRET_PREFIX = '.config-';
+
 /** The settings of the DNS zones, and the results of their last updates, by zone. */
 export const DNS_PREFIX = 'covey/dns/';
 export const DNS_ZONE_PREFIX = `${DNS_PREFIX}zones/`;

@@ -64,6 +64,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   },
   'Cluster and nodes:': {
     cluster: async () => (await import('./cluster/cluster.ts')).clusterCommand(),
+    config: async () => (await import('./config/config.ts')).configCommand(),
     nodes: async () => (await import('./nodes/nodes.ts')).nodesCommand(),
     doctor: async () => (await import('./nodes/doctor.ts')).doctorCommand(),
     watch: async () => (await import('./status/watch.ts')).watchCommand(),

@@ -55,6 +55,7 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
     { status: EXIT_PROBLEMS, meaning: 'problems were found' },
     { status: EXIT_CHECK_NOT_RUN, meaning: 'the check could not run' },
   ],
+  config: [{ status: EXIT_PROBLEMS, meaning: 'a node failed to apply the stored settings' }],
   dns: [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated' }],
   'floating-ip': [{ status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' }],
   certificates: [

@@ -22,17 +22,29 @@ export interface ConfigSources {
   >;
 }
 
+/** A node's own settings. */
+export interface NodeConfig {
+  config: Config;
+  /** The file or the environment variable of each key that is set explicitly. */
+  origins: ReadonlyMap<string, string>;
+}
+
+/** Like `loadNodeConfig`, without the origins. */
+export const loadConfig = (sources: ConfigSources = {}): Config => loadNodeConfig(sources).config;
+
 /**
  * Loads the peer's settings. The file (`/etc/covey/covey.yml` or `COVEY_CONFIG`) overrides the
  * defaults, and the environment overrides the file. The variable for `driver.pluginDir` is
  * `COVEY_DRIVER_PLUGIN_DIR`.
  * @throws CoveyError `invalid`, listing the key, the source and the expected value of each error
  */
-export function loadConfig(sources: ConfigSources = {}): Config {
+export function loadNodeConfig(sources: ConfigSources = {}): NodeConfig {
   const { env = process.env, readFile = readIfExists } = sources;
   const file = env.COVEY_CONFIG ?? defaultPath;
   const values = readConfigFile(file, readFile, env.COVEY_CONFIG !== undefined);
   const origins = new Map<string, string>();
+  for (const { key } of peerSettings)
+    if (valueAt(values, key) !== undefined) origins.set(key.join('.'), file);
   const problems: string[] = [];
   for (const [variable, value] of Object.entries(env)) {
     const key = variables.get(variable);
@@ -78,7 +90,7 @@ export function loadConfig(sources: ConfigSources = {}): Config {
   const { data } = parsed;
   if (data.insecure) data.tls.enabled = false;
   if (interfaceAddress !== undefined) data.address = interfaceAddress;
-  return deepFreeze(data);
+  return { config: deepFreeze(data), origins };
 }
 
 /** Keys whose values never appear in an error. The URL of a webhook can contain a secret too. */

@@ -161,13 +161,14 @@ const EXPECTED_RECIPIENTS = 'an email address or a list of 1 to 50 addresses';
 /** Whether an entry of `webhooks` with this URL sends email. */
 export const isSmtpUrl = (url: string): boolean => /^smtps?:/.test(url);
 
-const emailAddress = () =>
+export const emailSetting = () =>
   textSetting(
     'an email address without a name, such as ops@example.com',
     /^[\w.!#$%&'*+/=?^{|}~-]{1,64}@[A-Za-z0-9][A-Za-z0-9.-]{0,252}$/,
   );
 
-const webhook = () =>
+/** One entry of `webhooks`. */
+export const webhookSetting = () =>
   settingsGroup({
     /** The receiver's URL. It may contain a token, so it is never logged in full. */
     url: textSetting(EXPECTED_RECEIVER, /^(https?:\/\/[^\s/]+\S*|smtps?:\/\/[^\s/?#@]+\/?)$/).refine(
@@ -189,13 +190,13 @@ const webhook = () =>
     /** PEM file with the CA of the receiver's certificate. Default: the CAs that Node.js trusts. */
     ca: pathSetting().optional(),
     /** The sender of emails. */
-    from: emailAddress().optional(),
+    from: emailSetting().optional(),
     /** The recipients of emails. */
     to: z
       .preprocess(
         (value) => (typeof value === 'string' ? [value] : value),
         z
-          .array(emailAddress(), { error: EXPECTED_RECIPIENTS })
+          .array(emailSetting(), { error: EXPECTED_RECIPIENTS })
           .min(1, EXPECTED_RECIPIENTS)
           .max(50, EXPECTED_RECIPIENTS),
       )
@@ -233,7 +234,7 @@ const webhook = () =>
 export const webhooksSetting = () =>
   z.preprocess(
     (value) => (typeof value === 'string' ? parseJsonOrKeep(value) : value),
-    z.array(webhook(), { error: EXPECTED_WEBHOOKS }),
+    z.array(webhookSetting(), { error: EXPECTED_WEBHOOKS }),
   );
 
 /** Parses JSON. Returns invalid JSON as the original string, which the schema then rejects. */

@@ -8,6 +8,8 @@ import { redactUrl } from './names.ts';
 export interface GitSettings {
   /** The directory with `known_hosts` and, if the operator provided one, the private key `id`. */
   sshDirectory?: string;
+  /** The directory with the same files from the cluster's settings. */
+  clusterSshDirectory?: string;
   /** Also allows `file://` URLs, for tests. */
   allowFile?: boolean;
   /** The timeout of `resolve`. */
@@ -55,7 +57,7 @@ export function createCallGit(settings: GitSettings & { protocols?: readonly str
       ...extraEnv,
       GIT_TERMINAL_PROMPT: '0',
       GIT_ASKPASS: 'true',
-      GIT_SSH_COMMAND: await gitSshCommand(sshDirectory),
+      GIT_SSH_COMMAND: await gitSshCommand(sshDirectory, settings.clusterSshDirectory),
       // In bytes per second, so only a transfer without any data is too slow.
       GIT_HTTP_LOW_SPEED_LIMIT: '1',
       GIT_HTTP_LOW_SPEED_TIME: String(idleTimeoutSeconds),
@@ -69,25 +71,30 @@ export function createCallGit(settings: GitSettings & { protocols?: readonly str
 }
 
 /**
- * Returns the ssh command line with this node's key. The directory's path is validated, so the
- * result is safe to pass to a shell.
+ * Returns the ssh command line with the node's key, or else the cluster's, and with the known hosts
+ * of both. The paths are validated, so the result is safe to pass to a shell.
  */
-export async function gitSshCommand(dir: string): Promise<string> {
-  if (!/^[\w./-]+$/.test(dir))
-    throw new CoveyError(
-      'invalid',
-      `The path of the SSH key directory ${dir} must contain only letters, digits, "_", ".", "/" and "-".`,
-    );
-  const key = path.join(dir, 'id');
+export async function gitSshCommand(nodeDir: string, clusterDir?: string): Promise<string> {
+  const shared = clusterDir !== undefined && (await pathExists(clusterDir)) ? [clusterDir] : [];
+  let key: string | undefined;
+  for (const dir of [nodeDir, ...shared]) {
+    if (!/^[\w./-]+$/.test(dir))
+      throw new CoveyError(
+        'invalid',
+        `The path of the SSH key directory ${dir} must contain only letters, digits, "_", ".", "/" and "-".`,
+      );
+    if (await pathExists(path.join(dir, 'id'))) key ??= path.join(dir, 'id');
+  }
   const options = [
     'BatchMode=yes',
     'StrictHostKeyChecking=yes',
-    `UserKnownHostsFile=${path.join(dir, 'known_hosts')}`,
+    `UserKnownHostsFile=${path.join(nodeDir, 'known_hosts')}`,
+    ...shared.map((dir) => `GlobalKnownHostsFile=${path.join(dir, 'known_hosts')}`),
     'ConnectTimeout=10',
     'ServerAliveInterval=15',
     'ServerAliveCountMax=2',
   ];
-  const identity = (await pathExists(key)) ? ['-i', key, '-o', 'IdentitiesOnly=yes'] : [];
+  const identity = key ? ['-i', key, '-o', 'IdentitiesOnly=yes'] : [];
   return ['ssh', ...identity, ...options.flatMap((option) => ['-o', option])].join(' ');
 }
 
@@ -97,6 +104,6 @@ export function unreadableRepositoryError(name: string, thrown: unknown): CoveyE
   if (error.code !== 'failed' && error.code !== 'timeout') return error;
   return new CoveyError('unavailable', `Cannot read ${name}: ${error.message}`, {
     cause: error,
-    hint: 'Check the URL, and the SSH key and known_hosts in /etc/covey/ssh on this node.',
+    hint: 'Check the URL, and `git.key` and `git.knownHosts` in `covey config list`.',
   });
 }

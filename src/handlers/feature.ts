@@ -6,6 +6,7 @@ import type { NodeGossip } from '../cluster/node-gossip.ts';
 import type { NodeLease } from '../cluster/node-lease.ts';
 import type { ExistingRecord } from '../cluster/records.ts';
 import type { ClusterView } from '../cluster/view.ts';
+import type { LiveSettings } from '../config/live-settings.ts';
 import type { Config } from '../config/schema.ts';
 import type { ConsulClient } from '../consul/client.ts';
 import type { Kv } from '../consul/kv.ts';
@@ -91,7 +92,9 @@ export type ProblemSource = (cluster: {
 
 /** The parts of a node that exist before any feature. */
 export interface Core {
+  /** The node's own settings. Read `acme`, `edge`, `login` and `webhooks` from `settings` instead. */
   config: Config;
+  settings: LiveSettings;
   /** Aborts when the peer stops. */
   signal: AbortSignal;
   metrics: Registry;

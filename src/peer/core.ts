@@ -4,7 +4,7 @@ import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
 import type { ClusterView, ViewSources } from '../cluster/view.ts';
-import type { Config } from '../config/schema.ts';
+import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
 import { createDockerEngine } from '../docker/engine.ts';
 import { engineWithRemovalHook } from '../docker/removal-hook.ts';
@@ -13,6 +13,7 @@ import { createMountGuard } from '../engine/guards/mounts.ts';
 import { joinObservers } from '../engine/operations/log.ts';
 import { remotePerformer } from '../engine/operations/remote-steps.ts';
 import { tlsPathsOf } from '../handlers/certificates/renewal.ts';
+import { type NodeSettings, openNodeSettings } from '../handlers/config/node/apply.ts';
 import type { AssembledPeer, Core } from '../handlers/feature.ts';
 import { createMetrics, type PeerMetrics } from '../handlers/metrics/metrics.ts';
 import { withExcludedAsLeft } from '../handlers/nodes/recovery/excluded-nodes.ts';
@@ -43,6 +44,7 @@ const TIMEOUTS_MS = { acknowledge: 15_000, hold: 5_000, observe: 3_000, examine:
 export interface PeerCore extends Core {
   uncommitted: UncommittedGuard;
   recovery: NodeRecovery;
+  nodeSettings: NodeSettings;
   /** Counts the gRPC calls for the metrics. */
   watchCall: PeerMetrics['watchCall'];
   /** Sets the result of `assembled`. */
@@ -52,7 +54,8 @@ export interface PeerCore extends Core {
 }
 
 /** Starts the lease, opens the volume store, and starts the proxies with the last known records. */
-export async function startCore(config: Config, logger: Logger): Promise<PeerCore> {
+export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise<PeerCore> {
+  const { config } = nodeConfig;
   const closing = new AbortController();
   const { signal } = closing;
   const { node } = config;
@@ -105,8 +108,10 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
   });
   cachedMembers = gossip.members;
   let sources: ViewSources | undefined;
+  const nodeSettings = await openNodeSettings(nodeConfig, logger);
   const proxies = await startProxies({
     config,
+    settings: nodeSettings.live,
     engine: docker,
     kv: consul.kv,
     members,
@@ -173,6 +178,8 @@ export async function startCore(config: Config, logger: Logger): Promise<PeerCor
   ];
   return {
     config,
+    settings: nodeSettings.live,
+    nodeSettings,
     signal,
     metrics: counters.registry,
     consul,

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { loadCliEnvironment } from '../config/cli-environment.ts';
-import { loadConfig } from '../config/load.ts';
+import { loadNodeConfig } from '../config/load.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogger } from '../lib/logger.ts';
 import { waitWhileExcluded } from './excluded.ts';
@@ -16,7 +16,8 @@ const STOP_TIMEOUT_MS = 30_000;
 
 /** Runs the daemon: loads the settings, starts the peer, and stops it on SIGTERM or SIGINT. */
 async function main(): Promise<void> {
-  const config = await configOrExit();
+  const nodeConfig = await configOrExit();
+  const { config } = nodeConfig;
   const logger = createLogger({ level: config.log.level, name: config.node });
   const stopping = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
   const finished = new AbortController();
@@ -27,7 +28,7 @@ async function main(): Promise<void> {
   try {
     await waitWhileExcluded(config, logger, interrupted.signal);
     if (interrupted.signal.aborted) return;
-    const peer = await startPeer(config, logger).catch(async (thrown: unknown) => {
+    const peer = await startPeer(nodeConfig, logger).catch(async (thrown: unknown) => {
       await recordStartFailure(config.state, asCoveyError(thrown));
       throw thrown;
     });
@@ -51,7 +52,7 @@ async function main(): Promise<void> {
 
 async function configOrExit() {
   try {
-    return loadConfig();
+    return loadNodeConfig();
   } catch (thrown) {
     const error = asCoveyError(thrown);
     process.stderr.write(`${error.message}\n${error.hint ?? ''}\n`);

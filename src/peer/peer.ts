@@ -1,8 +1,9 @@
-import type { Config } from '../config/schema.ts';
+import type { NodeConfig } from '../config/load.ts';
 import { accessFeature } from '../handlers/access/feature.ts';
 import { appsFeature } from '../handlers/apps/feature.ts';
 import { backupsFeature } from '../handlers/backups/feature.ts';
 import { certificatesFeature } from '../handlers/certificates/feature.ts';
+import { configFeature } from '../handlers/config/feature.ts';
 import { containersFeature } from '../handlers/containers/feature.ts';
 import { copyFeature } from '../handlers/copy/feature.ts';
 import { cronFeature } from '../handlers/cron/feature.ts';
@@ -49,7 +50,7 @@ import { createReconciler } from './reconcile/reconciler.ts';
 import { type PeerFeatures, type RunningPeer, runPeer } from './run.ts';
 
 /** Starts a node: the core with its routes, then the features, and then the servers and tasks. */
-export async function startPeer(config: Config, logger: Logger): Promise<RunningPeer> {
+export async function startPeer(config: NodeConfig, logger: Logger): Promise<RunningPeer> {
   const core = await startCore(config, logger);
   return await runPeer(core, await createFeatures(core));
 }
@@ -61,6 +62,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const access = await accessFeature(core);
   const operations = operationsFeature(core);
   const secrets = secretsFeature(core);
+  const config = configFeature(core, secrets, core.nodeSettings);
   const ingress = ingressFeature(core);
   const dns = dnsFeature(core, secrets, ingress);
   const floatingIp = floatingIpFeature(core, secrets, ingress);
@@ -72,7 +74,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const images = imagesFeature(core, access, tenants, volumes, releases);
   const apps = appsFeature(core, operations, secrets, volumes);
   const up = upFeature(core, operations, secrets, push, ingress, floatingIp);
-  const backups = backupsFeature(core, secrets, volumes, releases, images, certificates);
+  const backups = backupsFeature(core, secrets, volumes, releases, images, certificates, config);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);
   const status = statusFeature(core, access, follow, backups);
@@ -119,6 +121,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     failoverFeature(core, secrets, reconciler),
     replicasFeature(core),
     secrets,
+    config,
     recordsFeature(core),
     nodesFeature(core, volumes, tenants, doctor),
     placementFeature(core),

@@ -86,7 +86,12 @@ export interface Applier {
   ): Promise<{ desired: ProxyFiles; live: ProxyFiles; refused: QuarantinedPart[] }>;
   /** Makes the next `apply` load everything again. Call it after a proxy has restarted. */
   invalidate(): void;
+  /** Changes settings from the next `apply` on. A running one finishes with the previous settings. */
+  reconfigure(settings: ChangeableProxySettings): void;
 }
+
+type ChangeableProxySettings = Required<Pick<CaddySettings, 'acme'>> &
+  Pick<HaproxySettings, 'trusted' | 'proxyProtocol'>;
 
 interface HaproxyTarget extends ProxyTarget<HaproxyConfigPart> {
   domainMap(parts: ReadonlyMap<string, HaproxyConfigPart>): DomainMap;
@@ -98,19 +103,36 @@ interface HaproxyTarget extends ProxyTarget<HaproxyConfigPart> {
 const redactSettings = ({ proof, ...others }: HaproxySettings): HaproxySettings =>
   proof ? { ...others, proof: { ...proof, secret: 'SECRET' } } : others;
 
+function createRenderers(node: string, settings: CaddySettings, haproxySettings: HaproxySettings) {
+  const textSettings = { node, caddy: settings, haproxy: redactSettings(haproxySettings) };
+  // With thousands of apps, most of the time would go into parsing and rendering unchanged parts.
+  const caddyText = memo((app: CaddyApp) => renderCaddyPart(app, settings));
+  const haproxyText = memo((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
+  const partsOf = createAppPartsBuilder({ node, settings, caddyText, haproxyText });
+  return { textSettings, caddyText, haproxyText, partsOf };
+}
+
 export function createApplier(deps: ApplierDeps): Applier {
-  const { node, caddy, haproxy, settings, haproxySettings = haproxyDefaults, goodParts, diversions } = deps;
+  const { node, caddy, haproxy, goodParts, diversions } = deps;
+  let { settings, haproxySettings = haproxyDefaults } = deps;
   let good: GoodParts | undefined;
   let loaded: readonly string[] | undefined;
   let applied: { parts: GoodParts; members: ClusterView['members'] } | undefined;
   /** The app parts that HAProxy rejected in the last `apply`. */
   let rejectedRoutes: ReadonlyMap<string, HaproxyApp> = new Map();
-  const textSettings = { node, caddy: settings, haproxy: redactSettings(haproxySettings) };
+  let { textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings);
+  let changedSettings: ChangeableProxySettings | undefined;
 
-  // With thousands of apps, most of the time would go into parsing and rendering unchanged parts.
-  const caddyText = memo((app: CaddyApp) => renderCaddyPart(app, settings));
-  const haproxyText = memo((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
-  const partsOf = createAppPartsBuilder({ node, settings, caddyText, haproxyText });
+  function adoptChangedSettings(): void {
+    if (changedSettings === undefined) return;
+    const { acme, ...edge } = changedSettings;
+    changedSettings = undefined;
+    settings = { ...settings, acme };
+    haproxySettings = { ...haproxySettings, ...edge };
+    ({ textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings));
+    // The trusted proxies are not in the Caddyfile, so the same text must be loaded again.
+    loaded = undefined;
+  }
 
   const caddyTarget = (signal: AbortSignal, outdated: AbortSignal): ProxyTarget<CaddyApp> => {
     const render = (apps: ReadonlyMap<string, CaddyApp>) =>
@@ -196,6 +218,11 @@ export function createApplier(deps: ApplierDeps): Applier {
     invalidate: () => {
       loaded = undefined;
     },
+    reconfigure: (next) => {
+      changedSettings = next;
+      // A peer that starts without Consul shows its configuration before it applies any.
+      if (good === undefined) adoptChangedSettings();
+    },
     check: async (name, record, view, signal) => {
       const maintenance = false;
       await caddy.validate(renderCaddyApp(buildCaddyApp(name, record, maintenance, node), settings), signal);
@@ -234,6 +261,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       };
     },
     apply: async (view, signal, outdated = signal) => {
+      adoptChangedSettings();
       const quarantined: QuarantinedPart[] = view.apps.flatMap((app) =>
         'error' in app ? [{ app: app.name, part: 'record', error: app.error }] : [],
       );

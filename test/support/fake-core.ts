@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { createLiveSettings } from '../../src/config/live-settings.ts';
 import { loadConfig } from '../../src/config/load.ts';
 import type { AssembledPeer } from '../../src/handlers/feature.ts';
 import { sleep } from '../../src/lib/sleep.ts';
@@ -37,6 +38,8 @@ export function fakeCore(directory: string): PeerCore {
   let assembled: AssembledPeer | undefined;
   const core: { [Name in keyof PeerCore]?: unknown } = {
     config,
+    settings: createLiveSettings(config),
+    nodeSettings: {},
     signal: closing.signal,
     consul: { client: { raw: {} }, kv, locks: {}, members: {}, registration: {} },
     docker: {},

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { withoutAppliedSettings } from '../../app/settings/apply.ts';
@@ -52,6 +53,8 @@ import { type UpOptions, upArguments } from './up-arguments.ts';
 export interface ComposeSettings {
   /** The directory with the operator's `config.json`, for private images. */
   dockerConfig?: string;
+  /** Replaces `dockerConfig`, except for tenants, while it has a `config.json` with the cluster's logins. */
+  clusterDockerConfig?: string;
   socket?: string;
   /** Extra environment for docker, such as `https_proxy`. Compose files can use it in `${…}`. */
   env?: Readonly<Record<string, string>>;
@@ -221,10 +224,21 @@ const services = z.looseObject({
     .default({}),
 });
 
+/** Returns the directory that has the operator's registry logins at this moment. */
+export const operatorDockerConfig = ({
+  dockerConfig,
+  clusterDockerConfig,
+}: ComposeSettings): string | undefined =>
+  clusterDockerConfig !== undefined && existsSync(path.join(clusterDockerConfig, 'config.json'))
+    ? clusterDockerConfig
+    : dockerConfig;
+
 /**
  * Returns the variables that docker, compose and app scripts get on top of the base environment.
  */
-export function dockerEnvironment({ dockerConfig, socket }: ComposeSettings) {
+export function dockerEnvironment(settings: ComposeSettings) {
+  const { socket } = settings;
+  const dockerConfig = operatorDockerConfig(settings);
   return {
     // Compose interpolates ${…} everywhere. covey substitutes this variable later, so it must
     // expand to itself.
@@ -253,12 +267,12 @@ const inputOptions = (runnable: RunnableModel | undefined): Pick<CommandOptions,
   runnable ? { input: serializeModel(withoutSummary(runnable.model)), redact: runnable.redact } : {};
 
 export function createCompose(settings: ComposeSettings = {}): Compose {
-  const env = {
+  const env = () => ({
     ...dockerEnvironment(settings),
     // BuildKit's attestation contains a timestamp, so each build would get a different image ID.
     BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
     ...settings.env,
-  };
+  });
 
   async function compose(
     dir: string,
@@ -279,7 +293,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const profiles = (options.profiles ?? []).flatMap((name) => ['--profile', name]);
     const plain = ['--ansi', 'never', '--progress', 'plain'];
     const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files];
-    const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env, ...options.env }, cwd: dir };
+    const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env(), ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
     return runCommand('docker', ['compose', ...global, ...args], { ...runOptions, label });
   }
@@ -323,7 +337,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       localVariables: local?.variables,
       store,
       secretsDirectory: secrets?.folder,
-      call: { env, signal },
+      call: { env: env(), signal },
     });
   }
 
@@ -358,7 +372,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const args = [kind, 'inspect', '--format', '{{.Id}}', name];
-    return (await runCommand('docker', args, { env, signal, accept: [0, 1] })).exitCode === 0;
+    return (await runCommand('docker', args, { env: env(), signal, accept: [0, 1] })).exitCode === 0;
   }
 
   /**
@@ -447,7 +461,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       const runOptions = {
         ...commandOptions,
         cwd: dir,
-        env: { ...env, ...tenantLoginEnv(settings, tenant) },
+        env: { ...env(), ...tenantLoginEnv(settings, tenant) },
       };
       await buildStrictly(unescapeDollars(model), builds, runOptions, settings.buildx).catch(redactError);
     } else {
@@ -506,7 +520,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async version({ signal } = {}) {
-      const runOptions = { env, signal, label: 'docker compose version' };
+      const runOptions = { env: env(), signal, label: 'docker compose version' };
       const result = runCommand('docker', ['compose', 'version', '--short'], runOptions);
       return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },

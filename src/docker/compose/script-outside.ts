@@ -15,6 +15,7 @@ export interface ScriptCall {
   args: readonly string[];
   project: string;
   dockerConfig?: string;
+  clusterDockerConfig?: string;
   signal?: AbortSignal | undefined;
   onLine?: ((line: string) => void) | undefined;
   /** Default: `SCRIPT_TIMEOUT_MS`. */
@@ -32,6 +33,7 @@ export async function runReleaseScript({
   args,
   project,
   dockerConfig,
+  clusterDockerConfig,
   ...rest
 }: ScriptCall): Promise<void> {
   if (path.basename(script) !== script || script.startsWith('-') || script.startsWith('.') || script === '') {
@@ -45,7 +47,7 @@ export async function runReleaseScript({
     ...rest,
     cwd: folder,
     env: {
-      ...dockerEnvironment(dockerConfig === undefined ? {} : { dockerConfig }),
+      ...dockerEnvironment({ dockerConfig, clusterDockerConfig }),
       COMPOSE_PROJECT_NAME: project,
       ...gitConfigEnv(TRUST_ANY_OWNER),
     },

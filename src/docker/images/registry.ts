@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { type CommandOptions, runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { type ComposeSettings, dockerEnvironment, tenantLoginEnv } from '../compose/compose.ts';
+import {
+  type ComposeSettings,
+  dockerEnvironment,
+  operatorDockerConfig,
+  tenantLoginEnv,
+} from '../compose/compose.ts';
 import { parseModel } from '../compose/model.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { hasManifest } from './registry-head.ts';
@@ -69,7 +74,7 @@ export function createRegistry(settings: ComposeSettings): ImageRegistry {
     },
     async has(image, tenant, signal) {
       try {
-        const { DOCKER_CONFIG: config = settings.dockerConfig } = tenantLoginEnv(settings, tenant);
+        const { DOCKER_CONFIG: config = operatorDockerConfig(settings) } = tenantLoginEnv(settings, tenant);
         return await hasManifest(
           image,
           config,

@@ -38,6 +38,8 @@ interface StartDeps extends ComposeDeps, VolumeDeps {
 interface ScriptDeps extends ComposeDeps, VolumeDeps {
   /** The directory with the operator's Docker login. */
   dockerConfig: string;
+  /** See `ComposeSettings`. */
+  clusterDockerConfig?: string;
 }
 
 /** Containers and images are named in the style of Compose v1. See `hasUnderscores`. */
@@ -131,7 +133,7 @@ export const scriptStep = defineNodeStep({
   }),
   app: 'starts',
   run: async (
-    { compose, dockerConfig }: ScriptDeps,
+    { compose, dockerConfig, clusterDockerConfig }: ScriptDeps,
     { folder, script: name, args, project },
     { signal, report },
   ) => {
@@ -142,6 +144,7 @@ export const scriptStep = defineNodeStep({
       args,
       project,
       dockerConfig,
+      clusterDockerConfig,
       signal,
       onLine: createLineReporter(report),
     };

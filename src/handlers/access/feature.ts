@@ -13,14 +13,15 @@ export interface AccessFeature extends Feature {
   admission: Pick<NodeAccess, 'recognise' | 'acceptsTokens' | 'onRightsChanged'>;
   authenticateTokenId: NodeAccess['authenticateTokenId'];
   allowedNodes: NodeAccess['allowedNodes'];
-  /** The web UI's endpoints for single sign-on. */
-  signIn: PublicUiHandlers;
+  /** Returns the web UI's endpoints for single sign-on, with the current settings. */
+  signIn: () => PublicUiHandlers;
   signOut: LoginSessions['end'];
 }
 
 /** Users, tokens and single sign-on. Waits briefly for Consul to return the current users. */
 export async function accessFeature({
   config,
+  settings: { login },
   signal,
   consul,
   peers,
@@ -30,16 +31,20 @@ export async function accessFeature({
   const access = await startAccess({ state: config.state, kv: consul.kv, logger, signal });
   const tokenDeps = { kv, logger, authority: () => peers.tls?.ca ?? '' };
   const sessions = createLoginSessions(tokenDeps);
+  let signIn = createSignInEndpoints({ settings: login.get(), access, sessions, logger });
+  login.subscribe((settings) => {
+    signIn = createSignInEndpoints({ settings, access, sessions, logger });
+  });
   return {
     admission: {
       recognise: access.recognise,
       // With single sign-on, the first user arrives before any token exists.
-      acceptsTokens: () => config.login.issuer !== undefined || access.acceptsTokens(),
+      acceptsTokens: () => login.get().issuer !== undefined || access.acceptsTokens(),
       onRightsChanged: access.onRightsChanged,
     },
     authenticateTokenId: access.authenticateTokenId,
     allowedNodes: access.allowedNodes,
-    signIn: createSignInEndpoints({ settings: config.login, access, sessions, logger }),
+    signIn: () => signIn,
     signOut: sessions.end,
     rules: USER_ACCESS_RULES,
     handlers: {

@@ -56,25 +56,36 @@ export async function backUpCluster(
 }
 
 /** One item of a backup, such as a user or a secret, with the function that restores it. */
-interface RestorablePart extends ClusterPart {
+export interface RestorablePart extends ClusterPart {
   kind: string;
   name: string;
   /** Returns false if the item has changed in the cluster since it was compared. */
   restore(signal: AbortSignal): Promise<boolean>;
 }
 
+/** Returns the settings of `covey config` in a backup that are missing from the cluster or differ. */
+export type ListSettingParts = (
+  data: ClusterData,
+  by: string,
+  signal: AbortSignal,
+) => Promise<RestorablePart[]>;
+
 /**
  * Handles `RestoreCluster`, which restores the items that are missing from the cluster and, with
  * `overwrite`, those that differ. Each item is restored atomically, so repeating an interrupted
  * restore resumes it.
  */
-export function restoreClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['RestoreCluster'] {
+export function restoreClusterHandler(
+  deps: ClusterDeps,
+  listSettingParts: ListSettingParts,
+): RpcHandlers['Cluster']['RestoreCluster'] {
   return async ({ at, id, overwrite, planOnly }, { signal, caller }) => {
     const backup = await selectClusterBackup(deps, { at, id }, signal);
     const saved = await deps.backups.own.load(backup.id, signal);
     const data = await withCurrentAppNames(deps.kv, { ...saved, at: backup.at }, signal);
     const parts = [
       ...(await keyParts(deps, data, signal)),
+      ...(await listSettingParts(data, caller.name, signal)),
       ...(await secretParts(deps, data, caller.name, signal)),
       ...(await scheduleParts(deps, data, caller.name, signal)),
     ];
@@ -219,6 +230,7 @@ async function secretParts(
 ): Promise<RestorablePart[]> {
   const parts: RestorablePart[] = [];
   for (const { place, value } of secrets) {
+    if (place.app === CLUSTER_APP_NAME) continue; // restored with its setting
     const stored = await vault.find(place, signal);
     // A secret whose encryption key is lost is treated as a different value.
     const current = stored && (await vault.open(place, stored, signal).catch(() => signal.throwIfAborted()));

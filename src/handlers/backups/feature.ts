@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { gitSshCommand } from '../../git/call.ts';
 import { createWatched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -13,7 +14,12 @@ import type { BackupClockCheck } from './backup.ts';
 import { backupJobs, backupUpkeepJobs, clusterBackupJobs } from './backup-jobs.ts';
 import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from './backup-state.ts';
 import { type BackupCatalog, createBackupCatalog } from './catalog.ts';
-import { backUpCluster, backupClusterHandler, restoreClusterHandler } from './cluster-backup.ts';
+import {
+  backUpCluster,
+  backupClusterHandler,
+  type ListSettingParts,
+  restoreClusterHandler,
+} from './cluster-backup.ts';
 import { createClusterBackups } from './contents/cluster-data.ts';
 import { createBackupContents } from './contents/contents.ts';
 import { backUpApp, backupHandler } from './create-backup.ts';
@@ -50,6 +56,7 @@ export function backupsFeature(
   { compose }: ReleasesFeature,
   { registry, regainImage }: ImagesFeature,
   { storage }: CertificatesFeature,
+  { listSettingParts }: { listSettingParts: ListSettingParts },
 ): BackupsFeature {
   const { node, kv, members, deployRoot, logger } = cluster;
   const workDir = join(store.root, 'backups');
@@ -57,7 +64,7 @@ export function backupsFeature(
     ['', ...volumes].map((volume) => checkVolumeClock(volume, [])).find(Boolean) ?? null;
   const restic = createRestic({
     workDir,
-    ssh: () => gitSshCommand(config.git.ssh),
+    ssh: () => gitSshCommand(config.git.ssh, clusterCredentialDirs(config).ssh),
     isClockWrong: () => checkClock([]) !== null,
   });
   const backupStore = createBackupStore({ node, kv, vault, restic, workDir });
@@ -109,7 +116,7 @@ export function backupsFeature(
         BackupStore: backupStoreHandler(deps),
         SetBackupStore: setBackupStoreHandler(deps),
         BackupCluster: backupClusterHandler(deps),
-        RestoreCluster: restoreClusterHandler(deps),
+        RestoreCluster: restoreClusterHandler(deps, listSettingParts),
         ProveBackup: proveBackupHandler(deps),
         Restore: restoreHandler(deps),
         RestoreInto: restoreIntoHandler(deps),

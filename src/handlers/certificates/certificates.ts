@@ -34,7 +34,8 @@ export interface SiteCertificates {
 
 export function createSiteCertificates(
   deps: PeerDirectory & {
-    config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'acme' | 'certificates'>;
+    config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'certificates'>;
+    acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
     tenantDomains: WildcardOrderDeps['tenantDomains'];
     /** False without TLS, in which case this node neither sends nor requests private keys. */
@@ -53,6 +54,7 @@ export function createSiteCertificates(
   const take = createCertificateFetcher({ storage, client });
   const wildcards = createWildcardCertificates({
     config,
+    acme: deps.acme,
     kv,
     storage,
     fetchCertificates: take,

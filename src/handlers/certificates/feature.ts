@@ -21,7 +21,7 @@ export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'ro
  * The certificates of sites, the internal root CA, and the renewal of the peer's own certificate.
  */
 export function certificatesFeature(
-  { config, consul: { members }, peers, proxies, cluster }: Core,
+  { config, settings, consul: { members }, peers, proxies, cluster }: Core,
   dns: DnsFeature,
 ): CertificatesFeature {
   const { node, kv, logger } = cluster;
@@ -33,6 +33,7 @@ export function certificatesFeature(
   const sites = createSiteCertificates({
     ...peers,
     config,
+    acme: settings.acme,
     encrypted: tls !== undefined,
     kv,
     members,

@@ -1,3 +1,4 @@
+import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { containerSteps } from '../../engine/actions/table.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ImagesFeature } from '../images/feature.ts';
@@ -28,6 +29,7 @@ export function containersFeature(
     mounts,
     regainImage,
     dockerConfig: config.docker.config,
+    clusterDockerConfig: clusterCredentialDirs(config).docker,
     health,
     cutover,
   });

@@ -3,17 +3,18 @@ import type { StatusFeature } from '../status/feature.ts';
 import { EVENT_ACCESS_RULES } from './rules.ts';
 import { testNotificationHandler } from './test-notification.ts';
 import { watchHandler } from './watch.ts';
-import { loadWebhooks } from './webhooks/channels.ts';
+import { createWebhookLoader } from './webhooks/channels.ts';
 import { createWebhooks } from './webhooks/webhooks.ts';
 
 /** Detects cluster events, and sends them to `covey watch` and to the configured webhooks. */
 export async function eventsFeature(
-  { config, gossip, cluster: { node, kv, memory, peer, logger } }: Core,
+  { settings, gossip, cluster: { node, kv, memory, peer, logger } }: Core,
   { problemTimes }: StatusFeature,
 ): Promise<Feature> {
+  const load = createWebhookLoader(logger);
   const webhooks = createWebhooks(
     { node, memory, problemTimes, gossip, logger },
-    await loadWebhooks(config.webhooks, logger),
+    await load(settings.webhooks.get()),
   );
   return {
     rules: EVENT_ACCESS_RULES,
@@ -26,7 +27,12 @@ export async function eventsFeature(
         TestNotification: async (_request, { signal }) => ({ results: await webhooks.sendTest(signal) }),
       },
     },
-    tasks: { webhooks: webhooks.run },
+    tasks: {
+      webhooks: webhooks.run,
+      'webhook settings': async (signal) => {
+        for await (const current of settings.webhooks.changes(signal)) webhooks.replace(await load(current));
+      },
+    },
     observer: webhooks,
   };
 }

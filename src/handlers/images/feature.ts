@@ -1,3 +1,4 @@
+import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
 import type { RegainImage } from '../../engine/actions/containers.ts';
@@ -30,7 +31,11 @@ export function imagesFeature(
   { compose }: ReleasesFeature,
 ): ImagesFeature {
   const { node, kv, deployRoot, logger } = cluster;
-  const settings = { dockerConfig: config.docker.config, socket: config.docker.socket };
+  const settings = {
+    dockerConfig: config.docker.config,
+    clusterDockerConfig: clusterCredentialDirs(config).docker,
+    socket: config.docker.socket,
+  };
   const registry = createRegistry(settings);
   const transfers = startImageTransfers({ ...peers, engine: docker, pace, logger });
   const copyImagesFromNode = peers.tls && transfers.take;

@@ -1,3 +1,4 @@
+import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createGit, type Git } from '../../git/git.ts';
 import { createPushedRepositories } from '../../git/pushed-repositories.ts';
 import type { Core, Feature } from '../feature.ts';
@@ -21,7 +22,9 @@ export function pushFeature({ config, peers, cluster }: Core): PushFeature {
     logger,
   });
   return {
-    git: commits.wrapGit(createGit({ sshDirectory: config.git.ssh })),
+    git: commits.wrapGit(
+      createGit({ sshDirectory: config.git.ssh, clusterSshDirectory: clusterCredentialDirs(config).ssh }),
+    ),
     rules: PUSH_ACCESS_RULES,
     handlers: {
       Cluster: { Push: pushHandler({ ...cluster, pushed: commits.here }) },

@@ -1,3 +1,4 @@
+import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createTarStream } from '../../docker/archive.ts';
 import { type Compose, createCompose } from '../../docker/compose/compose.ts';
 import { listArchivedReleases } from '../../docker/release-cleanup.ts';
@@ -30,6 +31,7 @@ export function releasesFeature(
   const { deployRoot, logger } = cluster;
   const plainCompose = createCompose({
     dockerConfig: config.docker.config,
+    clusterDockerConfig: clusterCredentialDirs(config).docker,
     socket: config.docker.socket,
     secrets: files,
     variables: files.variables,

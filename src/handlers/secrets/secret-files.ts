@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
+import { CLUSTER_CREDENTIALS_DIR } from '../../config/live-settings.ts';
 import type { SecretFile, SecretFiles } from '../../docker/compose/secret-files.ts';
 import { formatEnvFileLine } from '../../docker/compose/secret-variables.ts';
 import type { ValueFile, VariableHolder, VariableStore } from '../../docker/compose/settings/value-files.ts';
@@ -249,6 +250,7 @@ export function createSecretFiles(deps: {
       basename(name, '.json'),
     );
     for (const project of new Set([...(await readdir(directory).catch(emptyIfMissing)), ...cachedProjects])) {
+      if (project === CLUSTER_CREDENTIALS_DIR) continue;
       if (localProjects.includes(project) || starting.has(project) || (await hasContainers(project)))
         continue;
       await rm(join(directory, project), { recursive: true, force: true });

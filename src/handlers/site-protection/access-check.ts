@@ -31,7 +31,7 @@ export interface SiteAccessDeps {
   authenticateToken: (token: string) => AuthenticatedCaller;
   authenticateTokenId: (id: string) => AuthenticatedCaller;
   /** The URL of the web UI, if single sign-on is configured. */
-  webUi: string | undefined;
+  webUi: () => string | undefined;
 }
 
 /** Decides on a request. It throws if it cannot decide, and the request is then rejected. */
@@ -109,8 +109,9 @@ function checkSignIn(deps: SiteAccessDeps, protectedRequest: ProtectedRequest): 
   const { secret } = credentialsOf(request);
   const reader = secret === undefined ? undefined : readerOf(app, () => deps.authenticateToken(secret));
   if (reader) return admit(request, newSession(protectedRequest, reader.tokenId));
-  if (signer && deps.webUi !== undefined && isPageNavigation(request))
-    return redirectToWebUi(request, { webUi: deps.webUi, app: app.name, rule: rule.id, signer });
+  const webUi = deps.webUi();
+  if (signer && webUi !== undefined && isPageNavigation(request))
+    return redirectToWebUi(request, { webUi, app: app.name, rule: rule.id, signer });
   return credentialsPrompt(rule);
 }
 

@@ -12,7 +12,7 @@ import { openSiteHandler } from './single-sign-on.ts';
 
 /** `covey domain protect`, and the check of each request for a protected site or a private preview. */
 export function siteProtectionFeature(
-  { config, watched, cluster, engine }: Core,
+  { config, settings, watched, cluster, engine }: Core,
   { admission, authenticateTokenId }: AccessFeature,
   { vault }: SecretsFeature,
 ): Feature {
@@ -23,7 +23,10 @@ export function siteProtectionFeature(
     loadSigner,
     authenticateToken: (token) => admission.recognise({ token }),
     authenticateTokenId,
-    webUi: config.login.issuer === undefined ? undefined : config.login.sites[0],
+    webUi: () => {
+      const { issuer, sites } = settings.login.get();
+      return issuer === undefined ? undefined : sites[0];
+    },
   });
   return {
     rules: SITE_PROTECTION_ACCESS_RULES,

@@ -5,17 +5,16 @@ import type { IngressFeature } from '../ingress/feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
 import type { PushFeature } from '../push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
-import { baseDomainHandler } from './base-domain.ts';
 import { createHostResolver } from './domain-dns.ts';
 import { UP_ACCESS_RULES } from './rules.ts';
 import { settingsHandler } from './settings-handler.ts';
 import { upHandler } from './up-handler.ts';
 
 export interface UpFeature extends Feature {
-  handlers: { Cluster: Pick<RpcHandlers['Cluster'], 'Up' | 'Settings' | 'BaseDomain'> };
+  handlers: { Cluster: Pick<RpcHandlers['Cluster'], 'Up' | 'Settings'> };
 }
 
-/** `covey up`: the settings of apps, the choice of their nodes, and the base domain. */
+/** `covey up`: the settings of apps, and the choice of their nodes. */
 export function upFeature(
   { cluster, engine }: Core,
   { withProgressLog }: OperationsFeature,
@@ -35,7 +34,6 @@ export function upFeature(
       Cluster: {
         Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost, publicAddresses })),
         Settings: settingsHandler(cluster),
-        BaseDomain: baseDomainHandler(cluster),
       },
     },
   };

@@ -1,7 +1,6 @@
 import {
   type AccessRules,
   assertWithinLimits,
-  noApps,
   ownApp,
   READERS,
   type TargetApp,
@@ -26,6 +25,4 @@ export const upRule = {
 export const UP_ACCESS_RULES: AccessRules = {
   Up: { does: 'deploy apps', staff: WRITERS, tenant: upRule },
   Settings: { does: 'read the settings of apps', staff: READERS, tenant: ownApp },
-  // The handler allows changes only for admins.
-  BaseDomain: { does: 'read the base domain', staff: READERS, tenant: noApps },
 };

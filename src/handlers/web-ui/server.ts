@@ -58,7 +58,7 @@ export function createWebUiServer(deps: {
   /** Returns the address of this peer's gRPC server, once that is listening. */
   listens: () => { host: string; port: number };
   access: Required<Pick<Admission, 'recognise' | 'onRightsChanged'>>;
-  publicEndpoints?: PublicUiHandlers;
+  publicEndpoints?: () => PublicUiHandlers;
   /** Returns whether an address belongs to a node of the cluster. */
   isOwn?: (address: string) => boolean;
   /** Ends the session of the token with this ID. */
@@ -70,7 +70,7 @@ export function createWebUiServer(deps: {
 }): WebUiServer {
   const { node, ca, listens, access, logger, handleGitWebhook } = deps;
   const { folder: assetsDir = ASSETS_DIR, limits = UNAUTHENTICATED_LIMITS } = deps;
-  const { publicEndpoints = {}, isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
+  const { isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
   const attempts = createLoginAttemptLimiter();
   const warn = createThrottledWarn(logger);
   const closing = new AbortController();
@@ -157,7 +157,7 @@ export function createWebUiServer(deps: {
     // Exempt the connection from the idle timeout while the identity provider is being queried.
     publicHandlers: ({ socket }) =>
       Object.fromEntries(
-        Object.entries(publicEndpoints).map(([path, endpoint]) => [
+        Object.entries(deps.publicEndpoints?.() ?? {}).map(([path, endpoint]) => [
           path,
           async (request, signal) => {
             unauthenticated.untrack(socket);

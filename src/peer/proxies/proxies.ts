@@ -5,6 +5,7 @@ import { createRecordGate } from '../../cluster/gate.ts';
 import { createServedRoutes, listQuarantinedParts } from '../../cluster/served.ts';
 import { openSourcesCache, watchSources } from '../../cluster/sources.ts';
 import { type ClusterView, recordedAppsIn, recordOf, type ViewSources, viewOf } from '../../cluster/view.ts';
+import type { LiveSettings } from '../../config/live-settings.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers } from '../../consul/members.ts';
@@ -40,7 +41,7 @@ import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
-import { caddySettingsOf, haproxySettingsOf } from './settings.ts';
+import { caddySettingsOf, followLiveSettings, haproxySettingsOf } from './settings.ts';
 
 /** The DNS server at which HAProxy resolves container names. */
 const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
@@ -50,6 +51,7 @@ const HOLD_SERVER_ADDRESS = { host: '127.0.0.1', port: 7755 };
 
 export async function startProxies(deps: {
   config: Config;
+  settings: Pick<LiveSettings, 'acme' | 'edge'>;
   engine: Engine;
   /** Direct access to Consul's keys. */
   kv: Kv;
@@ -63,7 +65,7 @@ export async function startProxies(deps: {
   /** Called when the records change, and when the proxies start serving them. */
   onRecords: (view: ClusterView | undefined) => void;
 }): Promise<NodeProxies> {
-  const { config, engine, kv, members, logger, signal } = deps;
+  const { config, settings, engine, kv, members, logger, signal } = deps;
   const served = createServedRoutes();
   const execIn = (container: string) => (argv: readonly string[], execSignal: AbortSignal, input?: string) =>
     engine.exec(container, argv, { signal: execSignal, ...(input === undefined ? {} : { input }) });
@@ -74,13 +76,13 @@ export async function startProxies(deps: {
   );
   const wildcardCertificates = createWildcardCertificateLoader({
     storage: openCaddyStorage(config.caddyStorage),
-    issuer: wildcardIssuerOf(config.acme.ca),
+    issuer: () => wildcardIssuerOf(settings.acme.get().ca),
     logger,
   });
   const caddy = createCaddy({
     paths: { ...paths.caddy, links: { http: paths.haproxy.caddyHttp, https: paths.haproxy.caddyHttps } },
     exec: execIn(config.caddyContainer),
-    trusted: config.edge.trusted,
+    trusted: () => settings.edge.get().trusted,
     loadWildcardCertificates: wildcardCertificates.load,
     onLost: ({ message }) => {
       logger.error(`Reloading Caddy because it lost its configuration: ${message}`);
@@ -142,6 +144,7 @@ export async function startProxies(deps: {
       deps.onRecords(routes.view());
     },
   });
+  followLiveSettings(settings, applier, routes.reapply);
   const { view } = routes;
   deps.onRecords(view());
 

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { LiveSettings } from '../../config/live-settings.ts';
 import type { Config } from '../../config/schema.ts';
 import { readConsulToken } from '../../consul/client.ts';
+import type { Applier } from '../../proxy/applier.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { CaddySettings } from '../../render/caddy.ts';
 import {
@@ -18,6 +20,21 @@ export function caddySettingsOf(config: Config): CaddySettings {
     acme: config.acme,
     paths: proxyPathsOf(config).caddy,
   };
+}
+
+/** Passes the cluster's settings to the applier, and calls `reapply` after each change. */
+export function followLiveSettings(
+  { acme, edge }: Pick<LiveSettings, 'acme' | 'edge'>,
+  applier: Pick<Applier, 'reconfigure'>,
+  reapply: () => void,
+): void {
+  const update = (): void => {
+    const { trusted, proxyProtocol } = edge.get();
+    applier.reconfigure({ acme: acme.get(), trusted, proxyProtocol });
+    reapply();
+  };
+  acme.subscribe(update);
+  edge.subscribe(update);
 }
 
 /** This file exists if the kernel supports IPv6, whatever addresses the host has. */

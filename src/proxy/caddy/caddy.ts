@@ -90,8 +90,8 @@ export interface CaddyDeps {
   paths: { admin: string; pages?: string } & CaddySocketPaths;
   exec: ProxyExec;
   pace?: ReloadThrottle;
-  /** The addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
-  trusted?: readonly string[];
+  /** Returns the addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
+  trusted?: () => readonly string[];
   /** Default: no wildcard certificates. */
   loadWildcardCertificates?: WildcardCertificateLoader['load'];
   /** Overrides `SHUTDOWN_DELAY_MS` in tests. */
@@ -107,7 +107,7 @@ export function createCaddy({
   paths,
   exec,
   pace = createReloadThrottle(),
-  trusted = [],
+  trusted = () => [],
   loadWildcardCertificates = async () => [],
   leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
   onLost = () => undefined,
@@ -173,7 +173,7 @@ export function createCaddy({
       https,
       asides,
       hasIdleLimits,
-      trusted,
+      trusted: trusted(),
     });
     const addresses = caddyListenAddresses(config);
     const certificates = await loadWildcardCertificates(wildcardsAcceptingCertificates(desired));

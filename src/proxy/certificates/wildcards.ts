@@ -31,7 +31,7 @@ export interface WildcardCertificateLoader {
 
 export function createWildcardCertificateLoader(deps: {
   storage: Pick<CaddyStorage, 'certificate'>;
-  issuer: string;
+  issuer: () => string;
   logger: Pick<Logger, 'warn'>;
   now?: () => number;
 }): WildcardCertificateLoader {
@@ -39,7 +39,7 @@ export function createWildcardCertificateLoader(deps: {
   let loaded = new Map<string, KeyPair | undefined>();
 
   async function read(host: string): Promise<KeyPair | undefined> {
-    const stored = await storage.certificate(issuer, host).catch((thrown: unknown) => {
+    const stored = await storage.certificate(issuer(), host).catch((thrown: unknown) => {
       logger.warn(`Cannot load the certificate of ${host}: ${asCoveyError(thrown).message}`);
     });
     // The files are missing for a moment while a renewal replaces them.

@@ -133,6 +133,13 @@ export const commandCases: Record<string, Case> = {
     handlers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
     lastLine: { backups: [{ app: 'shop', id: 'a', at: 1, node: 'n', bytes: 0, volumes: [] }] },
   },
+  config: {
+    args: ['set', 'acme.email', 'ops@example.com'],
+    handlers: {
+      SetConfig: async ({ set }) => ({ settings: [{ key: 'acme.email', value: set['acme.email'] }] }),
+    },
+    lastLine: { settings: [{ key: 'acme.email', value: 'ops@example.com' }], nodes: [] },
+  },
   dns: {
     args: ['set', 'covey.test', '--name', 'a.covey.test', '--ttl', '5'],
     handlers: { SetDns: async ({ zone, addNames, ttl }) => ({ zones: [{ zone, names: addNames, ttl }] }) },

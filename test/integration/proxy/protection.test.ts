@@ -55,7 +55,7 @@ async function startAccessServer(name: NodeName): Promise<void> {
     loadSigner: async () => createSiteSigner('key'),
     authenticateToken: (token) => authenticate(token === TOKEN),
     authenticateTokenId: (id) => authenticate(id === 'id'),
-    webUi: undefined,
+    webUi: () => undefined,
   });
   const logger = createLogger({ level: 'silent' });
   accessServers.set(name, await serveSiteAccess(check, siteAccessSocket(nodes[name].run), logger));

@@ -96,7 +96,7 @@ export async function startNode({
   publish = [],
   network = 'bridge',
   hosts = {},
-  trusted = [],
+  trusted = () => [],
   haproxyRun = [],
   pace = { haproxy: noPace, caddy: noPace },
   leaving = OLD_SERVER_GRACE_MS,
@@ -105,7 +105,7 @@ export async function startNode({
   publish?: readonly number[];
   network?: string;
   hosts?: Readonly<Record<string, string>>;
-  trusted?: readonly string[];
+  trusted?: () => readonly string[];
   haproxyRun?: readonly string[];
   pace?: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   leaving?: number;

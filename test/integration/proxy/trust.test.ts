@@ -29,7 +29,7 @@ beforeAll(async () => {
   const subnet = '{{(index .IPAM.Config 0).Subnet}}';
   const bridge = (await run(['docker', 'network', 'inspect', '--format', subnet, 'bridge'])).trim();
   const trusted = [bridge, INNER_PROXIES, '2001:db8::/32'];
-  node = await startNode({ hosts: { web: 'host-gateway' }, trusted });
+  node = await startNode({ hosts: { web: 'host-gateway' }, trusted: () => trusted });
   // Docker's bridge has an address only once a container is attached.
   web = await httpUpstream('web');
   const [host = '', port] = web.address.split(':');

@@ -57,7 +57,7 @@ beforeAll(async () => {
   node = await startNode({ loadWildcardCertificates: (hosts) => loader.load(hosts), leaving: 500 });
   cleanup.defer(node.dispose);
   storage = openCaddyStorage(join(node.data, 'caddy'));
-  loader = createWildcardCertificateLoader({ storage, issuer: wildcardIssuerOf(ca.directory), logger });
+  loader = createWildcardCertificateLoader({ storage, issuer: () => wildcardIssuerOf(ca.directory), logger });
   // Caddy cannot reach this CA from its container, so only the peer obtains certificates from it.
   applier = nodeApplier('n1', node, state, { settings: { internalCa: false, acme: { ca: ca.directory } } });
 });

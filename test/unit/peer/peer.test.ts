@@ -95,6 +95,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'app addresses',
     'replica rebuilds',
     'secrets',
+    'cluster settings',
   ]);
   expect(features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? [])).toEqual(APP_KEY_PREFIXES);
   expect(Object.keys(protocols)).toEqual([volumeProtocol, imageProtocol, releaseProtocol]);

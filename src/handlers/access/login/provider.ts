@@ -182,7 +182,7 @@ export function createIdentityProvider(settings: {
         if (isClientRejected(thrown)) {
           throw new CoveyError('failed', `${host} rejected the credentials of client ${client_id}.`, {
             cause,
-            hint: 'Ask an admin to correct `login.client` and `login.secretFile` in the settings of each node.',
+            hint: 'Ask an admin to correct the settings `login.client` and `login.secret`.',
           });
         }
         const isRefused =

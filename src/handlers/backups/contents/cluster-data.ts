@@ -7,6 +7,7 @@ import {
   BACKUP_STORE_KEY,
   BASE_DOMAIN_KEY,
   CLUSTER_APP_NAME,
+  CLUSTER_SETTINGS_KEY,
   FOLLOW_PREFIX,
   FORMER_NAMES_PREFIX,
   FORMER_OWNER_PREFIX,
@@ -14,6 +15,7 @@ import {
   MAINTENANCE_MARK,
   MAINTENANCE_PREFIX,
   SECRET_PREFIX,
+  SETTING_SECRET_PREFIX,
   SWARM_PREFIX,
   TOKEN_PREFIX,
   USER_PREFIX,
@@ -38,6 +40,7 @@ import { withMemoryDirectory } from './in-memory.ts';
 const BACKED_UP_PREFIXES = [
   ...[APP_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX, FOLLOW_PREFIX, FORMER_NAMES_PREFIX],
   ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, FORMER_OWNER_PREFIX, BACKUP_STORE_KEY, BASE_DOMAIN_KEY],
+  CLUSTER_SETTINGS_KEY,
 ];
 
 /** The file `cluster.json` in a backup of Consul's data. */
@@ -99,7 +102,10 @@ export function createClusterBackups(deps: {
   async function read(signal: AbortSignal): Promise<{ entries: KvEntry[]; sealed: KvEntry[] }> {
     const list = async (prefix: string) => kv.list(prefix, { signal, consistent: true });
     const listed = (await Promise.all(BACKED_UP_PREFIXES.map(list))).flat();
-    const sealed = (await list(SECRET_PREFIX)).filter(({ key }) => secretIdOf(key).app !== CLUSTER_APP_NAME);
+    const sealed = (await list(SECRET_PREFIX)).filter(({ key }) => {
+      const { app, name } = secretIdOf(key);
+      return app !== CLUSTER_APP_NAME || name.startsWith(SETTING_SECRET_PREFIX);
+    });
     return { entries: listed.filter((entry) => entry.key !== MAINTENANCE_MARK && !isSession(entry)), sealed };
   }
 

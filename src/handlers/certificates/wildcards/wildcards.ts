@@ -1,5 +1,6 @@
 import { WILDCARD_ORDER_PREFIX } from '../../../app/keys.ts';
 import type { ViewedApp } from '../../../cluster/view.ts';
+import type { Config } from '../../../config/schema.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import type { BackoffRange } from '../../../lib/retry.ts';
 import { createWatched, type Watched } from '../../../lib/watched.ts';
@@ -41,16 +42,19 @@ export interface WildcardCertificates {
 }
 
 export function createWildcardCertificates(
-  deps: WildcardOrderDeps & {
+  deps: Omit<WildcardOrderDeps, 'config'> & {
+    config: Pick<Config, 'node' | 'state'>;
+    acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
     internalCa: boolean;
   },
 ): WildcardCertificates {
-  const { config, kv, zones, internalCa, now } = deps;
+  const { config, acme, kv, zones, internalCa, now } = deps;
   let states = new Map<string, StoredState>();
   /** The next check of each wildcard. It applies only while `inputs` stays the same. */
   const checks = new Map<string, { inputs: string; due: number }>();
   const changed = createWatched<void>(undefined);
+  acme.subscribe(() => changed.set());
   zones.subscribe(() => changed.set());
 
   const orders: WildcardCertificates['orders'] = (view) =>
@@ -61,7 +65,7 @@ export function createWildcardCertificates(
 
   function orderJob(order: WildcardOrder): ScheduledJob {
     const { app, host, zone, index } = order;
-    const inputs = JSON.stringify([app, zone.version, index]);
+    const inputs = JSON.stringify([app, zone.version, index, acme.get()]);
     const check = checks.get(host);
     return {
       key: host,
@@ -70,7 +74,9 @@ export function createWildcardCertificates(
       due: check?.inputs === inputs && check.due <= now() + RECHECK_MS ? check.due : 0,
       retry: JOB_RETRY,
       run: async (signal) => {
-        const next = await ensureWildcardCertificate(deps, order, signal);
+        // An order uses the same settings from start to finish.
+        const current = { ...deps, config: { ...config, acme: acme.get() } };
+        const next = await ensureWildcardCertificate(current, order, signal);
         checks.set(host, { inputs, due: Math.min(next, now() + RECHECK_MS) });
         return 'done';
       },

@@ -154,7 +154,7 @@ export interface GitSource {
   directory: string;
   /** Returns the permission bits of the SSH key, or undefined if there is no key. */
   keyMode(): Promise<number | undefined>;
-  /** Returns the text of `known_hosts`, or undefined if the file is missing. */
+  /** Returns the known hosts of the node, or else of the cluster. Returns undefined if there are none. */
   knownHosts(): Promise<string | undefined>;
 }
 
@@ -174,7 +174,7 @@ export function checkGitSshFiles(
   if (!knownHosts?.trim()) {
     return errorFinding(
       `${directory}/known_hosts lists no hosts, so the SSH key cannot be used to read repositories`,
-      `Run \`ssh-keyscan HOST >> ${directory}/known_hosts\`, then compare the fingerprints with those of the server.`,
+      'Run `ssh-keyscan HOST | covey config set git.knownHosts`, then compare the fingerprints with those of the server.',
     );
   }
   const key = checkKeyMode(`${directory}/id`, mode);

@@ -1,5 +1,6 @@
 import { access, constants, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { clusterCredentialDirs } from '../../../config/live-settings.ts';
 import { hasCode, ifExists, readIfExists } from '../../../lib/files.ts';
 import { readTls } from '../../../rpc/tls.ts';
 import { BTRFS_MAGIC } from '../../../volumes/btrfs.ts';
@@ -114,12 +115,18 @@ export function createCertificateSource({
 
 export function createGitSource({ config }: Pick<NodeCheckDeps, 'config'>): GitSource {
   const directory = config.git.ssh;
+  const directories = [directory, clusterCredentialDirs(config).ssh];
   return {
     directory,
     keyMode: async () => {
-      const found = await ifExists(stat(join(directory, 'id')));
+      const found = (await Promise.all(directories.map((each) => ifExists(stat(join(each, 'id')))))).find(
+        Boolean,
+      );
       return found === undefined ? undefined : found.mode & 0o777;
     },
-    knownHosts: () => readIfExists(join(directory, 'known_hosts')),
+    knownHosts: async () =>
+      (await Promise.all(directories.map((each) => readIfExists(join(each, 'known_hosts'))))).find((text) =>
+        text?.trim(),
+      ),
   };
 }

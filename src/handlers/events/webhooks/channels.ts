@@ -13,21 +13,29 @@ export type Webhook =
   | { channel: NotificationChannel; filter: ClusterEventFilter }
   | { name: string; error: CoveyError };
 
-/** Loads the webhooks. One that cannot be loaded is disabled, so that the peer still starts. */
-export function loadWebhooks(
-  settings: Config['webhooks'],
+/**
+ * Returns a function that loads the webhooks. One that cannot be loaded is disabled, so that the peer
+ * still starts. An entry that is unchanged since the previous call yields the same object.
+ */
+export function createWebhookLoader(
   logger: Pick<Logger, 'error'>,
-): Promise<Webhook[]> {
-  return Promise.all(
-    settings.map((setting) =>
-      loadWebhook(setting).catch((thrown) => {
-        const error = asCoveyError(thrown);
-        const name = receiverNameOf(new URL(setting.url));
-        logger.error({ hint: error.hint }, `Disabled the webhook ${name}: ${error.message}`);
-        return { name, error };
-      }),
-    ),
-  );
+): (settings: Config['webhooks']) => Promise<Webhook[]> {
+  let loaded = new Map<string, Promise<Webhook>>();
+  const loadOrDisable = (setting: Config['webhooks'][number]): Promise<Webhook> =>
+    loadWebhook(setting).catch((thrown) => {
+      const error = asCoveyError(thrown);
+      const name = receiverNameOf(new URL(setting.url));
+      logger.error({ hint: error.hint }, `Disabled the webhook ${name}: ${error.message}`);
+      return { name, error };
+    });
+  return (settings) => {
+    const entries = settings.map((setting) => {
+      const text = JSON.stringify(setting);
+      return [text, loaded.get(text) ?? loadOrDisable(setting)] as const;
+    });
+    loaded = new Map(entries);
+    return Promise.all(entries.map(([, webhook]) => webhook));
+  };
 }
 
 async function loadWebhook(setting: Config['webhooks'][number]): Promise<Webhook> {

@@ -42,6 +42,8 @@ export interface SenderElection {
   select(seen: ClusterObservation, events: readonly ChannelEvent[]): ChannelEvent[];
   /** Publishes the receipts for delivered events. */
   confirm(events: readonly ChannelEvent[]): void;
+  /** Call when the setting changes, with the new position of each channel, or -1 if it was removed. */
+  moveChannels(positions: readonly number[]): void;
 }
 
 export function createSenderElection(
@@ -107,6 +109,11 @@ export function createSenderElection(
 
   return {
     select,
+    moveChannels: (positions) => {
+      standby = standby
+        .map((each) => ({ ...each, channel: positions[each.channel] ?? -1 }))
+        .filter(({ channel }) => channel >= 0);
+    },
     confirm: (events) => {
       const shared = events.filter(({ event }) => !isSentByOrigin(event));
       const expiresAt = now() + RECEIPT_RETENTION_MS;

@@ -4,12 +4,13 @@ import type { OperationEvent } from '../../../engine/operations/log.ts';
 import type { NotificationResult } from '../../../generated/covey/v1/NotificationResult.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { createWatched } from '../../../lib/watched.ts';
 import { type ClusterEventDeps, watchClusterEvents } from '../cluster-events.ts';
 import { type ClusterEvent, createClusterEvent, matchesEventFilter } from '../detect/cluster-event.ts';
 import { isReportedOperation, operationFinishedEvent, operationStartedEvent } from '../detect/operations.ts';
 import type { Webhook } from './channels.ts';
 import type { WebhookMessage } from './formats.ts';
-import { createWebhookQueue } from './queue.ts';
+import { createWebhookQueue, type WebhookQueue } from './queue.ts';
 import { type ChannelEvent, createSenderElection } from './sender.ts';
 
 /** Sends cluster events to the configured webhooks and mail servers. */
@@ -20,39 +21,73 @@ export interface Webhooks {
   run(signal: AbortSignal): Promise<void>;
   /** Sends a test message to each receiver once, bypassing its filter and its queue. */
   sendTest(signal: AbortSignal): Promise<NotificationResult[]>;
+  /** Replaces the receivers. Those that remain retain their queued messages. */
+  replace(webhooks: readonly Webhook[]): void;
+}
+
+interface ReceiverQueue extends WebhookQueue<WebhookMessage & ChannelEvent> {
+  removed: AbortController;
+  running?: Promise<void>;
 }
 
 export function createWebhooks(
   deps: ClusterEventDeps & { gossip: Pick<NodeGossip, 'states' | 'publish'>; logger: Logger },
-  settings: readonly Webhook[],
+  initial: readonly Webhook[],
 ): Webhooks {
   const { node, gossip, logger } = deps;
   const startedAt = Date.now();
   const election = createSenderElection(gossip);
-  const queues = settings.map((hook) =>
-    'error' in hook
-      ? undefined
-      : createWebhookQueue<WebhookMessage & ChannelEvent>(hook.channel, logger, election.confirm),
-  );
+  const hooks = createWatched(initial);
+  const queues = new Map<Webhook, ReceiverQueue>();
   let sending: Promise<unknown> | undefined;
 
+  function replace(next: readonly Webhook[]): void {
+    for (const [hook, { removed }] of queues) {
+      if (next.includes(hook)) continue;
+      removed.abort();
+      queues.delete(hook);
+    }
+    for (const hook of next) {
+      if ('error' in hook || queues.has(hook)) continue;
+      const queue = createWebhookQueue<WebhookMessage & ChannelEvent>(hook.channel, logger, election.confirm);
+      queues.set(hook, { ...queue, removed: new AbortController() });
+    }
+    election.moveChannels(hooks.get().map((hook) => next.indexOf(hook)));
+    hooks.set(next);
+  }
+  replace(initial);
+
+  async function runQueues(signal: AbortSignal): Promise<void> {
+    for await (const _ of hooks.changes(signal)) {
+      gossip.publish('notifier', new Map([[undefined, { startedAt, hasChannels: queues.size > 0 }]]));
+      for (const queue of queues.values())
+        queue.running ??= queue.run(AbortSignal.any([signal, queue.removed.signal]));
+    }
+    await Promise.all([...queues.values()].map(({ running }) => running));
+  }
+
   const forChannels = (event: ClusterEvent): ChannelEvent[] =>
-    settings.flatMap((hook, channel) =>
-      'filter' in hook && matchesEventFilter(hook.filter, event) ? [{ event, channel }] : [],
-    );
+    hooks
+      .get()
+      .flatMap((hook, channel) =>
+        'filter' in hook && matchesEventFilter(hook.filter, event) ? [{ event, channel }] : [],
+      );
 
   function enqueue(events: readonly ChannelEvent[]): void {
-    for (const { event, channel } of events)
-      queues[channel]?.push({ ...messageOf(event, node), event, channel });
+    for (const { event, channel } of events) {
+      const hook = hooks.get()[channel];
+      if (hook) queues.get(hook)?.push({ ...messageOf(event, node), event, channel });
+    }
   }
 
   const publish = (event: ClusterEvent): void => enqueue(forChannels(event));
 
   return {
+    replace,
     sendTest: async (signal) => {
-      if (settings.length > 0)
-        return await Promise.all(settings.map((hook) => testWebhook(hook, node, signal)));
-      const hint = 'Add `webhooks` to /etc/covey/covey.yml, and run `docker restart covey-peer`.';
+      if (hooks.get().length > 0)
+        return await Promise.all(hooks.get().map((hook) => testWebhook(hook, node, signal)));
+      const hint = 'Add a receiver with `covey config set webhooks.NAME`. See docs/guides/webhooks.md.';
       return [{ node, error: `${node} has no webhooks or email settings.`, hint }];
     },
     operation: ({ app, kind, requestId: id, by, phase, durationMs: elapsedMs = 0, error }) => {
@@ -68,13 +103,15 @@ export function createWebhooks(
         );
     },
     run: async (signal) => {
-      const hasChannels = queues.some((queue) => queue !== undefined);
-      gossip.publish('notifier', new Map([[undefined, { startedAt, hasChannels }]]));
-      if (!hasChannels) return;
       // The queues keep running if the loop below fails and `run` is called again.
-      sending ??= Promise.all(queues.map((queue) => queue?.run(signal)));
-      for await (const { events, seen } of watchClusterEvents(deps, signal))
-        enqueue(election.select(seen, events.flatMap(forChannels)));
+      sending ??= runQueues(signal);
+      for await (const _ of hooks.changes(signal)) {
+        if (queues.size === 0) continue;
+        for await (const { events, seen } of watchClusterEvents(deps, signal)) {
+          if (queues.size === 0) break;
+          enqueue(election.select(seen, events.flatMap(forChannels)));
+        }
+      }
       await sending;
     },
   };

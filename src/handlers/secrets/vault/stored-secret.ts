@@ -10,7 +10,7 @@ export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const fingerprint = z.string().regex(/^[0-9a-f]{64}$/);
 
 /** The value of `covey/secrets/APP/OWNER/NAME` in Consul, where `-` stands for the operators. */
-const storedSecretSchema = z.looseObject({
+export const storedSecretSchema = z.looseObject({
   /** The fingerprint of the key that encrypted the value. */
   key: fingerprint,
   iv: z.base64(),

@@ -74,13 +74,14 @@ export async function startNode(
     await rm(state, { recursive: true });
   });
   const sessions = createLoginSessions({ kv, logger, authority: () => node1.ca });
+  const endpoints = createSignInEndpoints({ settings, access, sessions, logger });
   const pages = createWebUiServer({
     node: 'node1',
     ca: () => node1.ca,
     access,
     logger,
     signOut: sessions.end,
-    publicEndpoints: createSignInEndpoints({ settings, access, sessions, logger }),
+    publicEndpoints: () => endpoints,
     handleGitWebhook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });

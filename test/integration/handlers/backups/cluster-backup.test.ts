@@ -10,6 +10,9 @@ import {
 import { createClusterBackups } from '../../../../src/handlers/backups/contents/cluster-data.ts';
 import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { createBackupStore } from '../../../../src/handlers/backups/store/store.ts';
+import { openSettingsCache } from '../../../../src/handlers/config/node/cache.ts';
+import { createSettingPartsLister } from '../../../../src/handlers/config/restore.ts';
+import { createSettingsStore } from '../../../../src/handlers/config/store.ts';
 import { generateSecretKey } from '../../../../src/handlers/secrets/vault/cipher.ts';
 import { createVault } from '../../../../src/handlers/secrets/vault/vault.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
@@ -71,15 +74,18 @@ async function cluster(url: string, more: object = {}) {
   };
   await where.set({ url, ...change, ...more }, 'root', signal);
   const deps = fakeContext({ kv, vault, backups, logger: createLogger({ level: 'silent' }) });
+  const cache = await openSettingsCache(workDir, deps.logger);
+  const settings = createSettingsStore({ kv, vault, cache, insecure: false, logger: deps.logger });
   const defaults = { at: '', id: '', overwrite: false, planOnly: false };
   return {
     kv,
     vault,
     own,
+    settings,
     clock,
     backup: () => backupClusterHandler(deps)({}, call),
     restore: async (overrides: Partial<typeof defaults> = {}) =>
-      restoreClusterHandler(deps)({ ...defaults, ...overrides }, call),
+      restoreClusterHandler(deps, createSettingPartsLister(settings))({ ...defaults, ...overrides }, call),
     value: async (at: typeof KEY) => {
       const stored = await vault.find(at, signal);
       return stored && (await vault.open(at, stored, signal)).toString();
@@ -156,6 +162,35 @@ describe("a backup of Consul's data", () => {
     );
     expect(parseBackupState([...entries.values()]).every).toBe(86_400_000);
     expect(await readdir(`${MEMORY}/covey-backups`)).not.toContain('covey');
+  });
+
+  it('restores cluster settings with their secrets, and never mixes two identity providers', async () => {
+    const login = { 'login.client': 'covey', 'login.sites': 'https://covey.test' };
+    const saved = {
+      ...login,
+      'login.issuer': 'https://a.test',
+      'login.secret': 's',
+      'registry.r.test': 'u:p',
+    };
+    const own = { ...login, 'login.issuer': 'https://b.test', 'login.roles': '{"*": "admin"}' };
+    await old.settings.change({ set: saved, unset: [] }, 'root', signal);
+    await old.backup();
+    const { settings, restore } = await cluster(url, { adopt: true });
+    await settings.change({ set: own, unset: [] }, 'root', signal);
+    const values = async () => {
+      const all = Object.entries((await settings.list(signal)).settings);
+      return Object.fromEntries(
+        await Promise.all(all.map(async ([key, each]) => [key, await settings.reveal(key, each, signal)])),
+      );
+    };
+    expect((await restore()).warnings).toEqual([]);
+    expect(await values()).toEqual({ ...own, 'registry.r.test': 'u:p' });
+    expect(
+      (await restore({ overwrite: true })).parts?.filter(
+        ({ kind }) => kind === 'setting' || kind === 'secret',
+      ),
+    ).toMatchObject([{ name: 'login', differs: true }]);
+    expect(await values()).toEqual(saved);
   });
 
   it('restores the base domain', async () => {

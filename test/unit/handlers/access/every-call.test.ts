@@ -40,9 +40,10 @@ const viewerCalls = [
     'Traffic',
     'Steps',
   ],
-  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'OpenSite', 'PreviousLogs'],
+  ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'Config', 'OpenSite', 'PreviousLogs'],
 ];
 const adminCalls = [
+  'SetConfig',
   'SetDns',
   'SetFloatingIp',
   'Users',

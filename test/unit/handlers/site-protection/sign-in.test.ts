@@ -36,7 +36,7 @@ function createSite() {
     loadSigner,
     authenticateToken: authenticate,
     authenticateTokenId: authenticate,
-    webUi: WEB_UI,
+    webUi: () => WEB_UI,
   });
   const kv = fakeKv();
   kv.write('app/shop', stored());

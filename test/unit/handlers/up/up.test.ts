@@ -9,7 +9,7 @@ import type { Action } from '../../../../src/engine/plan.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { UpRequest__Output as UpRequest } from '../../../../src/generated/covey/v1/UpRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { baseDomainHandler, defaultHostFor } from '../../../../src/handlers/up/base-domain.ts';
+import { defaultHostFor } from '../../../../src/handlers/up/base-domain.ts';
 import { settingsHandler } from '../../../../src/handlers/up/settings-handler.ts';
 import { type UpDeps, upHandler } from '../../../../src/handlers/up/up-handler.ts';
 import { GIB } from '../../../../src/lib/bytes.ts';
@@ -322,25 +322,7 @@ describe('Settings', () => {
   });
 });
 
-describe('BaseDomain', () => {
-  const read = { set: '', remove: false };
-
-  test('is set and removed by an admin, and only read by an operator', async () => {
-    const handler = baseDomainHandler(createCluster({}).deps);
-    const operator = { signal, caller: { name: 'bob', role: 'operator' } } as const;
-    await handler({ ...read, set: '*.Apps.example.com' }, call);
-    for (const change of [{ remove: true }, { set: 'b.example.com' }])
-      await expect(handler({ ...read, ...change }, operator)).rejects.toMatchObject({ code: 'denied' });
-    expect(await handler(read, operator)).toEqual({ domain: 'apps.example.com' });
-    await handler({ ...read, remove: true }, call);
-    expect(await handler(read, call)).toEqual({ domain: '' });
-  });
-
-  test.each(['example.com/apps', 'example.com=web', 'apps', 'a b.example.com'])('rejects %s', async (set) => {
-    const handler = baseDomainHandler(createCluster({}).deps);
-    await expect(handler({ ...read, set }, call)).rejects.toMatchObject({ code: 'invalid' });
-  });
-
+describe('the base domain', () => {
   test.each([
     [['*.apps.example.com'], 'shop.apps.example.com'],
     [['*.agency.example'], undefined],

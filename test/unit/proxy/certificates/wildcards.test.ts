@@ -12,7 +12,7 @@ it('loads a stored certificate, retains it while its files are unreadable, and d
   let now = Date.now();
   const loader = createWildcardCertificateLoader({
     storage: { certificate },
-    issuer: 'ca',
+    issuer: () => 'ca',
     logger,
     now: () => now,
   });

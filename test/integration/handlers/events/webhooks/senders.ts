@@ -1,6 +1,6 @@
 import { afterEach, beforeEach } from 'vitest';
 import { loadConfig } from '../../../../../src/config/load.ts';
-import { loadWebhooks } from '../../../../../src/handlers/events/webhooks/channels.ts';
+import { createWebhookLoader } from '../../../../../src/handlers/events/webhooks/channels.ts';
 import type { WebhookDeliveryLimits } from '../../../../../src/handlers/events/webhooks/queue.ts';
 import { createWebhooks } from '../../../../../src/handlers/events/webhooks/webhooks.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
@@ -32,7 +32,7 @@ export function useSenders() {
     const memory = mutableMemory({ nodes });
     const env = { COVEY_WEBHOOKS: JSON.stringify(settings) };
     const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: name });
-    const hooks = await loadWebhooks(webhooks, logger);
+    const hooks = await createWebhookLoader(logger)(webhooks);
     for (const hook of hooks)
       if ('channel' in hook) hook.channel.limits = { ...hook.channel.limits, retryDelay: 5, ...limits };
     const sender = createWebhooks({ node: name, memory, gossip: joinGossip(name), logger }, hooks);

@@ -231,6 +231,7 @@ it('only the master has a job, which renews when due, and the state of an unused
   };
   const wildcards = createWildcardCertificates({
     ...depsOf('n1'),
+    acme: createWatched(depsOf('n1').config.acme),
     zones: createWatched([zone]),
     internalCa: false,
   });

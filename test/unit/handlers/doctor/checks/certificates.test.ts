@@ -94,8 +94,8 @@ it('rates the internal root as ok if TLS between peers is disabled', async () =>
 it.each([
   [undefined, undefined, 'ok', ''],
   [0o600, 'host key', 'ok', ''],
-  [0o600, undefined, 'error', 'ssh-keyscan HOST >> /s/known_hosts'],
-  [0o600, ' \n', 'error', 'ssh-keyscan HOST >> /s/known_hosts'],
+  [0o600, undefined, 'error', 'ssh-keyscan HOST | covey config set git.knownHosts'],
+  [0o600, ' \n', 'error', 'ssh-keyscan HOST | covey config set git.knownHosts'],
   [0o644, 'host key', 'error', 'chmod 600 /s/id'],
 ])('rates a git key with mode %j and known_hosts %j as %s', (mode, knownHosts, state, hint) => {
   const finding = checkGitSshFiles('/s', mode, knownHosts);

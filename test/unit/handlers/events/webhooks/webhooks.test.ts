@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { loadConfig } from '../../../../../src/config/load.ts';
-import { loadWebhooks } from '../../../../../src/handlers/events/webhooks/channels.ts';
+import { createWebhookLoader } from '../../../../../src/handlers/events/webhooks/channels.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 
 it('a webhook with a missing secret file is skipped, and the log omits the path of its URL', async () => {
@@ -12,7 +12,7 @@ it('a webhook with a missing secret file is skipped, and the log omits the path 
   const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: 'node1' });
   const lines: string[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line: string) => lines.push(line) });
-  const hooks = await loadWebhooks(webhooks, logger);
+  const hooks = await createWebhookLoader(logger)(webhooks);
   expect(hooks).toMatchObject([
     { error: { code: 'invalid' } },
     { channel: { name: 'https://two.example.com' } },

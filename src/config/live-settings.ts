@@ -1,0 +1,26 @@
+import { createWatched, type Watched } from '../lib/watched.ts';
+import type { Config } from './schema.ts';
+
+export type LiveSettingGroup = 'acme' | 'edge' | 'login' | 'webhooks';
+
+/**
+ * The groups of settings that `covey config` changes while the peer runs, with this node's overrides.
+ * The same groups of `Config` contain only the node's own values.
+ */
+export type LiveSettings = { readonly [Group in LiveSettingGroup]: Watched<Config[Group]> };
+
+export const createLiveSettings = (config: Pick<Config, LiveSettingGroup>): LiveSettings => ({
+  acme: createWatched(config.acme),
+  edge: createWatched(config.edge),
+  login: createWatched(config.login),
+  webhooks: createWatched(config.webhooks),
+});
+
+/** The directory next to those of the apps' secrets. No compose project can have this name. */
+export const CLUSTER_CREDENTIALS_DIR = '.cluster';
+
+/** Returns the in-memory directories with the cluster's SSH files and its registry logins. */
+export const clusterCredentialDirs = ({ run }: Pick<Config, 'run'>): { ssh: string; docker: string } => ({
+  ssh: `${run}-secrets/${CLUSTER_CREDENTIALS_DIR}/ssh`,
+  docker: `${run}-secrets/${CLUSTER_CREDENTIALS_DIR}/docker`,
+});

@@ -1,0 +1,179 @@
+import { randomUUID } from 'node:crypto';
+import {
+  BASE_DOMAIN_KEY,
+  CLUSTER_APP_NAME,
+  CLUSTER_SETTINGS_KEY,
+  SETTING_SECRET_PREFIX,
+} from '../../app/keys.ts';
+import { CLUSTER_SETTING_KEYS, isSecretSetting, parseSettingKey } from '../../config/cluster-keys.ts';
+import type { Kv, KvOp } from '../../consul/kv.ts';
+import { HOUR_MS } from '../../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { Vault } from '../secrets/vault/vault.ts';
+import { loadBaseDomain } from '../up/base-domain.ts';
+import {
+  loadSettingsDocument,
+  missingSettingSecretError,
+  type SettingsDocument,
+  type StoredSetting,
+  settingSecretId,
+} from './document.ts';
+import type { SettingsCache } from './node/cache.ts';
+import { assertSettingsComplete, type ValidatedSetting, validateSetting } from './values/validate.ts';
+
+const MAX_SETTINGS = 100;
+/** A Consul transaction is limited to 512 KiB, and encodes its values in base64. */
+const MAX_DOCUMENT_BYTES = 256 * 1024;
+
+interface SettingsChange {
+  set: Readonly<Record<string, string>>;
+  unset: readonly string[];
+}
+
+/** The cluster's settings in Consul. If Consul has lost them, this node's cache takes their place. */
+export interface SettingsStore {
+  /** Returns all settings, including the base domain, which has its own Consul key. */
+  list(signal: AbortSignal): Promise<{ settings: SettingsDocument; isInConsul: boolean }>;
+  /** Returns the complete value of a listed setting. Errors: `not-found`, those of `Vault.open`. */
+  reveal(key: string, setting: StoredSetting, signal: AbortSignal): Promise<string>;
+  /** Validates a change and stores all of it or nothing. Errors: `invalid`, `not-found`, `refused`. */
+  change(change: SettingsChange, by: string, signal: AbortSignal): Promise<void>;
+}
+
+export function createSettingsStore(deps: {
+  kv: Kv;
+  vault: Vault;
+  cache: Pick<SettingsCache, 'get' | 'reveal'>;
+  /** The peers have no certificates, so they cannot exchange encryption keys. */
+  insecure: boolean;
+  logger: Logger;
+}): SettingsStore {
+  const { kv, vault, cache, insecure, logger } = deps;
+
+  /**
+   * Removes the secrets that a change has replaced, and those of interrupted changes. A recent one
+   * may belong to a change that is still running.
+   */
+  async function removeUnusedSecrets(replaced: SettingsDocument, signal: AbortSignal): Promise<void> {
+    const stored = await vault.list({ app: CLUSTER_APP_NAME }, signal);
+    const current = await loadSettingsDocument(kv, signal);
+    for (const [name, { changed }] of stored) {
+      const isIn = (settings: SettingsDocument) =>
+        Object.values(settings).some(({ secret }) => secret === name);
+      if (!name.startsWith(SETTING_SECRET_PREFIX) || !current || isIn(current.settings)) continue;
+      if (isIn(replaced) || changed < Date.now() - HOUR_MS) await vault.remove(settingSecretId(name), signal);
+    }
+  }
+
+  /** Writes the document together with `others`, and returns the previous document. */
+  async function writeDocument(
+    { values, removed, by, others }: ValidatedChange & { by: string; others: readonly KvOp[] },
+    signal: AbortSignal,
+  ): Promise<SettingsDocument> {
+    const added: SettingsDocument = {};
+    for (const [key, { text, summary = '' }] of values) {
+      const content = isSecretSetting(key)
+        ? { value: summary, secret: `${SETTING_SECRET_PREFIX}${randomUUID()}` }
+        : { value: text };
+      added[key] = { ...content, changed: Date.now(), by };
+    }
+    for (;;) {
+      const { settings, index } = (await loadSettingsDocument(kv, signal)) ?? { ...cache.get(), index: 0 };
+      // A typing error must not look as if a credential had been removed.
+      const unknown = removed.find((key) => !CLUSTER_SETTING_KEYS.includes(key) && !(key in settings));
+      if (unknown !== undefined)
+        throw new CoveyError('not-found', `The cluster has no setting \`${unknown}\`.`, {
+          hint: 'Run `covey config list` to list the settings.',
+        });
+      const entries = Object.entries({ ...settings, ...added }).filter(([key]) => !removed.includes(key));
+      const value = JSON.stringify(Object.fromEntries(entries), null, 2);
+      assertSettingsComplete(entries.map(([key]) => key));
+      if (entries.length > MAX_SETTINGS || Buffer.byteLength(value) > MAX_DOCUMENT_BYTES)
+        throw tooLargeError();
+      for (const [key, { secret }] of entries) {
+        if (secret === undefined) continue;
+        // If Consul has lost the document, it may have lost the secrets too.
+        const text = values.get(key)?.text ?? (index === 0 ? await cache.reveal(key) : undefined);
+        if (text !== undefined) await vault.set(settingSecretId(secret), Buffer.from(text), by, signal);
+      }
+      const write: KvOp = { op: 'cas', key: CLUSTER_SETTINGS_KEY, value, index };
+      const result = await kv.transaction([write, ...others], signal);
+      if (result.ok) return settings;
+      if (((await loadSettingsDocument(kv, signal))?.index ?? 0) === index)
+        throw rejectedError(result.failures);
+    }
+  }
+
+  return {
+    list: async (signal) => {
+      const stored = await loadSettingsDocument(kv, signal);
+      const value = await loadBaseDomain(kv, signal);
+      const { settings } = stored ?? cache.get();
+      return {
+        settings: value === '' ? settings : { ...settings, baseDomain: { value, changed: 0, by: '' } },
+        isInConsul: stored !== undefined,
+      };
+    },
+    reveal: async (key, { value, secret }, signal) => {
+      if (secret === undefined) return value;
+      const stored = await vault.find(settingSecretId(secret), signal);
+      if (stored) return `${await vault.open(settingSecretId(secret), stored, signal)}`;
+      if (cache.get().settings[key]?.secret === secret) return await cache.reveal(key);
+      throw missingSettingSecretError(key);
+    },
+    change: async (change, by, signal) => {
+      const { values, removed } = await validateChange(change, signal);
+      const set = [...values.keys()];
+      if (insecure && set.some(isSecretSetting))
+        throw new CoveyError('refused', 'Secret settings cannot be shared between nodes without TLS.', {
+          hint: 'Enable TLS (see docs/guides/node-certificates.md), or configure each node in /etc/covey.',
+        });
+      const others: KvOp[] = removed.includes('baseDomain') ? [{ op: 'delete', key: BASE_DOMAIN_KEY }] : [];
+      const baseDomain = values.get('baseDomain');
+      if (baseDomain) others.push({ op: 'set', key: BASE_DOMAIN_KEY, value: baseDomain.text });
+      values.delete('baseDomain');
+      const replaced = await writeDocument({ values, removed, by, others }, signal);
+      logger.info({ by, set, unset: removed }, 'Changed the cluster settings');
+      await removeUnusedSecrets(replaced, signal).catch((thrown) =>
+        logger.warn(`Cannot remove the secrets of earlier settings: ${asCoveyError(thrown).message}`),
+      );
+    },
+  };
+}
+
+interface ValidatedChange {
+  values: Map<string, ValidatedSetting>;
+  removed: string[];
+}
+
+async function validateChange({ set, unset }: SettingsChange, signal: AbortSignal): Promise<ValidatedChange> {
+  const keys = [...Object.keys(set), ...unset].map(parseSettingKey);
+  if (keys.length > MAX_SETTINGS) throw tooLargeError();
+  if (keys.length === 0 || new Set(keys).size < keys.length)
+    throw new CoveyError('invalid', 'The request changes no setting, or changes one twice.', {
+      hint: 'Specify each setting once.',
+    });
+  const values = new Map<string, ValidatedSetting>();
+  for (const [key, text] of Object.entries(set))
+    values.set(parseSettingKey(key), await validateSetting(key, text, signal));
+  return { values, removed: unset.map(parseSettingKey) };
+}
+
+const tooLargeError = (): CoveyError =>
+  new CoveyError(
+    'invalid',
+    `A cluster can have at most ${MAX_SETTINGS} settings, with ${MAX_DOCUMENT_BYTES / 1024} KB in total.`,
+    {
+      hint: 'Remove unused settings with `covey config unset`.',
+    },
+  );
+
+const rejectedError = (failures: readonly { why: string }[]): CoveyError =>
+  new CoveyError(
+    'failed',
+    `Consul did not store the settings: ${failures.map(({ why }) => why).join('; ')}.`,
+    {
+      hint: 'Run `covey doctor` to check Consul.',
+    },
+  );

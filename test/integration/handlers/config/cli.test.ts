@@ -1,0 +1,84 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
+import { execa } from 'execa';
+import { beforeAll, expect, test } from 'vitest';
+import { clusterCredentialDirs } from '../../../../src/config/live-settings.ts';
+import { cliPath } from '../../cli/run-cli.ts';
+import {
+  addMember,
+  certificates,
+  cleanup,
+  PASSWORD,
+  port,
+  root,
+  startPeer,
+  useSettingsCluster,
+} from './cluster.ts';
+
+useSettingsCluster();
+beforeAll(async () => {
+  await certificates.of('alice', 'operator');
+});
+
+async function config(args: string, input = '') {
+  const env = {
+    COVEY_TLS_DIR: certificates.dir('alice'),
+    COVEY_PEERS: `127.0.0.1:${port}`,
+    COVEY_STATE: root,
+  };
+  const { stdout, stderr, exitCode } = await execa(
+    process.execPath,
+    [cliPath, 'config', ...args.split(' ')],
+    { env, extendEnv: false, reject: false, input },
+  );
+  expect(stdout + stderr).not.toContain(PASSWORD);
+  return { stdout, stderr, exitCode };
+}
+
+test('secrets are read from a pipe or a file, and rejected as arguments', async () => {
+  const one = await startPeer(1);
+  await writeFile(join(root, 'secret'), `${PASSWORD}\n`);
+  expect(await config(`set login.client=a=b login.secret --file ${root}/secret`)).toEqual({
+    stdout: 'Set login.client, login.secret. Nodes up to date: 1 of 1.',
+    stderr: '',
+    exitCode: 0,
+  });
+  expect(one.live.login.get()).toMatchObject({ client: 'a=b', secret: PASSWORD });
+  await config('set registry.r.test --user anna', `${PASSWORD}\n`);
+  expect(await readFile(`${clusterCredentialDirs(one.config).docker}/config.json`, 'utf8')).toContain(
+    btoa(`anna:${PASSWORD}`),
+  );
+  expect((await config(`set login.secret ${PASSWORD}`)).stderr).toContain('cannot be an argument');
+  expect((await config('get login.secret')).stdout).toBe('(secret)');
+  await config('unset login.secret');
+  expect(JSON.parse((await config('get login.secret --json')).stderr).error.code).toBe('not-found');
+});
+
+test('list shows the overrides of other nodes, and the nodes that are too old or unreachable', async () => {
+  await startPeer(1);
+  for (const number of [2, 3])
+    await startPeer(number, { yaml: `acme: { email: own@example.com }\nlogin: { secret: ${PASSWORD} }` });
+  // Like an older peer, this server does not implement the call.
+  const { tls, address } = await addMember(4);
+  const older = new Server();
+  const pair = { private_key: Buffer.from(tls.key), cert_chain: Buffer.from(tls.cert) };
+  await promisify(older.bindAsync.bind(older))(
+    `${address}:${port}`,
+    ServerCredentials.createSsl(null, [pair]),
+  );
+  cleanup.add(() => older.forceShutdown());
+  await addMember(5);
+  expect((await config('set acme.email ops@example.com')).stdout).toContain('node2 overrides acme.email');
+  expect((await config('get acme.email')).stdout).toBe('ops@example.com');
+  expect((await config('list')).stdout.split('\n')).toEqual([
+    'KEY           VALUE            SOURCE',
+    'acme.email    ops@example.com  cluster',
+    'acme.email    own@example.com  /etc/covey/covey.yml on node2, node3',
+    'login.secret  (secret)         /etc/covey/covey.yml on node2, node3',
+    '',
+    expect.stringMatching(/^node4 .* too old/),
+    expect.stringMatching(/^node5 is unreachable/),
+  ]);
+});
