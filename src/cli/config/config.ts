@@ -16,15 +16,17 @@ const CALL_TIMEOUT_MS = 40_000;
 const hasProblems = ({ nodes }: ConfigReply): boolean => nodes.some(({ state }) => state === 'failed');
 
 const CONFIG_HELP = `
-Settings apply on every node without a restart. A node's own covey.yml overrides them.
+Settings apply on every node without a restart. A node's own covey.yml
+overrides them.
 
 Examples:
   covey config set acme.email ops@example.com
   covey config list --all`;
 
 const SET_HELP = `
-A key without a value reads it from standard input or from --file. Secrets must be set this way:
-git.key, login.secret, registry.HOST and webhooks.NAME. \`covey config list --all\` lists the other keys.
+A key without a value reads it from standard input or from --file. Secrets must
+be set this way: git.key, login.secret, registry.HOST and webhooks.NAME.
+\`covey config list --all\` lists the other keys.
 
 Examples:
   covey config set acme.email ops@example.com

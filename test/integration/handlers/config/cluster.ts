@@ -31,7 +31,7 @@ export const LOGIN = {
 };
 export const PASSWORD = 'correct-horse-battery';
 
-export let consul: TestConsul;
+let consul: TestConsul;
 export let kv: Kv;
 export let certificates: Awaited<ReturnType<typeof createCertificates>>;
 /** An in-memory directory with a subdirectory for each node. */
