@@ -34,6 +34,7 @@ projects=/etc/covey/uninstalled-projects
 of_projects() { sort -u $projects | while read -r project; do docker "$@" --quiet --filter "label=com.docker.compose.project=$project"; done; }
 
 stop_apps() {
+  docker ps --all --quiet --filter 'name=^covey-scrub$' | each docker rm --force
   docker ps --all --format '{{.Label "com.docker.compose.project"}} {{.Label "com.docker.compose.project.working_dir"}}' |
     while read -r project directory; do ! is_release "$directory" || echo "$project"; done >> $projects
   # Such a container would keep writing to the store after it is unmounted.
@@ -55,7 +56,7 @@ remove_docker_objects() {
   fi
   docker ps --quiet --filter label=com.docker.compose.project=covey | each docker stop
   docker ps --all --quiet --filter label=com.docker.compose.project=covey | each docker rm --force --volumes
-  docker ps --all --quiet --filter 'name=^covey-(port-forward|rename|proof)-' | each docker rm --force
+  docker ps --all --quiet --filter 'name=^covey-(scrub$|port-forward-|rename-|proof-)' | each docker rm --force
   docker volume rm --force covey_consul covey_caddy-config covey_caddy-data > /dev/null
   tenant_networks=$(docker network ls --quiet | xargs docker network inspect --format '{{.Name}} {{index .Options "com.docker.network.bridge.name"}}' |
     awk '$1 == "cluster_default" || $2 ~ /^cvt-/ { print $1 }')

@@ -33,6 +33,10 @@ function initCommand(): Command {
   );
   return addNewNodeOptions(machineCommand('init', 'create a cluster from one or more machines'))
     .addOption(certificatesOption.choices(['acme', 'internal']))
+    .option(
+      '--acme-email <address>',
+      'set the email address of the ACME account (default: prompt on a terminal)',
+    )
     .addHelpText(
       'after',
       '\nExamples:\n  covey cluster init admin@server1 admin@server2 admin@server3' +

@@ -2,6 +2,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import { listSavedClusters, selectedClusterName } from '../clusters.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
+import { assertAcmeEmail, promptForAcmeEmail, storeAcmeEmail } from './acme-email.ts';
 import {
   type Candidate,
   findClusterConflicts,
@@ -28,12 +29,14 @@ export interface NodeSetupOptions {
   zone?: string;
   witness?: boolean;
   certificates?: 'acme' | 'internal';
+  acmeEmail?: string;
   cluster?: string;
   dryRun?: boolean;
   json: boolean;
 }
 
 const MAX_MACHINES = 50;
+const EMAIL_STEP = { name: 'settings', about: 'store the ACME email in the cluster', isDone: false };
 
 /** The command, and the cluster as it was before the command. */
 interface SetupContext {
@@ -63,6 +66,7 @@ export async function setUpNodes(
   options: NodeSetupOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  assertAcmeEmail(options.acmeEmail ?? '');
   const requests = parseRequests(targets, options);
   const cluster = (await selectedClusterName(options.cluster)) ?? 'default';
   const dir = clusterCaDir(cluster);
@@ -98,6 +102,9 @@ export async function setUpNodes(
   }
   if (options.dryRun) return;
   assertNoProblems(action, machines);
+  // The CLI saves its first peer after the email is stored, so a resumed run asks only if it has to.
+  const asksForEmail = peers.length === 0 && options.certificates !== 'internal' && !options.json;
+  const email = options.acmeEmail ?? (asksForEmail ? await promptForAcmeEmail(signal) : '');
 
   const reporter = createSetupReporter(options.json);
   if (existingCa) reporter.alreadyDone(createCaStep);
@@ -107,7 +114,13 @@ export async function setUpNodes(
   // The first node of a cluster has to elect itself before the others can join.
   for (const group of action === 'init' ? [machines.slice(0, 1), machines.slice(1)] : [machines]) {
     await onAllMachines(group, (machine) => runSteps(machine, ['node', 'health'], ca));
-    for (const machine of group) await runSteps(machine, ['access'], ca);
+    for (const machine of group) {
+      if (email !== '' && machine === machines[0])
+        await reporter.step(EMAIL_STEP, async () =>
+          storeAcmeEmail(email, machine.cliAddress, await ca.operator(), signal),
+        );
+      await runSteps(machine, ['access'], ca);
+    }
   }
   for (const machine of machines)
     reporter.finished(cluster, machine, (await selectedClusterName()) === cluster);

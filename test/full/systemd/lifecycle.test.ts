@@ -29,7 +29,9 @@ vi.setConfig({ testTimeout: LONG_TEST_MS });
 useServers(['trixie', 'trixie', 'bookworm']);
 
 const INIT =
-  'cluster init admin@server1 root@server2 admin@server3 --certificates internal --store-size 3G'.split(' ');
+  'cluster init admin@server1 root@server2 admin@server3 --certificates internal --store-size 3G --acme-email ops@covey.test'.split(
+    ' ',
+  );
 const shell = (server: string, script: string) => machines.on(server, 'sh', '-ec', script);
 const bootIds = () =>
   Promise.all(SERVERS.map((server) => shell(server, 'cat /proc/sys/kernel/random/boot_id')));
@@ -70,6 +72,9 @@ it('`cluster init` waits for apt, and sets up three servers with one build', asy
   expect(exitCode, all).toBe(0);
   expect(all.match(/Building the peer image/g)).toHaveLength(1);
   expect((await query('nodes')).nodes).toMatchObject(SERVERS.map((name) => ({ name, state: 'alive' })));
+  expect(await must(['config', 'get', 'acme.email', '--peer', addresses.server3])).toContain(
+    'ops@covey.test',
+  );
   expect((await must(INIT)).match(/node: already done/g)).toHaveLength(3);
 });
 
