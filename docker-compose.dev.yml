@@ -14,3 +14,5 @@ services:
     environment:
       COVEY_CERTIFICATES: internal
       COVEY_LOG_LEVEL: debug
+      # Leave the developer's images and build cache alone.
+      ON_COVEY_NODE: "0"

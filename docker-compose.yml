@@ -98,6 +98,8 @@ services:
     # SYS_ADMIN is for BTRFS snapshots, send and receive. NET_ADMIN is for the floating IP.
     cap_add: [SYS_ADMIN, NET_ADMIN]
     security_opt: ["apparmor:unconfined"]
+    # Lets the peer remove unused images and build cache, and scrub and balance the volume store.
+    environment: { ON_COVEY_NODE: "1" }
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock
       - /run/docker/plugins:/run/docker/plugins

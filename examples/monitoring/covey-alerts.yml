@@ -190,6 +190,13 @@ groups:
         annotations:
           summary: "A host disk on {{ $labels.node }} is nearly full ({{ $labels.state }}). If it contains a sparse volume store file, running out of space stops all apps that have data."
           action: "covey doctor {{ $labels.node }}; see docs/guides/disk-space.md"
+      - alert: CoveyDiskAtRisk
+        expr: covey_finding{state="warning", check=~"disk growth|disk maintenance|store errors|store metadata"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The check '{{ $labels.check }}' reports a warning on {{ $labels.node }}."
+          action: "covey doctor {{ $labels.node }}; see docs/guides/disk-health.md"
       - alert: CoveyNodeUnwell
         expr: covey_finding{state="error", check!="host disk"} > 0
         for: 5m

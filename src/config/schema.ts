@@ -9,6 +9,7 @@ import {
   durationSetting,
   flagSetting,
   groupRolesSetting,
+  longDurationOrOffSetting,
   nameServersSetting,
   nameSetting,
   networksSetting,
@@ -176,6 +177,23 @@ export const configSchema = settingsGroup({
     maxSize: textSetting('a size such as 10m, or off', /^(off|[1-9]\d*[kmg])$/).default('10m'),
     /** Number of log files to retain for each container. */
     maxFile: countSetting().default(3),
+  }).prefault({}),
+  disks: settingsGroup({
+    /**
+     * Size to which Docker's build cache is reduced every hour, such as `500m` or `10g`. `auto` is
+     * 10 % of Docker's disk, up to 20 GiB. `off` leaves the cache to Docker.
+     */
+    buildCache: textSetting('a size such as 10g, auto or off', /^(auto|off|[1-9]\d{0,5}[mg])$/).default(
+      'auto',
+    ),
+    /** How long an image that covey has pulled or built must be unused before it is removed, or `off`. */
+    unusedImageAge: longDurationOrOffSetting().prefault('3d'),
+    /** Time between two BTRFS scrubs of the volume store, in hours or days, or `off`. */
+    scrubInterval: longDurationOrOffSetting().prefault('30d'),
+    /** Read limit of a scrub in bytes per second for each device. `off` means unlimited. */
+    scrubRate: rateSetting().prefault('30m'),
+    /** How often the volume store is balanced if it is short of unallocated space, or `off`. */
+    balanceInterval: longDurationOrOffSetting().prefault('1d'),
   }).prefault({}),
   health: settingsGroup({
     /** Maximum time for a release to become ready, unless its health checks allow more. */

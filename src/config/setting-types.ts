@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { parseInterval } from '../lib/durations.ts';
 
 // Every setting type also accepts a string, because values can come from the environment.
 // `expected` completes the error message "expected …".
@@ -24,6 +25,11 @@ export const durationSetting = () => durationMatching(EXPECTED_DURATION, /^[1-9]
 /** A duration parsed to milliseconds, or `off`, which is parsed to 0. */
 export const durationOrOffSetting = () =>
   durationMatching(`${EXPECTED_DURATION}, or off`, /^(off|[1-9]\d{0,7}(ms|s|m))$/);
+/** A number of hours or days parsed to milliseconds, or `off`, which is parsed to 0. */
+export const longDurationOrOffSetting = () =>
+  textSetting('1 to 999 hours or days, such as 12h or 30d, or off', /^(off|[1-9]\d{0,2}[hd])$/).transform(
+    parseInterval,
+  );
 /** A rate such as `40m`, parsed to bytes per second, or `off`, which is parsed to 0. */
 export const rateSetting = () =>
   textSetting('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform(

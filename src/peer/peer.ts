@@ -7,6 +7,7 @@ import { configFeature } from '../handlers/config/feature.ts';
 import { containersFeature } from '../handlers/containers/feature.ts';
 import { copyFeature } from '../handlers/copy/feature.ts';
 import { cronFeature } from '../handlers/cron/feature.ts';
+import { disksFeature } from '../handlers/disks/feature.ts';
 import { dnsFeature } from '../handlers/dns/feature.ts';
 import { doctorFeature } from '../handlers/doctor/feature.ts';
 import { eventBridgeFeature } from '../handlers/event-bridge/feature.ts';
@@ -71,7 +72,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const push = pushFeature(core);
   const follow = followFeature(core, access, secrets, push);
   const releases = releasesFeature(core, secrets, tenants, volumes, push);
-  const images = imagesFeature(core, access, tenants, volumes, releases);
+  const disks = await disksFeature(core);
+  const images = imagesFeature(core, access, tenants, volumes, releases, disks);
   const apps = appsFeature(core, operations, secrets, volumes);
   const up = upFeature(core, operations, secrets, push, ingress, floatingIp);
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates, config);
@@ -80,7 +82,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const status = statusFeature(core, access, follow, backups);
   const webUi = webUiFeature(core, access, follow);
   const sites = sitesFeature(core);
-  const metrics = metricsFeature(core, access, backups, sites);
+  const metrics = metricsFeature(core, access, backups, sites, disks);
   const oneOff = oneOffFeature(core, releases, images);
   const reconciler = createReconciler(core, releases, images);
 
@@ -92,6 +94,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     apps,
     up,
     volumes,
+    disks,
     images,
     releases,
     containersFeature(core, secrets, releases, images),

@@ -44,6 +44,8 @@ export async function startTestEngine(store: 'graph' | 'containerd' = 'graph'): 
     ...['--config-file', configuration, '--data-root', root, '--exec-root', path.join(directory, 'exec')],
     ...['--pidfile', path.join(directory, 'pid'), '--host', host],
     ...(isContainerd ? [] : ['--storage-driver', 'overlay2']),
+    // dockerd uses the machine's containerd if one is running, and must not see its images.
+    ...['--containerd-namespace', path.basename(directory)],
     ...['--bridge', 'none', '--iptables=false', '--ip6tables=false'],
   ];
   const env = { PATH: `${pathPrefix}${baseEnvironment.PATH}` };

@@ -41,7 +41,22 @@ export interface ImageApi {
    * Loads an archive in the format of `docker save`. Errors: also `refused` if the disk is full.
    */
   loadImages(archive: Readable, options?: DockerCallOptions): Promise<void>;
+  /** Returns all images, except the intermediate ones of builds. */
+  listImages(options?: DockerCallOptions): Promise<ListedImage[]>;
+  /**
+   * Reduces the build cache to `keepBytes`, and returns the freed bytes. It affects neither images
+   * nor the cache entries of running builds.
+   */
+  pruneBuildCache(keepBytes: number, options?: DockerCallOptions): Promise<number>;
   storage(options?: DockerCallOptions): Promise<DockerStorage>;
+}
+
+export interface ListedImage {
+  id: string;
+  tags: string[];
+  /** The image's `REPOSITORY@DIGEST` names. */
+  digests: string[];
+  labels: Readonly<Record<string, string>>;
 }
 
 export interface DockerStorage {
@@ -65,6 +80,8 @@ export interface ImageLayers {
 
 /** Removing the layers of a large image is slow. */
 const REMOVE_TIMEOUT_MS = 120_000;
+
+const PRUNE_TIMEOUT_MS = 30 * 60_000;
 
 /** An archive may come from another node over a slow connection. */
 const LOAD_TIMEOUT_MS = 24 * 60 * 60_000;
@@ -117,6 +134,37 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
         if (inspected) found.push(inspected); // A missing image has been removed since the listing.
       }
       return found;
+    },
+
+    listImages: (options) =>
+      call('list images', options, async (abortSignal) => {
+        const realNames = (names: string[] | undefined) =>
+          (names ?? []).filter((name) => !name.startsWith('<none>'));
+        return (await docker.listImages({ abortSignal })).map(({ Id, RepoTags, RepoDigests, Labels }) => ({
+          id: Id,
+          tags: realNames(RepoTags),
+          digests: realNames(RepoDigests),
+          labels: Labels ?? {},
+        }));
+      }),
+
+    pruneBuildCache(keepBytes, options) {
+      // The library's `pruneBuilder` drops its parameters. API 1.48 has renamed `keep-storage`.
+      const request = {
+        path: '/build/prune?',
+        method: 'POST',
+        options: { all: true, 'keep-storage': keepBytes, 'reserved-space': keepBytes },
+        statusCodes: { 200: true, 500: 'server error' },
+      };
+      const prune = (abortSignal: AbortSignal) =>
+        new Promise<number>((resolve, reject) => {
+          docker.modem.dial({ ...request, abortSignal }, (error, result) =>
+            error
+              ? reject(error)
+              : resolve((result as { SpaceReclaimed?: number } | null)?.SpaceReclaimed ?? 0),
+          );
+        });
+      return call('prune the build cache', options, prune, PRUNE_TIMEOUT_MS);
     },
 
     storage: (options) =>

@@ -32,6 +32,13 @@ export type CopyImagesFromNode = (
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ) => Promise<{ bytes: number }>;
 
+/** Runs a pull of the named images, and records the new ones so that they are removed once unused. */
+export type TrackPull = (
+  names: readonly string[],
+  pull: () => Promise<void>,
+  signal: AbortSignal,
+) => Promise<void>;
+
 export interface BuildDeps {
   /** The name of this node. */
   node: string;
@@ -42,6 +49,7 @@ export interface BuildDeps {
   tenants: Pick<NodeTenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
   /** Undefined if the peers have no certificates, which image transfers require. */
   copyImagesFromNode: CopyImagesFromNode | undefined;
+  trackPull?: TrackPull;
   /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
   logLimits: ContainerLogLimits | undefined;
 }
@@ -331,7 +339,7 @@ function assertNamedByDigest(declared: DeclaredImages, services: readonly string
 
 /** Pulls or builds the images of these services. */
 export async function pullOrBuild(
-  { compose, engine, tenants }: BuildDeps,
+  { compose, engine, tenants, trackPull = (_names, pull) => pull() }: BuildDeps,
   {
     folder,
     project,
@@ -358,7 +366,10 @@ export async function pullOrBuild(
   }
   const options = { signal, onLine: createLineReporter(report), services: others, tenant, newest };
   const alias = (service: string) => aliasOf(project, service);
-  await compose.pull(folder, project, { ...options, missing });
+  const pulled = Object.entries(declared).flatMap(([service, { name, isBuilt }]) =>
+    others.includes(service) && !isBuilt ? [name] : [],
+  );
+  await trackPull(pulled, () => compose.pull(folder, project, { ...options, missing }), signal);
   const bases = await compose.build(folder, project, { ...options, alias, cgroup });
   const digestOf = async (name: string) =>
     repositoryDigestsOf(name, (await engine.image(name, { signal }))?.digests)[0] ?? '';

@@ -4,6 +4,7 @@ import { createRegistry, type ImageRegistry } from '../../docker/images/registry
 import type { RegainImage } from '../../engine/actions/containers.ts';
 import { imageSteps } from '../../engine/actions/table.ts';
 import type { AccessFeature } from '../access/feature.ts';
+import type { DisksFeature } from '../disks/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ReleasesFeature } from '../releases/feature.ts';
 import type { TenantsFeature } from '../tenants/feature.ts';
@@ -29,6 +30,7 @@ export function imagesFeature(
   { tenants }: TenantsFeature,
   { pace }: VolumesFeature,
   { compose }: ReleasesFeature,
+  { unusedImages: { trackPull, withoutRemovals } }: DisksFeature,
 ): ImagesFeature {
   const { node, kv, deployRoot, logger } = cluster;
   const settings = {
@@ -38,7 +40,9 @@ export function imagesFeature(
   };
   const registry = createRegistry(settings);
   const transfers = startImageTransfers({ ...peers, engine: docker, pace, logger });
-  const copyImagesFromNode = peers.tls && transfers.take;
+  // A transfer omits the layers that other images on this node have.
+  const copyImages: typeof transfers.take = (...args) => withoutRemovals(() => transfers.take(...args));
+  const copyImagesFromNode = peers.tls && copyImages;
   const outdated = createOutdatedCheck({
     node,
     view: watched.view.get,
@@ -74,7 +78,8 @@ export function imagesFeature(
         node,
         address: peers.address,
         compose,
-        engine: docker,
+        engine: { ...docker, tagImage: (...args) => withoutRemovals(() => docker.tagImage(...args)) },
+        trackPull,
         tenants,
         copyImagesFromNode,
         logLimits: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,

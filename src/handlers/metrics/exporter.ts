@@ -42,6 +42,7 @@ export async function startMetricsExporter(deps: {
   memory: Pick<Memory, 'nodes' | 'consulHasLeader'>;
   backupState: () => BackupState | undefined;
   sites: () => ScrapeState['sites'];
+  diskState: () => ScrapeState['disks'];
   kv: Pick<Kv, 'get'>;
   recognise: AuthenticateCaller | undefined;
   logger: Logger;
@@ -98,6 +99,9 @@ export async function startMetricsExporter(deps: {
       },
       get sites() {
         return deps.sites();
+      },
+      get disks() {
+        return deps.diskState();
       },
       get quorumMembers() {
         const nodes = ifAvailable(() => memory.nodes());

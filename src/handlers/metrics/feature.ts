@@ -1,5 +1,6 @@
 import type { AccessFeature } from '../access/feature.ts';
 import type { BackupsFeature } from '../backups/feature.ts';
+import type { DisksFeature } from '../disks/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { SitesFeature } from '../sites/feature.ts';
 import { startMetricsExporter } from './exporter.ts';
@@ -15,6 +16,7 @@ export function metricsFeature(
   { admission: { recognise } }: AccessFeature,
   { backupState }: BackupsFeature,
   { sites }: SitesFeature,
+  { diskState }: DisksFeature,
 ): MetricsFeature {
   return {
     serve: (server) =>
@@ -28,6 +30,7 @@ export function metricsFeature(
         memory,
         backupState,
         sites,
+        diskState,
         kv,
         recognise,
         logger,

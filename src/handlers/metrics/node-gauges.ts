@@ -1,6 +1,7 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { LocalServiceState } from '../../cluster/services.ts';
 import type { PublishedFacts } from '../../observed/node-facts.ts';
+import type { NodeDiskState } from '../disks/state.ts';
 import type { MonitoredSite } from '../sites/monitor.ts';
 import type { BackupHealth, MemberHealth } from './protection.ts';
 import type { ReadinessChecks } from './server.ts';
@@ -28,6 +29,7 @@ export interface ScrapeState {
   siteCertificates: readonly { app: string; host: string; expiresAt: number; isFaulty: boolean }[];
   /** The URLs that this node monitors. */
   sites: readonly MonitoredSite[];
+  disks?: NodeDiskState | undefined;
   /** The apps with scheduled updates whose master this node is. */
   updates: readonly { app: string; hasFailed: boolean }[];
   /** The apps whose master this node is and that have had no slave since a failover. */
@@ -303,6 +305,36 @@ const definitions: readonly GaugeDefinition[] = [
       samples: ({ facts }) => optionalSample(facts.load?.[key]),
     }),
   ),
+  {
+    name: 'covey_store_errors',
+    help: "Errors that BTRFS has counted on the volume store's devices since the last reset, by type (corruption, generation, read, write, flush). Checksum errors have the type corruption.",
+    labels: ['type'],
+    samples: ({ disks }) =>
+      Object.entries(disks?.errors ?? {}).map(([type, count]): Sample => [count, { type }]),
+  },
+  {
+    name: 'covey_store_damaged_blocks',
+    help: 'Blocks of the volume store that the last scrub could not repair.',
+    samples: ({ disks }) => optionalSample(disks?.damagedBlocks),
+  },
+  {
+    name: 'covey_store_metadata_free_bytes',
+    help: 'Space for further BTRFS metadata in the volume store, including unallocated space.',
+    samples: ({ disks }) => optionalSample(disks?.allocation?.metadataFree),
+  },
+  {
+    name: 'covey_disk_full_in_seconds',
+    help: 'Estimated time until the disk of a directory is full. Absent without sustained growth.',
+    labels: ['directory'],
+    samples: ({ disks }) =>
+      (disks?.forecasts ?? []).map(([directory, { fullInMs }]): Sample => [fullInMs / 1_000, { directory }]),
+  },
+  {
+    name: 'covey_disk_task_success_timestamp_seconds',
+    help: 'Unix time at which a disk maintenance task (images, build-cache, balance, scrub) last finished.',
+    labels: ['task'],
+    samples: ({ disks }) => (disks?.successes ?? []).map(([task, at]): Sample => [at / 1_000, { task }]),
+  },
   {
     name: 'covey_finding',
     help: "1 for each problem that the node's periodic checks have found, by the name of the covey doctor check (such as store, store space, host disk, certificate dates) and state (warning, error).",

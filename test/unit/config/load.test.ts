@@ -74,6 +74,13 @@ describe('loadConfig', () => {
       caddyStorage: '/data/caddy',
       consulContainer: 'covey-consul',
       containerLogs: { maxSize: '10m', maxFile: 3 },
+      disks: {
+        buildCache: 'auto',
+        unusedImageAge: 3 * 86_400_000,
+        scrubInterval: 30 * 86_400_000,
+        scrubRate: 30e6,
+        balanceInterval: 86_400_000,
+      },
       health: { timeout: 180_000, steady: 2_000, siteInterval: 30_000 },
       cutover: { hold: 30_000, drain: 5_000, queue: 1_000 },
       edge: { trusted: [], proxyProtocol: [], linger: 86_400_000, processes: 200 },

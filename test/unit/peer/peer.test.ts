@@ -89,6 +89,10 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
   const checks = features.flatMap(({ periodicChecks = [], checks = [] }) => [...periodicChecks, ...checks]);
   expect(checks.map(({ name }) => name)).toEqual([
     'snapshot sets',
+    'store errors',
+    'store metadata',
+    'disk growth',
+    'disk maintenance',
     'disk of tenants',
     'ports for tenants',
     'commands by the clock',

@@ -16,6 +16,7 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
   let hasApplied = false;
   const server = await startMetricsExporter({
     sites: () => [],
+    diskState: () => undefined,
     config: {
       node: 'node1',
       metrics: { enabled: true, host: '127.0.0.1', port: 0 },
@@ -96,6 +97,7 @@ test('a peer exports failed backups and updates, and the members of a dead node'
   kv.write('covey/cron/shop', JSON.stringify({ ':update': { schedule: '', at: 1, error: 'update: 429' } }));
   const server = await startMetricsExporter({
     sites: () => [],
+    diskState: () => undefined,
     config: { node: 'node1', metrics, insecure: false, state: '/nonexistent', run: '/nonexistent' },
     tls: undefined,
     registry: createMetrics('1.2.3').registry,
