@@ -23,8 +23,10 @@ import { acceptsWildcardCertificate, onDemandOption, withOnDemandTls } from './c
 import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
 import { markStreams } from './caddyfile/streams.ts';
+import { withoutV1UnreachableError } from './caddyfile/unreachable.ts';
 import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
+import { MAINTENANCE_TEXT } from './haproxy/outage.ts';
 import { relayHost, sharedHostName } from './haproxy/shared-hosts.ts';
 import { PROTECTED_SITES_VARIABLE } from './protection.ts';
 import { isWildcardHost } from './wildcards.ts';
@@ -274,7 +276,9 @@ function renderSite(
     const siteDirectives =
       scheme === 'http' ? site.directives.filter(({ name }) => name.text !== 'tls') : site.directives;
     const substitute = site.relay ? [directive(['vars', RELAY_VARIABLE, site.relay])] : maintenance(paths);
-    const own = isDown ? [...tlsOf(siteDirectives), ...substitute] : siteDirectives;
+    const own = isDown
+      ? [...tlsOf(siteDirectives), ...substitute]
+      : withoutV1UnreachableError(siteDirectives);
     const isTlsWildcard = isWildcard && scheme === 'https';
     const acceptsCertificate = isTlsWildcard && acceptsWildcardCertificate(own, settings.internalCa);
     const served = isTlsWildcard ? withOnDemandTls(own, settings.internalCa) : own;
@@ -318,7 +322,7 @@ const retryHeaders = [
   directive(['header', 'Cache-Control', 'no-store']),
 ];
 
-const plainTextFallback = directive(['respond', word('This site is under maintenance.'), '503']);
+const plainTextFallback = directive(['respond', word(MAINTENANCE_TEXT), '503']);
 
 /** Returns the directives that serve the maintenance page for every path and method. */
 function maintenancePage({ pages }: CaddyPaths): Directive[] {

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { listenForCaddy } from '../../proxy/caddy/socket-server.ts';
+import { listenForProxy } from '../../proxy/socket-server.ts';
 import type { CheckSiteAccess } from './access-check.ts';
 import { ACCESS_UNAVAILABLE, type AccessResponse, MALFORMED_REQUEST } from './responses.ts';
 import { readSiteRequest } from './site-request.ts';
@@ -45,5 +45,5 @@ export function serveSiteAccess(
       )
       .catch((thrown) => response.destroy(asCoveyError(thrown)));
   });
-  return listenForCaddy(server, socket, 'protected sites');
+  return listenForProxy(server, socket, 'protected sites');
 }

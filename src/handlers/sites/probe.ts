@@ -59,7 +59,7 @@ export function createSiteProbe(links: CaddySocketLinks, timeoutMs: number = PRO
       if (phase === 'request' && signal.aborted)
         return { state: 'failed', cause: `no response within ${timeoutMs / 1_000} s` };
       // The site has no certificate yet, requires a client certificate or uses `abort`. If the app
-      // had closed the connection, Caddy would have responded with 502.
+      // had closed the connection, Caddy would have responded with 503.
       return { state: 'unknown' };
     } finally {
       socket?.destroy();

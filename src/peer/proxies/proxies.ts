@@ -35,6 +35,7 @@ import { containerAddresses, resolveContainerName, serveContainerDns } from '../
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
+import { serveOutagePage } from '../../proxy/outage-page.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
 import { createProxyRoutes } from '../../proxy/routes.ts';
@@ -157,6 +158,13 @@ export async function startProxies(deps: {
     permissionSocket(config.run),
   );
 
+  const outagePage = await serveOutagePage({
+    run: config.run,
+    pages: paths.caddy.pages,
+    storage: openCaddyStorage(config.caddyStorage),
+    logger,
+  });
+
   const refreshing = poll(
     async () => {
       if (await wildcardCertificates.isOutdated()) routes.reapply();
@@ -251,6 +259,7 @@ export async function startProxies(deps: {
       await dnsServer.close();
       await holdServer.close();
       await permissionServer.close();
+      await outagePage.close();
       await routes.idle();
       await caddy.idle();
       await savingParts.flush();

@@ -13,6 +13,7 @@ import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
+import { withUnreachablePage } from './unreachable.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
 
 /** The response of `/adapt`, ignoring its `warnings`. */
@@ -246,7 +247,8 @@ export function prepareCaddyConfig(
     const scheme = isTlsServer(server) ? 'https' : 'http';
     const routes = withExactHostsFirst(withSelfDialsInSlot(server.routes, own, slot), scheme);
     const hasProtectedSites = server.routes.some((each) => traitsOf(each).isProtected);
-    const errors = hasProtectedSites && { errors: withUncheckedRequestErrors(server.errors) };
+    const siteErrors = withUnreachablePage(server.errors);
+    const errors = hasProtectedSites ? withUncheckedRequestErrors(siteErrors) : siteErrors;
     const named_routes = {
       ...server.named_routes,
       ...namedHoldRoutes(scheme, holdPaths, hasProtectedSites),
@@ -271,7 +273,7 @@ export function prepareCaddyConfig(
         ...limits,
         ...trust.server,
         ...routing,
-        ...errors,
+        errors,
         listen,
         routes: all,
         named_routes,

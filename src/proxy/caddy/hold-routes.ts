@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../lib/json.ts';
 import { HOLD_MARKER_VARIABLE, RELAY_VARIABLE } from '../../render/caddy.ts';
 import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
+import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 import {
@@ -53,7 +54,7 @@ const DIVERT = { handler: 'invoke', name: 'covey-aside' };
  * every handler on each load and parses nested configuration once per level.
  */
 const WAIT = { handler: 'invoke', name: 'covey-wait' };
-const UNAVAILABLE = { handler: 'invoke', name: 'covey-unavailable' };
+export const SERVE_MAINTENANCE_PAGE = { handler: 'invoke', name: 'covey-unavailable' };
 const RELAY = { handler: 'invoke', name: 'covey-relay' };
 
 /**
@@ -83,7 +84,9 @@ export const namedHoldRoutes = (
       holdHandler(scheme, paths),
     ],
   },
-  [UNAVAILABLE.name]: { handle: [{ handler: 'subroute', routes: unavailableRoutes(paths.pages) }] },
+  [SERVE_MAINTENANCE_PAGE.name]: {
+    handle: [{ handler: 'subroute', routes: unavailableRoutes(paths.pages) }],
+  },
 });
 
 /** Returns the named route that relays a request to the node of another app on the same host. */
@@ -191,9 +194,12 @@ function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObj
         match: { status_code: [502] },
         // Check the limit first. A route placed after the retry would also run once the retry has
         // succeeded.
-        routes: [{ match: [hasReachedLimit], handle: [UNAVAILABLE], terminal: true }, { handle: [WAIT] }],
+        routes: [
+          { match: [hasReachedLimit], handle: [SERVE_MAINTENANCE_PAGE], terminal: true },
+          { handle: [WAIT] },
+        ],
       },
-      { routes: [{ handle: [UNAVAILABLE] }] },
+      { routes: [{ handle: [SERVE_MAINTENANCE_PAGE] }] },
     ],
   };
 }
@@ -286,7 +292,7 @@ function forwardHandler(scheme: 'http' | 'https', target: ForwardTarget): JsonOb
     { match: [{ header: { [FORWARDED_HEADER]: [FORWARDED_TOO_OFTEN] } }], handle: [tooOften] },
     { handle: [asSender, proxy] },
   ];
-  return { handler: 'subroute', routes, errors: { routes: [{ handle: [UNAVAILABLE] }] } };
+  return { handler: 'subroute', routes, errors: { routes: [{ handle: [SERVE_MAINTENANCE_PAGE] }] } };
 }
 
 /**
@@ -327,7 +333,7 @@ function unavailableRoutes(pages: string): JsonObject[] {
       handle: [{ handler: 'subroute', routes: [{ handle: page }] }],
       terminal: true,
     },
-    { handle: [{ handler: 'static_response', body: 'This site is under maintenance.', status_code: 503 }] },
+    { handle: [{ handler: 'static_response', body: MAINTENANCE_TEXT, status_code: 503 }] },
   ];
 }
 

@@ -8,7 +8,7 @@ import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
 import { PROBE_LABEL, wildcardFor } from '../../render/wildcards.ts';
-import { listenForCaddy } from '../caddy/socket-server.ts';
+import { listenForProxy } from '../socket-server.ts';
 
 /**
  * The number of new hosts under wildcards that may get a certificate, per registered domain. Let's
@@ -89,5 +89,5 @@ export async function serveCertificatePermission(
       (thrown) => response.writeHead(500).end(asCoveyError(thrown).message),
     );
   });
-  return await listenForCaddy(server, socket, 'wildcard hosts');
+  return await listenForProxy(server, socket, 'wildcard hosts');
 }

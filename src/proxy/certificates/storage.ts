@@ -36,6 +36,8 @@ export interface CaddyStorage {
    * includes the certificates of the hosts under it, which Caddy orders on demand.
    */
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
+  /** Returns the complete certificates of exactly these hosts or wildcards, from all issuers. */
+  certificatesNamed(hosts: readonly string[]): Promise<SiteCertificate[]>;
   /** Returns one issuer's certificate for exactly this host or wildcard, if it is complete. */
   certificate(issuer: string, host: string): Promise<SiteCertificate | undefined>;
   /**
@@ -129,6 +131,21 @@ export function openCaddyStorage(path: string): CaddyStorage {
     return others;
   }
 
+  /** Returns the certificates of `hosts`, and those of all hosts under `wildcards`. */
+  async function readAll(hosts: readonly string[], wildcards: readonly string[]): Promise<SiteCertificate[]> {
+    const found: SiteCertificate[] = [];
+    for (const issuer of (await directories.list('certificates')).filter(isSafeDirectoryName).toSorted()) {
+      const stored = wildcards.length === 0 ? [] : await directories.list('certificates', issuer);
+      const covered = stored.filter((host) => wildcards.some((each) => isUnderWildcard(host, each)));
+      const names = new Set([...hosts.map(certificateDirectoryOf), ...covered.toSorted()]);
+      for (const host of [...names].filter(isSafeDirectoryName)) {
+        const certificate = await readConsistent(issuer, host);
+        if (certificate !== undefined) found.push(certificate);
+      }
+    }
+    return found;
+  }
+
   const readCaFile = (name: string) => directories.read(...CA_PATH, name);
 
   async function root(): Promise<RootKeyPair | undefined> {
@@ -139,20 +156,8 @@ export function openCaddyStorage(path: string): CaddyStorage {
 
   return {
     isAccessible: directories.isAccessible,
-    certificates: async (hosts) => {
-      const found: SiteCertificate[] = [];
-      const wildcards = hosts.filter(isWildcardHost);
-      for (const issuer of (await directories.list('certificates')).filter(isSafeDirectoryName).toSorted()) {
-        const stored = wildcards.length === 0 ? [] : await directories.list('certificates', issuer);
-        const covered = stored.filter((host) => wildcards.some((each) => isUnderWildcard(host, each)));
-        const names = new Set([...hosts.map(certificateDirectoryOf), ...covered.toSorted()]);
-        for (const host of [...names].filter(isSafeDirectoryName)) {
-          const certificate = await readConsistent(issuer, host);
-          if (certificate !== undefined) found.push(certificate);
-        }
-      }
-      return found;
-    },
+    certificates: (hosts) => readAll(hosts, hosts.filter(isWildcardHost)),
+    certificatesNamed: (hosts) => readAll(hosts, []),
     certificate: (issuer, host) => readConsistent(issuer, certificateDirectoryOf(host)),
     store: async (received) => {
       const { issuer, host, certificate, key, metadata } = received;

@@ -1,6 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
 import { isHaproxyIdentifier } from './line.ts';
 import { nodeServerOptions } from './node-secret.ts';
+import { OUTAGE_ERROR_LINES } from './outage.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
 
@@ -206,9 +207,10 @@ export function balanceSections(
     formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
       ABORT_ON_CLOSE_OPTION,
+      ...OUTAGE_ERROR_LINES,
       ...redispatchLines(1, balance),
       // The nodes of a shared host all lead to the same container, which would fail again.
-      `retry-on conn-failure empty-response${balance.isOrdered ? '' : ' 502'}`,
+      `retry-on conn-failure empty-response${balance.isOrdered ? '' : ' 502 503'}`,
       'http-request disable-l7-retry unless METH_GET',
       `use-server ${FALLBACK_SERVER} if { path_beg /.well-known/acme-challenge/ }`,
       ...checks,

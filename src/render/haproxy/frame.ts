@@ -3,6 +3,7 @@ import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
 import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, UNLIMITED_MAXCONN } from './hold.ts';
 import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
+import { OUTAGE_ERROR_LINES, outageFallbackLines, outagePageSocket } from './outage.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
 import { RELAY_HEADER, relaySocket } from './shared-hosts.ts';
@@ -278,6 +279,7 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
     formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
       ABORT_ON_CLOSE_OPTION,
+      ...OUTAGE_ERROR_LINES,
       ...RETRY_GET,
       'retries 3',
       'option redispatch 1',
@@ -295,6 +297,7 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
     formatHaproxySection('backend wait-http', [
       'mode http',
       ABORT_ON_CLOSE_OPTION,
+      ...OUTAGE_ERROR_LINES,
       ...awaitCaddy(caddyHttp, settings),
     ]),
     formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...awaitCaddy(caddyHttps, settings)]),
@@ -314,10 +317,18 @@ export function nodeSections(
   const host = formatHaproxyHost(address, name);
   if (name === node) return localSections(backend, settings);
   const { peerHttp, peerHttps } = settings.ports;
-  const server = (port: number) => `server ${name} ${host}:${port} ${nodeServerOptions(settings)}`;
+  const servers = (scheme: 'http' | 'https', port: number) => [
+    `server ${name} ${host}:${port} ${nodeServerOptions(settings)}`,
+    ...outageFallbackLines(name, outagePageSocket(settings.paths.run, scheme)),
+  ];
   return [
-    formatHaproxySection(`backend ${backend}-http`, ['mode http', ABORT_ON_CLOSE_OPTION, server(peerHttp)]),
-    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', server(peerHttps)]),
+    formatHaproxySection(`backend ${backend}-http`, [
+      'mode http',
+      ABORT_ON_CLOSE_OPTION,
+      ...servers('http', peerHttp),
+      ...OUTAGE_ERROR_LINES,
+    ]),
+    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...servers('https', peerHttps)]),
   ];
 }
 

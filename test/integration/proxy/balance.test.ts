@@ -58,7 +58,7 @@ describe('an app on two nodes', () => {
     const { failures } = await clients.stop();
     expect(Math.max(0, ...failures.map(({ at }) => at - stoppedAt))).toBeLessThan(3_000);
     // HAProxy retries a GET on another node.
-    expect(failures.filter(({ what }) => what.endsWith('http status 502'))).toEqual([]);
+    expect(failures.filter(({ what }) => /http status 50[23]$/.test(what))).toEqual([]);
     expect(Math.max(0, ...failures.map(({ took }) => took))).toBeLessThan(3_000);
     await startServer('n2');
     await untilBothRespond();
@@ -67,7 +67,7 @@ describe('an app on two nodes', () => {
   it('retries a request that kills its connection on at most one other node', async () => {
     await untilBothRespond();
     receivedEnd.length = 0;
-    expect(await requestVia('n1', 'http', '/end')).toBe('status 502');
+    expect(await requestVia('n1', 'http', '/end')).toBe('status 503');
     // On a keep-alive connection, Caddy retries the same server once, so ignore repetitions.
     expect(receivedEnd.filter((name, index) => name !== receivedEnd[index - 1])).toHaveLength(2);
   });

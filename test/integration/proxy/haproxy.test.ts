@@ -192,7 +192,7 @@ describe('a request that Caddy drops, as it can during a reload', () => {
 
   it('is not retried if it is a POST', async () => {
     const methods = await startDroppingServer();
-    expect((await node.visit('a.example.com', '/', 'POST')).status).toBe(502);
+    expect((await node.visit('a.example.com', '/', 'POST')).status).toBe(503);
     expect(methods).toEqual(['POST']);
   });
 });

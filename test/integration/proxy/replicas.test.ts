@@ -174,8 +174,10 @@ const CLIENTS = 2;
 
 /** Returns the errors that Caddy has logged for requests that it could not serve. */
 async function caddyErrors(): Promise<string[]> {
-  const lines = (await node.log('caddy')).split('\n').filter((line) => line.includes('"http.log.error'));
-  return lines.map((line) => (JSON.parse(line) as { msg: string }).msg);
+  const lines = (await node.log('caddy'))
+    .split('\n')
+    .filter((line) => line.includes('"error":"') && line.includes('"http.log.access'));
+  return lines.map((line) => (JSON.parse(line) as { error: string }).error);
 }
 
 /**
@@ -214,7 +216,7 @@ function expectOnlyInFlightFailed(
   stoppedContainers = 1,
 ): void {
   expect(why.filter((reason) => !IN_FLIGHT_ERROR.test(reason))).toEqual([]);
-  expect(failed).toEqual(why.map(() => 502));
+  expect(failed).toEqual(why.map(() => 503));
   expect(why.length).toBeLessThanOrEqual(CLIENTS * stoppedContainers);
 }
 
@@ -241,7 +243,7 @@ it('all containers of a service serve its site', async () => {
 });
 
 it('a container that drops some requests still receives other requests', async () => {
-  for (let count = 0; count < 3; count++) expect((await node.visit(HOST, '/silence')).status).toBe(502);
+  for (let count = 0; count < 3; count++) expect((await node.visit(HOST, '/silence')).status).toBe(503);
   expect(await responders()).toEqual(names(1, 2, 3));
 });
 
@@ -253,7 +255,7 @@ it.each([
 });
 
 it('a request that crashes its container is retried on at most one other container', async () => {
-  expect((await node.visit(HOST, '/end')).status).toBe(502);
+  expect((await node.visit(HOST, '/end')).status).toBe(503);
   const remaining = await responders();
   expect(remaining.length).toBeGreaterThan(0);
   expect(names(1, 2, 3)).toEqual(expect.arrayContaining(remaining));

@@ -87,7 +87,7 @@ describe('the version 1 directive proxy', () => {
     await serve('proxy / 127.0.0.1:1 {', 'upstream TWO', 'policy first', ...limits, ...others, '}');
     expect((await upstreamRequest('/')).by).toBe('two');
     await serve('proxy / 127.0.0.1:1 TWO {', 'policy first', 'keepalive 0', '}');
-    expect(await status('/')).toBe(502);
+    expect(await status('/')).toBe(503);
   });
 
   it('avoids an upstream that fails its health check', async () => {

@@ -102,7 +102,7 @@ describe('the Caddy configuration', () => {
       );
     const none = { read_idle_timeout: -1, write_idle_timeout: -1 };
     expect(servers(true)).toEqual([expect.objectContaining(none), expect.objectContaining(none)]);
-    expect(JSON.stringify(servers(false))).not.toContain('idle');
+    expect(JSON.stringify(servers(false))).not.toContain('idle_timeout');
   });
 
   it('leaves the SNI check to Caddy if a client certificate policy lists no hosts', () => {

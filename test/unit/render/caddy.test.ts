@@ -55,7 +55,10 @@ http://test.example.com {
         stream_close_delay 30m
     }
     handle_errors {
-        respond "{http.error.status_code} {http.error.status_text}"
+        route {
+            @covey-reachable not vars covey_unreachable yes
+            respond @covey-reachable "{http.error.status_code} {http.error.status_text}"
+        }
     }
 }
 

@@ -16,7 +16,7 @@ export function convertV1Errors(
 ): Directive[] {
   const pages = all.flatMap((from) => readPages(from, site));
   const isVisible = all.some(({ args }) => args[0]?.text === 'visible');
-  const fallback = [...(isVisible ? visibleError : []), directive(['respond', PLAIN_ERROR_BODY])];
+  const fallback = [...(isVisible ? visibleError : []), directive(['respond', V1_PLAIN_ERROR_BODY])];
   const [forAll = { code: [], lines: [] }] = pages.filter(({ code }) => code.length === 0);
   return [...pages.filter(({ code }) => code.length > 0), forAll].map(({ code, lines }) => {
     const block = [...headers, ...lines, ...fallback];
@@ -25,7 +25,7 @@ export function convertV1Errors(
 }
 
 /** The body that Caddy 1 sent if there was no error page, such as `404 Not Found`. */
-const PLAIN_ERROR_BODY = '{http.error.status_code} {http.error.status_text}';
+export const V1_PLAIN_ERROR_BODY = '{http.error.status_code} {http.error.status_text}';
 
 /** The response for `errors visible`, if the error has a message in addition to its status. */
 const visibleError = [

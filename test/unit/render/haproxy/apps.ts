@@ -33,3 +33,9 @@ export function app(changes: Partial<HaproxyApp> = {}): HaproxyApp {
 export function sections(parts: HaproxyParts): string {
   return parts.sections.map(({ text }) => text).join('\n');
 }
+
+/** The lines of covey's HTTP backends that replace HAProxy's own errors. */
+export const OUTAGE_ERRORS = `http-error status 503 content-type text/plain string "This site is under maintenance." hdr retry-after 60 hdr cache-control no-store
+    http-error status 502 content-type text/plain string "This site is under maintenance." hdr retry-after 60 hdr cache-control no-store hdr covey-proxy-error 1
+    http-after-response set-status 503 if { status 502 } { res.hdr(covey-proxy-error) -m found }
+    http-after-response del-header covey-proxy-error if { status 503 }`;

@@ -9,6 +9,7 @@ import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 import { retainedServerState } from '../../../../src/render/haproxy/state.ts';
+import { OUTAGE_ERRORS } from './apps.ts';
 
 const balance = { nodes: ['n1', 'n2'], hosts: ['a.example.com'], tlsHosts: ['a.example.com'], checks: 1 };
 const app = {
@@ -30,11 +31,12 @@ describe('an app on several nodes', () => {
     expect(balanceSections(app, members, 'n2', haproxyDefaults).join('\n')).toBe(`backend app-shop_m.1-http
     mode http
     option abortonclose
+    ${OUTAGE_ERRORS}
     balance roundrobin
     timeout connect 1s
     retries 1
     option redispatch 1
-    retry-on conn-failure empty-response 502
+    retry-on conn-failure empty-response 502 503
     http-request disable-l7-retry unless METH_GET
     use-server :last if { path_beg /.well-known/acme-challenge/ }
     option httpchk

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderHaproxy, renderHaproxyApp } from '../../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
-import { app, members, ssh } from './apps.ts';
+import { app, members, OUTAGE_ERRORS, ssh } from './apps.ts';
 
 describe('haproxy.cfg', () => {
   it('contains the built-in frontends, the node backends and the app sections in that order', () => {
@@ -57,6 +57,7 @@ frontend https-in
 backend node-node1-http
     mode http
     option abortonclose
+    ${OUTAGE_ERRORS}
     http-request disable-l7-retry unless METH_GET
     retry-on conn-failure empty-response
     retries 3
@@ -73,6 +74,7 @@ frontend wait-http
 backend wait-http
     mode http
     option abortonclose
+    ${OUTAGE_ERRORS}
     timeout connect 200ms
     retries 150
     option redispatch 1
@@ -91,10 +93,23 @@ backend node-node2-http
     mode http
     option abortonclose
     server node2 10.0.0.2:1080 send-proxy-v2
+    server :outage unix@/run/covey/outage-http.sock
+    use-server node2 if TRUE
+    balance first
+    timeout connect 2s
+    retries 4
+    option redispatch -1
+    ${OUTAGE_ERRORS}
 
 backend node-node2-https
     mode tcp
     server node2 10.0.0.2:1443 send-proxy-v2
+    server :outage unix@/run/covey/outage-https.sock
+    use-server node2 if TRUE
+    balance first
+    timeout connect 2s
+    retries 4
+    option redispatch -1
 
 backend http-a
     mode http

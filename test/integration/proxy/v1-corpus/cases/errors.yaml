@@ -28,6 +28,8 @@ pages of their own folder, and a log:
   visits:
     - /nothing
     - /down
+  differs:
+    - /down
 pages beside an application, in any order:
   caddyfile: |
     root /srv/site

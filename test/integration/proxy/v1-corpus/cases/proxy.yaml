@@ -34,6 +34,9 @@ nobody there:
   visits:
     - /
     - POST /
+  differs:
+    - /
+    - POST /
 several, of which the longest path counts:
   caddyfile: |
     proxy / ONE

@@ -1,13 +1,13 @@
 import { chmod, rm } from 'node:fs/promises';
 import type { Server } from 'node:http';
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /**
- * Makes a server listen on a unix socket to which Caddy sends subrequests.
- * @param purpose what Caddy needs the socket for, such as "wildcard hosts"
+ * Makes a server listen on a unix socket to which Caddy or HAProxy connects.
+ * @param purpose what the proxy needs the socket for, such as "wildcard hosts"
  * @throws CoveyError `unavailable` if the socket cannot be created
  */
-export async function listenForCaddy(
+export async function listenForProxy(
   server: Server,
   socket: string,
   purpose: string,
@@ -18,10 +18,14 @@ export async function listenForCaddy(
     await chmod(socket, 0o600);
   } catch (cause) {
     server.close();
-    throw new CoveyError('unavailable', `Cannot listen on ${socket}, which Caddy needs for ${purpose}.`, {
-      cause,
-      hint: 'Make sure that the peer can write to that directory.',
-    });
+    throw new CoveyError(
+      'unavailable',
+      `Cannot listen on ${socket}, which the proxies need for ${purpose}.`,
+      {
+        cause,
+        hint: 'Make sure that the peer can write to that directory.',
+      },
+    );
   }
   return {
     close: () => {

@@ -1,0 +1,124 @@
+import { cp, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { viewOf } from '../../../src/cluster/view.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
+import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
+import { serveOutagePage } from '../../../src/proxy/outage-page.ts';
+import { type Scheme, visitAt } from './direct-client.ts';
+import { nodeApplier } from './node-applier.ts';
+import { type Node, startNode } from './support.ts';
+import { httpUpstream, listening, type Upstream } from './upstream.ts';
+
+const PAGE = { status: 503, body: 'the page', headers: { 'retry-after': '60', 'cache-control': 'no-store' } };
+const schemes = ['http', 'https'] as const;
+const hangingRequest = Promise.withResolvers<void>();
+let entry: Node;
+let master: Node;
+let web: Upstream;
+let hanging: Upstream;
+let outagePage: Awaited<ReturnType<typeof serveOutagePage>>;
+
+const visit = (scheme: Scheme, app: string, path = '/') =>
+  visitAt(entry.address, scheme, `${app}.test`, { path, timeoutMs: 20_000 });
+
+beforeAll(async () => {
+  entry = await startNode();
+  master = await startNode();
+  web = await httpUpstream('web');
+  hanging = await listening(createServer(() => hangingRequest.resolve()));
+  const sites = {
+    up: `reverse_proxy ${web.address}`,
+    hanging: `reverse_proxy ${hanging.address}`,
+    stopped: 'reverse_proxy 127.0.0.1:1',
+    php: 'reverse_proxy 127.0.0.1:1 {\ntransport fastcgi\n}',
+    v1: 'proxy / 127.0.0.1:1',
+    'other-handler': 'reverse_proxy 127.0.0.1:1\nhandle_errors 404 {\nrespond lost\n}',
+    'own-handler':
+      'reverse_proxy 127.0.0.1:1\nhandle_errors {\nrespond "{err.status_code} {err.status_text}"\n}',
+  };
+  const nodes = Object.entries({ entry, master });
+  const view = viewOf({
+    apps: Object.entries(sites).map(([name, lines]) => ({
+      key: `app/${name}`,
+      modifyIndex: 1,
+      value: JSON.stringify({
+        repo_url: `https://git.example.com/${name}`,
+        branch: 'master',
+        master: 'master',
+        ip: master.address,
+        domains: [`${name}.test`],
+        caddyfile: `http://${name}.test, https://${name}.test {\n${lines}\n}`,
+      }),
+    })),
+    maintenance: [],
+    members: nodes.map(([name, { address }]) => ({ name, address })),
+  });
+  for (const [name, node] of nodes) {
+    await writeFile(join(node.pages, 'index.html'), PAGE.body);
+    const applier = nodeApplier(name, node, node.settings.state);
+    expect(await applier.apply(view, AbortSignal.timeout(60_000))).toEqual([]);
+  }
+  const storage = openCaddyStorage(join(entry.data, 'caddy'));
+  outagePage = await serveOutagePage({ ...entry, storage, logger: createLogger({ level: 'silent' }) });
+  // Caddy issues the certificates in the background.
+  for (const app of Object.keys(sites).filter((name) => name !== 'hanging'))
+    await vi.waitFor(() => visit('https', app), 15_000);
+});
+afterAll(async () => {
+  await outagePage?.close();
+  for (const node of [entry, master]) await node?.dispose();
+  for (const upstream of [web, hanging]) upstream?.close();
+});
+
+describe.each(schemes)('while the master is up, a client over %s', (scheme) => {
+  it.each(['stopped', 'php', 'v1', 'other-handler'])(
+    'gets the page if the container of site %s is down',
+    async (app) => {
+      expect(await visit(scheme, app, '/some/path')).toMatchObject(PAGE);
+    },
+  );
+
+  it('gets the page if the container stops during the request', async () => {
+    expect(await visit(scheme, 'up', '/down')).toMatchObject(PAGE);
+  });
+
+  it("gets the app's own 502 and the response of the site's own error handler", async () => {
+    expect(await visit(scheme, 'up', '/?status=502')).toMatchObject({
+      status: 502,
+      body: expect.stringContaining('"web"'),
+    });
+    expect(await visit(scheme, 'own-handler')).toMatchObject({ status: 502, body: '502 Bad Gateway' });
+  });
+});
+
+it('Caddy logs why a container was unreachable', async () => {
+  expect(await master.log('caddy')).toContain('"error":"dial tcp 127.0.0.1:1: connect: connection refused"');
+});
+
+it('a request waits for a master that refuses connections briefly', async () => {
+  const signal = AbortSignal.timeout(20_000);
+  await master.runtime('disable frontend http-in', signal);
+  const response = visit('http', 'up');
+  const retries = async () =>
+    /\.wretr\.1:\w+:u64:[2-9]/.test(await entry.runtime('show stat node-master-http 2 -1 typed', signal));
+  await expect.poll(retries, { timeout: 5_000 }).toBe(true);
+  await master.runtime('enable frontend http-in', signal);
+  expect((await response).status).toBe(200);
+});
+
+it('another node serves the page while the master is down, over HTTPS if it has the certificate', async () => {
+  const certificate = 'caddy/certificates/local/up.test';
+  await cp(join(master.data, certificate), join(entry.data, certificate), { recursive: true });
+  const inFlight = visit('http', 'hanging');
+  await hangingRequest.promise;
+  await master.kill('haproxy');
+  expect(await inFlight).toMatchObject({ ...PAGE, body: 'This site is under maintenance.' });
+  await Promise.all([
+    expect(visit('http', 'up')).resolves.toMatchObject(PAGE),
+    expect(entry.visit('up.test', '/', 'POST')).resolves.toMatchObject(PAGE),
+    expect(visit('https', 'up')).resolves.toMatchObject(PAGE),
+    expect(visit('https', 'stopped')).rejects.toThrow(/before secure TLS|ECONNRESET/),
+  ]);
+});
