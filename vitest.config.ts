@@ -112,6 +112,7 @@ const LONG = [
   'proxy/hold-streams',
   'proxy/ipv6',
   'proxy/long-lived-connections',
+  'proxy/node-tls',
   'proxy/outage-page',
   'proxy/pacing',
   'proxy/protection',

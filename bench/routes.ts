@@ -2,13 +2,14 @@
 // usage. Starts a private node, separate from any node on this machine. Requires root, btrfs-progs
 // and Docker.
 // Usage: `npm run bench:routes -- [--apps 10,200,2000] [--samples N]
-//   [--parts changes,loads,usage,hops,throughput]`
+//   [--parts changes,loads,usage,hops,throughput,encryption]`
 // docs/design/benchmarks.md explains the tables that it prints.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Cleanup, createCleanup, stopSignal } from './routes/cleanup.ts';
 import { hasConsulTemplate, startConsulTemplate } from './routes/consul-template.ts';
 import { startNodeProxies } from './routes/containers.ts';
+import { measureEncryption } from './routes/encryption.ts';
 import { measureHops } from './routes/hops.ts';
 import { measureChanges, type Router } from './routes/latency.ts';
 import { measureLoads } from './routes/loads.ts';
@@ -29,7 +30,7 @@ const { values } = parseArgs({
   options: {
     apps: { type: 'string', default: '10,200,2000' },
     samples: { type: 'string', default: '100' },
-    parts: { type: 'string', default: 'changes,loads,usage,hops,throughput' },
+    parts: { type: 'string', default: 'changes,loads,usage,hops,throughput,encryption' },
   },
 });
 const counts = values.apps.split(',').map(Number);
@@ -41,9 +42,11 @@ const signal = stopSignal();
 try {
   const directory = await makeTempDirectory(cleanup);
   if (parts.includes('loads')) await loads(directory, cleanup);
-  if (parts.some((part) => !['throughput', 'loads'].includes(part)))
+  if (parts.some((part) => !['throughput', 'loads', 'encryption'].includes(part)))
     await withPeer(await setStage(directory, cleanup, signal));
   if (parts.includes('throughput')) await throughput(directory, cleanup);
+  if (parts.includes('encryption'))
+    print(`\n${await measureEncryption(directory, 1_000, cleanup, signal)}\n`);
 } finally {
   await cleanup.run();
 }

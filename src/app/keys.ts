@@ -45,6 +45,9 @@ export const WITHDRAWN_PREFIX = 'covey/withdrawn/';
 /** The peers' current and renewed certificates. A peer validates a renewed one before using it. */
 export const CERTIFICATE_PREFIX = 'covey/certificates/';
 
+/** The TLS state of each node's HAProxy, by node name. See `TlsAnnouncement`. */
+export const PROXY_TLS_PREFIX = 'covey/proxy-tls/';
+
 /** The orders of wildcard certificates, by the domain after `*.`. They contain no private key. */
 export const WILDCARD_ORDER_PREFIX = 'covey/wildcard-orders/';
 

@@ -30,6 +30,16 @@ export function reportedPeers(gossip: PeerReports, members: readonly Member[]): 
     });
 }
 
+/** Returns the names of the reachable nodes that have reported a version without this capability. */
+export function reachableNodesWithout(
+  capability: string,
+  gossip: PeerReports & Pick<NodeGossip, 'members'>,
+): string[] {
+  return reportedPeers(gossip, gossip.members() ?? [])
+    .filter(({ peer, isDown }) => peer && !isDown && !peer.capabilities?.includes(capability))
+    .map(({ member }) => member.name);
+}
+
 /** The words for a request that needs a feature on every node. */
 interface FeatureRequest {
   subject: string;

@@ -21,6 +21,9 @@ const errorText = truncatedTo(MAX_ERROR_CHARS);
 /** The peer applies the settings of apps to their releases. */
 export const APP_SETTINGS_CAPABILITY = 'app-settings';
 
+/** The peer can encrypt the traffic between the nodes' HAProxies. */
+export const PROXY_TLS_CAPABILITY = 'proxy-tls';
+
 /** The peer can restart its Consul agent as a server or as a client. */
 export const CONSUL_ROLE_CAPABILITY = 'consul-role';
 

@@ -3,6 +3,7 @@ import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
+import { reachableNodesWithout } from '../cluster/node-support.ts';
 import type { ClusterView, ViewSources } from '../cluster/view.ts';
 import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
@@ -26,6 +27,7 @@ import type { Logger } from '../lib/logger.ts';
 import { sweepReleaseDirs } from '../lib/release-dirs.ts';
 import { version } from '../lib/version.ts';
 import { createWatched } from '../lib/watched.ts';
+import { PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
 import { createPeerChannels } from '../rpc/channels.ts';
 import { createPeerClients } from '../rpc/peer-client.ts';
 import { openLiveTls } from '../rpc/tls.ts';
@@ -117,6 +119,8 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     members,
     logger,
     signal,
+    tls,
+    olderNodes: () => reachableNodesWithout(PROXY_TLS_CAPABILITY, gossip),
     onContainers: (containers) => {
       watched.containers.set(containers);
       watched.apps.set();

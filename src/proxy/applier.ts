@@ -29,6 +29,7 @@ import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { memo } from './memo.ts';
+import type { NodeTlsSource } from './node-tls/negotiation.ts';
 import { withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import { nextHostOwners } from './shared-hosts.ts';
@@ -53,6 +54,8 @@ export interface ApplierDeps {
   haproxySettings?: HaproxySettings;
   /** Stores the parts that the proxies last accepted, across peer restarts. */
   goodParts: GoodPartsStore;
+  /** If absent, the traffic between nodes is not encrypted. */
+  nodeTls?: NodeTlsSource;
   /** If absent, no requests are diverted. */
   diversions?: Diversions;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */
@@ -123,13 +126,17 @@ export function createApplier(deps: ApplierDeps): Applier {
   let { textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings);
   let changedSettings: ChangeableProxySettings | undefined;
 
+  function recreateRenderers(changes: Partial<HaproxySettings>): void {
+    haproxySettings = { ...haproxySettings, ...changes };
+    ({ textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings));
+  }
+
   function adoptChangedSettings(): void {
     if (changedSettings === undefined) return;
     const { acme, ...edge } = changedSettings;
     changedSettings = undefined;
     settings = { ...settings, acme };
-    haproxySettings = { ...haproxySettings, ...edge };
-    ({ textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings));
+    recreateRenderers(edge);
     // The trusted proxies are not in the Caddyfile, so the same text must be loaded again.
     loaded = undefined;
   }
@@ -266,6 +273,8 @@ export function createApplier(deps: ApplierDeps): Applier {
         'error' in app ? [{ app: app.name, part: 'record', error: app.error }] : [],
       );
       good ??= await goodParts.load();
+      const nodeTls = deps.nodeTls?.next(view.members);
+      if (nodeTls !== haproxySettings.nodeTls) recreateRenderers({ nodeTls });
       if (diversions && !applied)
         good = { ...good, haproxy: withHeldState(good.haproxy, await diversions.divertedIds()) };
       if (deps.haproxyFailsToStart?.()) {
@@ -317,6 +326,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       const { desired, swarm } = await combineWithSwarm(view, parts.haproxy, lastRoutes, forHaproxy);
       await diversions?.set(interimDiversions(node, good.haproxy, desired), changedSites(sites, good.caddy));
       const haproxyResult = await applyWithQuarantine(desired, swarm.good, isDeepStrictEqual, forHaproxy);
+      deps.nodeTls?.applied();
       good = { ...good, haproxy: haproxyResult.live, hosts: forHaproxy.domainMap(haproxyResult.live).owners };
       await diversions?.set(divertedApps(good.haproxy));
       await diversions?.clear(splitHaproxyParts(good.haproxy).apps);

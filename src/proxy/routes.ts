@@ -21,6 +21,8 @@ export interface ProxyRoutes {
   update(sources: ViewSources): void;
   /** Applies the current view again. Call it after a proxy has started. */
   reapply(): void;
+  /** Renders the current view again, and reloads only a proxy whose configuration has changed. */
+  refresh(): void;
   /**
    * Overrides an app's record with this node's more recent balancing state, and resolves once the
    * proxies serve it.
@@ -146,6 +148,7 @@ export function createProxyRoutes(deps: {
       applier.invalidate();
       pushAgain();
     },
+    refresh: pushAgain,
     balance: async (app, state, until) => {
       states.set(app, state);
       await pushAndWait(until);

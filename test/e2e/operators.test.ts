@@ -141,7 +141,8 @@ backend backend-ssh-service
     server node1 ${app.project}-ssh-1:8000
 `,
     );
-    await rendered('node2', `    server node1 ${await lab.address('node1')}:2222\n`);
+    await rendered('node2', ' verifyhost node1 alpn covey-port-2222\n');
+    await rendered('node1', `    server :local ${await lab.address('node1')}:2222\n`);
   });
 
   it.each(NODES)('serves the port on %s', async (node) => {

@@ -18,7 +18,11 @@ import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import { APP_SETTINGS_CAPABILITY, CONSUL_ROLE_CAPABILITY } from '../../observed/facts.ts';
+import {
+  APP_SETTINGS_CAPABILITY,
+  CONSUL_ROLE_CAPABILITY,
+  PROXY_TLS_CAPABILITY,
+} from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
 import { connectionTo } from '../../rpc/peer-client.ts';
@@ -74,7 +78,7 @@ export function createNodeGossip(deps: {
   const peerFact = {
     version,
     commit: programCommit(),
-    capabilities: [APP_SETTINGS_CAPABILITY, CONSUL_ROLE_CAPABILITY],
+    capabilities: [APP_SETTINGS_CAPABILITY, CONSUL_ROLE_CAPABILITY, PROXY_TLS_CAPABILITY],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),
     ...(deps.zone && { zone: deps.zone }),

@@ -35,11 +35,13 @@ import { containerAddresses, resolveContainerName, serveContainerDns } from '../
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
+import { openNodeTlsNegotiation } from '../../proxy/node-tls/negotiation.ts';
 import { serveOutagePage } from '../../proxy/outage-page.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
 import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
+import type { TlsKeys } from '../../rpc/tls.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
 import { caddySettingsOf, followLiveSettings, haproxySettingsOf } from './settings.ts';
@@ -57,6 +59,10 @@ export async function startProxies(deps: {
   /** Direct access to Consul's keys. */
   kv: Kv;
   members: ConsulMembers;
+  /** The peer's current certificates. Undefined if the peers do not use TLS. */
+  tls: TlsKeys | undefined;
+  /** Returns the reachable nodes whose version cannot encrypt the traffic between proxies. */
+  olderNodes: () => readonly string[];
   logger: Logger;
   signal: AbortSignal;
   /** Receives all containers on the machine whenever one changes. */
@@ -101,7 +107,9 @@ export async function startProxies(deps: {
   const holdServer = await serveHoldSubrequests(diversions, HOLD_SERVER_ADDRESS);
   const haproxyFailsToStart = () =>
     isHaproxyFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
+  const nodeTls = await openNodeTlsNegotiation({ ...deps, node: config.node, state: config.state });
   const applier = createApplier({
+    nodeTls,
     haproxyFailsToStart,
     node: config.node,
     caddy,
@@ -175,6 +183,8 @@ export async function startProxies(deps: {
     },
     signal,
   );
+
+  const negotiating = nodeTls.run(routes.refresh, signal);
 
   const firstView = Promise.withResolvers<void>();
   const gate = createRecordGate({ kv, logger, signal }, stored);
@@ -255,7 +265,7 @@ export async function startProxies(deps: {
       },
     },
     close: async () => {
-      await Promise.allSettled([following, watching, refreshing]);
+      await Promise.allSettled([following, watching, refreshing, negotiating]);
       await dnsServer.close();
       await holdServer.close();
       await permissionServer.close();

@@ -1,8 +1,8 @@
 import { CoveyError } from '../../lib/errors.ts';
 import { isHaproxyIdentifier } from './line.ts';
-import { nodeServerOptions } from './node-secret.ts';
+import { nodeCheckOptions, nodeServer } from './node-tls.ts';
 import { OUTAGE_ERROR_LINES } from './outage.ts';
-import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
+import { ABORT_ON_CLOSE_OPTION, formatHaproxySection } from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /** The input for balancing an app's sites across the nodes that run them. */
@@ -157,7 +157,7 @@ export function balanceSections(
   node: string,
   settings: HaproxySettings,
 ): string[] {
-  const { ports, paths } = settings;
+  const { paths } = settings;
   const { balance, master } = app;
   if (balance === undefined) return [];
   const backend = balancedBackend(app.name);
@@ -165,20 +165,20 @@ export function balanceSections(
     ? balance.nodes.flatMap((each) => members.filter(({ name }) => name === each))
     : members.filter(({ name }) => balance.nodes.includes(name));
   const perHostBackends = hostBackends(app);
-  const target = ({ name, address }: (typeof balancedMembers)[number], socket: string, port: number) =>
-    name === node
-      ? `unix@${socket} send-proxy-v2`
-      : `${formatHaproxyHost(address, name)}:${port} ${nodeServerOptions(settings)}`;
-  const fallbackServer = (socket: string, port: number) =>
+  const target = (member: (typeof balancedMembers)[number], scheme: 'http' | 'https') =>
+    member.name === node
+      ? `unix@${scheme === 'http' ? paths.caddyHttp : paths.caddyHttps} send-proxy-v2`
+      : nodeServer(member, scheme, settings);
+  const fallbackServer = (scheme: 'http' | 'https') =>
     balancedMembers
       .filter(({ name }) => name === master)
-      .map((member) => `server ${FALLBACK_SERVER} ${target(member, socket, port)} backup`);
-  const servers = (socket: string, port: number) => {
+      .map((member) => `server ${FALLBACK_SERVER} ${target(member, scheme)} backup`);
+  const servers = (scheme: 'http' | 'https') => {
     const checked = balancedMembers.map((member) => {
       const addr = member.name === node ? 'addr 127.0.0.1 ' : '';
-      return `server ${member.name} ${target(member, socket, port)} check ${addr}port ${ports.peerHttp} check-send-proxy`;
+      return `server ${member.name} ${target(member, scheme)} check ${addr}${nodeCheckOptions(member.name, settings)}`;
     });
-    return [...checked, ...fallbackServer(socket, port)];
+    return [...checked, ...fallbackServer(scheme)];
   };
   // HAProxy needs a separate connection for each request of a check.
   const checkRequest = (path: string) => [
@@ -201,7 +201,7 @@ export function balanceSections(
       ...containerChecks,
       ...certificateChecks,
       ...CHECK_TIMING,
-      ...servers(paths.caddyHttps, ports.peerHttps),
+      ...servers('https'),
     ]);
   return [
     formatHaproxySection(`backend ${backend}-http`, [
@@ -216,17 +216,12 @@ export function balanceSections(
       ...checks,
       ...containerChecks,
       ...CHECK_TIMING,
-      ...servers(paths.caddyHttp, ports.peerHttp),
+      ...servers('http'),
     ]),
     ...(perHostBackends.size === 0
       ? [httpsBackend(backend, balance.tlsHosts.length > 0 ? checkRequest(TLS_CHECK_PATH) : [])]
       : // The shared backend remains for hosts that no node has a certificate for.
-        [
-          formatHaproxySection(`backend ${backend}-https`, [
-            'mode tcp',
-            ...fallbackServer(paths.caddyHttps, ports.peerHttps),
-          ]),
-        ]),
+        [formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...fallbackServer('https')])]),
     ...[...perHostBackends].map(([host, hostBackend]) =>
       httpsBackend(hostBackend, checkRequest(hostTlsCheckPath(host))),
     ),
@@ -252,10 +247,10 @@ export function balancedServerState(state: string, targets: ReadonlyMap<string, 
     const [backend = '', server = ''] = key.split('/');
     if (!isBalancedBackend(backend) || server === FALLBACK_SERVER) return [];
     const { address, port } = splitTarget(target);
-    const line = previous.get(key);
-    const fields = line?.split(' ') ?? [];
-    if (line !== undefined && fields[4] === address && fields[18] === port) return [line];
-    return [`0 ${backend} 0 ${server} ${address} 0 0 1 1 0 1 0 0 6 0 0 0 - ${port} - 0 0 - - 0`];
+    const fields = previous.get(key)?.split(' ') ?? [];
+    // The port changes with encryption. Later fields would override the TLS and check options.
+    if (fields[4] === address) return [[...fields.slice(0, 18), port, '-'].join(' ')];
+    return [`0 ${backend} 0 ${server} ${address} 0 0 1 1 0 1 0 0 6 0 0 0 - ${port} -`];
   });
 }
 

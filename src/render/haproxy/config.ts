@@ -10,7 +10,9 @@ import {
   swarmSections,
 } from './frame.ts';
 import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } from './hold.ts';
+import { tunnelSections } from './node-tls.ts';
 import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
+import { portChannelSections, tunneledServers } from './port-tunnels.ts';
 import type { HaproxyDefinition } from './sections.ts';
 import { type HaproxySettings, haproxyDefaults } from './settings.ts';
 import { entryNodesOf } from './shared-hosts.ts';
@@ -117,6 +119,8 @@ export function renderHaproxy(input: HaproxyInput): string {
       hasWildcards,
     ),
     ...(input.apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
+    ...tunnelSections(settings),
+    ...new Set(parts.flatMap(({ channels = [] }) => channels.map(({ text }) => text))),
     ...members.flatMap((member) => nodeSections(member, input.node, settings)),
     ...balanced.flatMap((app) => balanceSections(app, members, input.node, settings)),
     ...((input.swarm ?? []).some(({ domains }) => domains.length > 0) ? swarmSections() : []),
@@ -141,7 +145,7 @@ export function renderHaproxyApp(
   if (app.balance) balancedBackend(app.name);
   for (const each of app.balance?.nodes ?? []) nodeBackend(each);
   const { name, ports } = app;
-  const parts = renderHaproxyParts({
+  const own = renderHaproxyParts({
     definition: app.maintenance ? {} : (app.haproxy ?? {}),
     swarm: false,
     server: app.master,
@@ -156,11 +160,14 @@ export function renderHaproxyApp(
             `${formatHaproxyHost(each.address, each.name)}:${peer_port}`,
           ])
         : [],
+    tunnel: (server) => tunneledServers(app, server, settings),
     ...(ports && {
       port: (backend) =>
         heldPortSections(backend, { app: name, ports, exitKey: app.exitKeys?.[backend.name] }, settings),
     }),
   });
+  const channels = portChannelSections(app, !app.maintenance && ports !== 'closed', settings);
+  const parts = channels.length > 0 ? { ...own, channels } : own;
   if (app.waits === undefined && app.passesTo === undefined) return parts;
   return { ...parts, sections: [...parts.sections, ...holdSections(name, app, settings)] };
 }

@@ -1,10 +1,22 @@
 import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRules } from './balance.ts';
 import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
-import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, UNLIMITED_MAXCONN } from './hold.ts';
-import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
+import { HOLD_RETRY_INTERVAL_MS, holdRetryCount } from './hold.ts';
+import {
+  httpNodeAuthentication,
+  httpsNodeAuthentication,
+  NODE_PORT_LISTENER_ID,
+  NODE_TLS_LISTENER_ID,
+  nodeServer,
+  tunnelBackendRules,
+} from './node-tls.ts';
 import { OUTAGE_ERROR_LINES, outageFallbackLines, outagePageSocket } from './outage.ts';
-import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
+import {
+  ABORT_ON_CLOSE_OPTION,
+  formatHaproxyHost,
+  formatHaproxySection,
+  UNLIMITED_MAXCONN,
+} from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
 import { RELAY_HEADER, relaySocket } from './shared-hosts.ts';
 
@@ -92,13 +104,12 @@ defaults
 }
 
 /**
- * The listener ID that identifies traffic from other nodes. Such traffic goes to this node's own
+ * The condition that identifies traffic from other nodes. Such traffic goes to this node's own
  * Caddy or is rejected. A node that boots with outdated records may consider another node the
  * master while that node considers it the master. A request that loops between the two would use up
  * all their connections within a second.
  */
-const NODE_LISTENER_ID = 2;
-const isFromNode = `{ so_id ${NODE_LISTENER_ID} }`;
+const isFromNode = `{ so_id ${NODE_PORT_LISTENER_ID} ${NODE_TLS_LISTENER_ID} }`;
 const wouldLoop = (node: string) =>
   `${isFromNode} { var(txn.to) -m beg node- } !{ var(txn.to) -m str ${nodeBackend(node)} }`;
 
@@ -162,12 +173,11 @@ export function httpInFrontend(
     'mode http',
     UNLIMITED_MAXCONN,
     ...clientBinds(ports.http, ipv6),
-    `bind *:${ports.peerHttp} accept-proxy id ${NODE_LISTENER_ID}`,
+    `bind *:${ports.peerHttp} accept-proxy id ${NODE_PORT_LISTENER_ID}`,
     'option socket-stats',
     'option httplog',
     ...proxyProtocol(settings),
-    // HAProxy's health checks cannot send the secret. They reveal only whether an app's site is up.
-    ...requireNodeSecret(settings, 'http-request reject', isFromNode, `!${IS_HEALTH_CHECK}`),
+    ...httpNodeAuthentication(settings, IS_HEALTH_CHECK),
     `http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(${paths.domainMap})`,
     ...(hasWildcards ? wildcardLookup('http-request', 'req.hdr(host),host_only,lower', paths.domainMap) : []),
     ...sendAway('http-request', node),
@@ -196,11 +206,11 @@ export function httpsInFrontend(
     'mode tcp',
     UNLIMITED_MAXCONN,
     ...clientBinds(ports.https, ipv6),
-    `bind *:${ports.peerHttps} accept-proxy id ${NODE_LISTENER_ID}`,
+    `bind *:${ports.peerHttps} accept-proxy id ${NODE_PORT_LISTENER_ID}`,
     'option socket-stats',
     'option tcplog',
     ...proxyProtocol(settings),
-    ...requireNodeSecret(settings, 'tcp-request session reject', isFromNode),
+    ...httpsNodeAuthentication(settings),
     'tcp-request inspect-delay 5s',
     `tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(${paths.domainMap}) if { req.ssl_hello_type 1 }`,
     ...(hasWildcards ? wildcardLookup('tcp-request content', 'req.ssl_sni,lower', paths.domainMap) : []),
@@ -209,6 +219,7 @@ export function httpsInFrontend(
     ...perHost.before,
     `tcp-request content reject if ${wouldLoop(node)}`,
     'tcp-request content accept if { req.ssl_hello_type 1 }',
+    ...tunnelBackendRules(settings),
     ...perHost.rules,
     ...backendRules('https', rules, hasWildcards),
   ]);
@@ -314,21 +325,20 @@ export function nodeSections(
   settings: HaproxySettings,
 ): string[] {
   const backend = nodeBackend(name);
-  const host = formatHaproxyHost(address, name);
+  formatHaproxyHost(address, name); // also validates this node's own address
   if (name === node) return localSections(backend, settings);
-  const { peerHttp, peerHttps } = settings.ports;
-  const servers = (scheme: 'http' | 'https', port: number) => [
-    `server ${name} ${host}:${port} ${nodeServerOptions(settings)}`,
+  const servers = (scheme: 'http' | 'https') => [
+    `server ${name} ${nodeServer({ name, address }, scheme, settings)}`,
     ...outageFallbackLines(name, outagePageSocket(settings.paths.run, scheme)),
   ];
   return [
     formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
       ABORT_ON_CLOSE_OPTION,
-      ...servers('http', peerHttp),
+      ...servers('http'),
       ...OUTAGE_ERROR_LINES,
     ]),
-    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...servers('https', peerHttps)]),
+    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...servers('https')]),
   ];
 }
 

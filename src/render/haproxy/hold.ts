@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
-import { nodeServerOptions } from './node-secret.ts';
+import { nodeServer } from './node-tls.ts';
 import {
   ABORT_ON_CLOSE_OPTION,
-  formatHaproxyHost,
   formatHaproxySection,
   type HaproxyParts,
   type HaproxySection,
   type PortBackend,
+  UNLIMITED_MAXCONN,
 } from './parts.ts';
 import type { HaproxySettings } from './settings.ts';
 
@@ -62,9 +62,6 @@ export interface HaproxyHold {
 /** The status that Caddy receives when a held request may continue. */
 export const HOLD_RELEASED_STATUS = 204;
 
-/** No limit in practice: HAProxy's global connection limit is lower. */
-export const UNLIMITED_MAXCONN = 'maxconn 1000000';
-
 /**
  * Renders the sections that hold and forward an app's requests.
  *
@@ -88,7 +85,9 @@ export function holdSections(
   { passesTo }: HaproxyHold,
   settings: HaproxySettings,
 ): HaproxyParts['sections'] {
-  const { hold, questions, paths, ports } = settings;
+  const { hold, questions, paths, nodeTls } = settings;
+  const destination =
+    nodeTls?.nodes.find(({ address }) => address === passesTo)?.name ?? `the node of ${app}`;
   const id = holdId(app);
   const make = (kind: HaproxySection['kind'], name: string, lines: readonly string[]): HaproxySection => ({
     kind,
@@ -118,12 +117,11 @@ export function holdSections(
         `server peer ${questions}`,
       ]),
     ];
-    const [port, caddy] =
-      scheme === 'http' ? [ports.peerHttp, paths.caddyHttp] : [ports.peerHttps, paths.caddyHttps];
+    const caddy = scheme === 'http' ? paths.caddyHttp : paths.caddyHttps;
     const server =
       passesTo === undefined
         ? `caddy unix@${caddy} send-proxy-v2`
-        : `node ${formatHaproxyHost(passesTo, app)}:${port} ${nodeServerOptions(settings)}`;
+        : `node ${nodeServer({ name: destination, address: passesTo }, scheme, settings, 'tcp')}`;
     return [
       ...(passesTo === undefined
         ? waiting

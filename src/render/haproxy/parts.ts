@@ -30,6 +30,13 @@ export interface HaproxyPartOwner {
    * used.
    */
   readonly nodeTargets?: (backend: HaproxyBackend) => readonly (readonly [name: string, target: string])[];
+  /** Returns the lines that replace a server line to encrypt its traffic. Default: that line. */
+  readonly tunnel?: (server: {
+    key: string;
+    backend: HaproxyBackend;
+    mode: string;
+    line: string;
+  }) => string[];
   /**
    * Returns the sections that replace a backend of one of the app's own frontends. Default: the
    * plain backend.
@@ -56,6 +63,8 @@ export interface PortBackend {
 export interface HaproxyParts {
   readonly httpRules: readonly string[];
   readonly httpsRules: readonly string[];
+  /** The backends for encrypted traffic from other nodes. Several apps may have the same one. */
+  readonly channels?: HaproxyParts['sections'];
   /** The sections in order: each frontend, followed by its backends. */
   readonly sections: readonly {
     readonly kind: 'frontend' | 'backend';
@@ -110,7 +119,7 @@ export function renderHaproxyParts(owner: HaproxyPartOwner): HaproxyParts {
         mode,
         choice: servers.length > 1 ? MULTI_SERVER_LINES : [],
         options: [...(mode === 'http' ? [ABORT_ON_CLOSE_OPTION] : []), ...(backend.options ?? [])],
-        servers,
+        servers: servers.flatMap((line) => owner.tunnel?.({ key, backend, mode, line }) ?? line),
       };
       const held = isBuiltInFrontend(key) ? undefined : owner.port?.(port);
       for (const each of held ?? [backendSection(port)]) add(each);
@@ -200,6 +209,9 @@ function backendSection({ name, mode, choice, options, servers }: PortBackend): 
  * its connection until HAProxy's maximum timeout.
  */
 export const ABORT_ON_CLOSE_OPTION = 'option abortonclose';
+
+/** No limit in practice: HAProxy's global connection limit is lower. */
+export const UNLIMITED_MAXCONN = 'maxconn 1000000';
 
 /** Returns a section's text. All lines pass through here, both covey's and those of apps. */
 export function formatHaproxySection(head: string, lines: readonly string[]): string {

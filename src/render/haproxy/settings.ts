@@ -1,10 +1,21 @@
 /**
- * The secret by which the nodes' HAProxies authenticate each other. It consists of letters and
- * digits.
+ * The secret by which the nodes' HAProxies authenticate each other without TLS. It consists of
+ * letters and digits.
  */
 export interface ProxyNodeSecret {
   readonly secret: string;
   /** True once all nodes send the secret. Connections without it are then rejected. */
+  readonly isRequired: boolean;
+}
+
+/** Mutual TLS between the nodes' HAProxies, as seen from one node. */
+export interface HaproxyNodeTls {
+  /** Identifies the content of the certificate files. */
+  readonly digest: string;
+  readonly self: { readonly name: string; readonly address: string };
+  /** The other nodes that accept TLS from this one. */
+  readonly nodes: readonly { readonly name: string; readonly address: string }[];
+  /** True once all nodes encrypt to this one. The node secret is then no longer accepted. */
   readonly isRequired: boolean;
 }
 
@@ -29,10 +40,12 @@ export interface HaproxySettings {
   readonly trusted: readonly string[];
   readonly proxyProtocol: readonly string[];
   /**
-   * The secret that authenticates other nodes. If absent, every connection to the node ports is
-   * trusted.
+   * The secret that authenticates other nodes until TLS is required. If absent, every connection to
+   * the node ports is trusted until then.
    */
   readonly proof?: ProxyNodeSecret | undefined;
+  /** Absent if the node has no certificate. */
+  readonly nodeTls?: HaproxyNodeTls | undefined;
   readonly ports: {
     readonly http: number;
     readonly https: number;

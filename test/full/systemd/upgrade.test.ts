@@ -105,6 +105,11 @@ it(
           .poll(onFirstNode, WAIT)
           .toContainEqual(expect.objectContaining({ reason: 'mixed-versions' }));
         expect(await must(['cluster', 'upgrade'])).not.toContain('[server1]');
+        for (const server of SERVERS) {
+          const readTlsState = async () =>
+            JSON.parse(await machines.on(server, 'cat', '/var/lib/covey/proxy-tls.json'));
+          await expect.poll(readTlsState, WAIT).toMatchObject({ isRequired: true });
+        }
       },
       { triesNextAddress: true },
     );

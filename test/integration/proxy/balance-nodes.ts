@@ -17,6 +17,7 @@ import type { CaddySettings } from '../../../src/render/caddy.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
+import { requiredNodeTls } from '../../support/node-tls.ts';
 import { type Scheme, visitAt } from './direct-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
@@ -238,7 +239,13 @@ export function useBalance(settings: Partial<Record<Name, CaddySettings>> = {}):
         proof: NODE_SECRET,
       };
       const own = settings[node] ?? { internalCa: true };
-      return nodeApplier(node, nodes[node], state, { settings: own, haproxySettings, diversions: asides });
+      const nodeTls = await requiredNodeTls(node, nodes[node].settings.state, join(state, 'ca'));
+      return nodeApplier(node, nodes[node], state, {
+        settings: own,
+        haproxySettings,
+        nodeTls,
+        diversions: asides,
+      });
     };
     appliers = { n1: await applier('n1'), n2: await applier('n2') };
     await apply();

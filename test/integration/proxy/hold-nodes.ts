@@ -10,6 +10,7 @@ import { serveHoldSubrequests } from '../../../src/proxy/cutover/hold-server.ts'
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
+import { requiredNodeTls } from '../../support/node-tls.ts';
 import { visitAt } from './direct-client.ts';
 import { type HeldApp, startHeldApp } from './held-app.ts';
 import { nodeApplier } from './node-applier.ts';
@@ -74,6 +75,8 @@ export async function startHoldNodes({
   const apps = { n1: await startHeldApp(), n2: await startHeldApp(), n3: await startHeldApp() };
   const state = await mkdtemp(join(tmpdir(), 'covey-hold-'));
   const nameserver = dnsPort ? `${apps.n1.host}:${dnsPort}` : haproxyDefaults.nameserver;
+  const tlsOf = (node: Name) => requiredNodeTls(node, nodes[node].settings.state, join(state, 'ca'));
+  const nodeTls = { n1: await tlsOf('n1'), n2: await tlsOf('n2'), n3: await tlsOf('n3') };
   /** Starts the proxy-related components of a peer, without any cached state. */
   const startPeer = async (node: Name, port = 0) => {
     const asides = createDiversions(nodes[node].run, IDLE_APP_LIMITS);
@@ -86,7 +89,14 @@ export async function startHoldNodes({
       proof: NODE_SECRET,
       questions: `${apps.n1.host}:${questions.port}`,
     };
-    return { ...nodeApplier(node, nodes[node], state, { haproxySettings, diversions: asides }), questions };
+    return {
+      ...nodeApplier(node, nodes[node], state, {
+        haproxySettings,
+        nodeTls: nodeTls[node],
+        diversions: asides,
+      }),
+      questions,
+    };
   };
   const peers = { n1: await startPeer('n1'), n2: await startPeer('n2'), n3: await startPeer('n3') };
   let index = 1;

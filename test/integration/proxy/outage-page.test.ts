@@ -6,6 +6,7 @@ import { viewOf } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
 import { serveOutagePage } from '../../../src/proxy/outage-page.ts';
+import { requiredNodeTls } from '../../support/node-tls.ts';
 import { type Scheme, visitAt } from './direct-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
@@ -57,7 +58,8 @@ beforeAll(async () => {
   });
   for (const [name, node] of nodes) {
     await writeFile(join(node.pages, 'index.html'), PAGE.body);
-    const applier = nodeApplier(name, node, node.settings.state);
+    const nodeTls = await requiredNodeTls(name, node.settings.state, join(entry.settings.state, 'ca'));
+    const applier = nodeApplier(name, node, node.settings.state, { nodeTls });
     expect(await applier.apply(view, AbortSignal.timeout(60_000))).toEqual([]);
   }
   const storage = openCaddyStorage(join(entry.data, 'caddy'));
@@ -99,12 +101,12 @@ it('Caddy logs why a container was unreachable', async () => {
 
 it('a request waits for a master that refuses connections briefly', async () => {
   const signal = AbortSignal.timeout(20_000);
-  await master.runtime('disable frontend http-in', signal);
+  await master.runtime('disable frontend https-in', signal);
   const response = visit('http', 'up');
   const retries = async () =>
     /\.wretr\.1:\w+:u64:[2-9]/.test(await entry.runtime('show stat node-master-http 2 -1 typed', signal));
   await expect.poll(retries, { timeout: 5_000 }).toBe(true);
-  await master.runtime('enable frontend http-in', signal);
+  await master.runtime('enable frontend https-in', signal);
   expect((await response).status).toBe(200);
 });
 

@@ -11,6 +11,7 @@ import { serveHoldSubrequests } from '../../../src/proxy/cutover/hold-server.ts'
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
+import { requiredNodeTls } from '../../support/node-tls.ts';
 import { type Scheme, upgrade, type VisitOptions, visitAt } from './direct-client.ts';
 import { type HeldApp, startHeldApp } from './held-app.ts';
 import { nodeApplier } from './node-applier.ts';
@@ -58,7 +59,8 @@ beforeAll(async () => {
       each.close(),
     );
     const haproxySettings = { ...haproxyDefaults, proof: NODE_SECRET, questions: `${host}:${server.port}` };
-    appliers.set(name, nodeApplier(name, nodes[name], state, { haproxySettings, diversions }));
+    const nodeTls = await requiredNodeTls(name, nodes[name].settings.state, join(state, 'ca'));
+    appliers.set(name, nodeApplier(name, nodes[name], state, { haproxySettings, nodeTls, diversions }));
   }
 });
 afterAll(() => cleanup.disposeAsync());

@@ -151,10 +151,10 @@ backend app-shop_m.1-https
   it('sends traffic from other nodes to the local Caddy', () => {
     const text = renderHaproxy({ node: 'n2', members, apps: [app] });
     expect(text).toContain(
-      'http-request set-var(txn.to) str(node-n2) if { so_id 2 } { var(txn.to) -m beg app- } or { so_id 2 } { req.hdr(host),host_only,lower -m end .check.covey }',
+      'http-request set-var(txn.to) str(node-n2) if { so_id 2 100 } { var(txn.to) -m beg app- } or { so_id 2 100 } { req.hdr(host),host_only,lower -m end .check.covey }',
     );
     expect(text).toContain(
-      'tcp-request content set-var(txn.to) str(node-n2) if { so_id 2 } { var(txn.to) -m beg app- }',
+      'tcp-request content set-var(txn.to) str(node-n2) if { so_id 2 100 } { var(txn.to) -m beg app- }',
     );
     expect(renderHaproxy({ node: 'n2', members, apps: [{ ...app, balance: undefined }] })).not.toMatch(
       /app-/,
@@ -182,7 +182,7 @@ backend app-shop_m.1-https
 
 describe('the server state of a balanced app', () => {
   const line = (backend: string, server: string, address: string, state: number, port: string) =>
-    `4 ${backend} 2 ${server} ${address} ${state} 0 1 1 2 16 4 2 6 0 0 0 - ${port} - 0 1080 - - 1080`;
+    `4 ${backend} 2 ${server} ${address} ${state} 0 1 1 2 16 4 2 6 0 0 0 - ${port} -`;
   const targets = new Map([
     ['app-x-http/n1', 'unix@/s'],
     ['app-x-http/n2', '192.0.2.2:1080'],
@@ -194,7 +194,7 @@ describe('the server state of a balanced app', () => {
     ['node-n1-http/n1', '192.0.2.1:1080'],
   ]);
   const down = (backend: string, server: string, address: string) =>
-    `0 ${backend} 0 ${server} ${address} 0 0 1 1 0 1 0 0 6 0 0 0 - 1080 - 0 0 - - 0`;
+    `0 ${backend} 0 ${server} ${address} 0 0 1 1 0 1 0 0 6 0 0 0 - 1080 -`;
 
   it('is retained across a reload, and new servers start as down', () => {
     const previous = [
@@ -206,6 +206,13 @@ describe('the server state of a balanced app', () => {
       down('app-x-http', 'n3', '2001:db8::3'),
       down('app-new-http', 'n1', '192.0.2.1'),
       down('app-new-http', 'n2', '192.0.2.2'),
+    ]);
+  });
+
+  it('is retained without the saved TLS and check options if encryption changes the port', () => {
+    const previous = `${line('app-x-http', 'n2', '192.0.2.2', 2, '1080')} 0 1080 - - 0`;
+    expect(balancedServerState(previous, new Map([['app-x-http/n2', '192.0.2.2:1443']]))).toEqual([
+      line('app-x-http', 'n2', '192.0.2.2', 2, '1443'),
     ]);
   });
 

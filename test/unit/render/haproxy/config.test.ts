@@ -31,9 +31,9 @@ describe('haproxy.cfg', () => {
     option socket-stats
     option httplog
     http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(/var/lib/covey/haproxy/domains.map)
-    http-request set-var(txn.to) str(node-node1) if { so_id 2 } { var(txn.to) -m beg away- }
+    http-request set-var(txn.to) str(node-node1) if { so_id 2 100 } { var(txn.to) -m beg away- }
     http-request set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
-    http-request deny deny_status 503 if { so_id 2 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
+    http-request deny deny_status 503 if { so_id 2 100 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
     use_backend %[var(txn.to)]-http if { var(txn.to) -m found }
     use_backend http-a if { hdr(host) a }
     use_backend http-b if { hdr(host) b }
@@ -48,9 +48,9 @@ frontend https-in
     option tcplog
     tcp-request inspect-delay 5s
     tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(/var/lib/covey/haproxy/domains.map) if { req.ssl_hello_type 1 }
-    tcp-request content set-var(txn.to) str(node-node1) if { so_id 2 } { var(txn.to) -m beg away- }
+    tcp-request content set-var(txn.to) str(node-node1) if { so_id 2 100 } { var(txn.to) -m beg away- }
     tcp-request content set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
-    tcp-request content reject if { so_id 2 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
+    tcp-request content reject if { so_id 2 100 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
     tcp-request content accept if { req.ssl_hello_type 1 }
     use_backend %[var(txn.to)]-https if { var(txn.to) -m found }
 

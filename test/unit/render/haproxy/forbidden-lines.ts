@@ -3,6 +3,10 @@
  * error.
  */
 export const forbiddenLines: readonly (readonly [line: string, error: string])[] = [
+  // The node's key
+  ['errorfile 503 /var/lib/covey/haproxy/node-key-pair.pem', 'reserved for the node'],
+  ['http-request return file /var/lib/covey/haproxy/node-key-pair.pem', 'reserved for the node'],
+  ['server x c:443 ssl crt /var/lib/covey/haproxy/node-key-pair.pem', 'reserved for the node'],
   // Consul and other programs on the node
   ['server x 127.0.0.1:8500', 'points to the node itself'],
   ['server x "127.0".0.1:8500', 'points to the node itself'],

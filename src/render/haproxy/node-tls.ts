@@ -1,0 +1,137 @@
+import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
+import { formatHaproxyHost, formatHaproxySection, UNLIMITED_MAXCONN } from './parts.ts';
+import type { HaproxySettings } from './settings.ts';
+
+// All encrypted traffic between nodes goes to the HTTPS port for nodes: a PROXY header, followed by
+// mutual TLS. The ALPN name `covey-CHANNEL` selects the listener that terminates TLS. It cannot be
+// changed in transit without breaking the handshake.
+
+type Scheme = 'http' | 'https';
+
+/** The IDs of the listeners for other nodes. HAProxy numbers the remaining ones from 1. */
+export const NODE_PORT_LISTENER_ID = 2;
+export const NODE_TLS_LISTENER_ID = 100;
+const IS_NODE_PORT = `{ so_id ${NODE_PORT_LISTENER_ID} }`;
+
+const ALPN_PREFIX = 'covey-';
+const IS_TUNNEL = `{ var(txn.alpn) -m beg ${ALPN_PREFIX} }`;
+
+/** The PROXY protocol field that passes the channel of an app's port to its TLS listener. */
+const CHANNEL_TLV = 0xe6;
+
+/** The names of the files next to the domain map. No app's configuration may refer to them. */
+export const NODE_TLS_FILES = { ca: 'node-ca.pem', keyPair: 'node-key-pair.pem' };
+
+function tlsOptions({ paths }: HaproxySettings): string {
+  const directory = paths.domainMap.replace(/[^/]*$/, '');
+  const files = `crt ${directory}${NODE_TLS_FILES.keyPair} ca-file ${directory}${NODE_TLS_FILES.ca}`;
+  return `ssl ${files} verify required ssl-min-ver TLSv1.3 curves X25519`;
+}
+
+/** Returns whether this node encrypts its connections to another one. */
+export const encryptsTo = ({ nodeTls }: HaproxySettings, node: string): boolean =>
+  nodeTls?.nodes.some(({ name }) => name === node) ?? false;
+
+/** Returns the options of a server that is a channel of another node. */
+export const tunnelServerOptions = (node: string, channel: string, settings: HaproxySettings): string =>
+  `send-proxy-v2 ${tlsOptions(settings)} verifyhost ${node} alpn ${ALPN_PREFIX}${channel}`;
+
+/** A server option in HTTP mode. Without it, HAProxy replaces the ALPN name for a WebSocket. */
+export const FORCE_HTTP1 = 'proto h1';
+
+/**
+ * Returns the address and options of a server that is a built-in frontend of another node.
+ * @param mode the mode of the server's backend
+ */
+export function nodeServer(
+  { name, address }: { name: string; address: string },
+  scheme: Scheme,
+  settings: HaproxySettings,
+  mode: 'http' | 'tcp' = scheme === 'http' ? 'http' : 'tcp',
+): string {
+  const { peerHttp, peerHttps } = settings.ports;
+  const host = formatHaproxyHost(address, name);
+  if (!encryptsTo(settings, name))
+    return `${host}:${scheme === 'http' ? peerHttp : peerHttps} ${nodeServerOptions(settings)}`;
+  const server = `${host}:${peerHttps} ${tunnelServerOptions(name, scheme, settings)}`;
+  return mode === 'http' ? `${server} ${FORCE_HTTP1}` : server;
+}
+
+/** Returns the options that send a server's health checks to a node's HTTP frontend. */
+export const nodeCheckOptions = (node: string, settings: HaproxySettings): string =>
+  encryptsTo(settings, node)
+    ? `check-send-proxy check-ssl check-alpn ${ALPN_PREFIX}http`
+    : `port ${settings.ports.peerHttp} check-send-proxy`;
+
+const tunnelSocket = ({ paths }: HaproxySettings, kind: Scheme | 'port'): string =>
+  `unix@${paths.run}/tunnel-${kind}.sock`;
+
+/** Returns a frontend's TLS listener. The CA also signs operators' certificates, with another OU. */
+const tlsListener = (settings: HaproxySettings, kind: Scheme | 'port'): string[] => [
+  `bind ${tunnelSocket(settings, kind)} mode 600 accept-proxy id ${NODE_TLS_LISTENER_ID} ${tlsOptions(settings)} no-alpn`,
+  `tcp-request session reject if { so_id ${NODE_TLS_LISTENER_ID} } !{ ssl_c_s_dn(OU) -m str peer }`,
+];
+
+/**
+ * Returns the lines of the built-in HTTP frontend that authenticate other nodes. Unencrypted health
+ * checks cannot send the secret. They reveal only whether an app's site is up.
+ * @param isHealthCheck an HAProxy condition
+ */
+export function httpNodeAuthentication(settings: HaproxySettings, isHealthCheck: string): string[] {
+  const { nodeTls } = settings;
+  if (nodeTls?.isRequired)
+    return [
+      // At this stage, the PROXY header has not replaced the source address yet.
+      `tcp-request connection set-var(sess.is_local) bool(1) if ${IS_NODE_PORT} { src 127.0.0.1 }`,
+      ...tlsListener(settings, 'http'),
+      `http-request reject if ${IS_NODE_PORT} !{ var(sess.is_local) -m found } or ${IS_NODE_PORT} !${isHealthCheck}`,
+    ];
+  return [
+    ...(nodeTls ? tlsListener(settings, 'http') : []),
+    ...requireNodeSecret(settings, 'http-request reject', IS_NODE_PORT, `!${isHealthCheck}`),
+  ];
+}
+
+/** Returns the first rules of the built-in HTTPS frontend, which authenticate other nodes. */
+export function httpsNodeAuthentication(settings: HaproxySettings): string[] {
+  const { nodeTls } = settings;
+  if (nodeTls === undefined) return requireNodeSecret(settings, 'tcp-request session reject', IS_NODE_PORT);
+  return [
+    ...tlsListener(settings, 'https'),
+    `tcp-request content set-var(txn.alpn) req.ssl_alpn if ${IS_NODE_PORT} { req.ssl_alpn -m found }`,
+    `tcp-request content accept if ${IS_TUNNEL}`,
+    ...(nodeTls.isRequired
+      ? [`tcp-request content reject if ${IS_NODE_PORT}`]
+      : requireNodeSecret(settings, 'tcp-request content reject', IS_NODE_PORT)),
+  ];
+}
+
+/** Returns the first `use_backend` line of the built-in HTTPS frontend. It leads to a TLS listener. */
+export const tunnelBackendRules = ({ nodeTls }: HaproxySettings): string[] =>
+  nodeTls ? [`use_backend tunnel-%[var(txn.alpn),field(2,-)] if ${IS_TUNNEL}`] : [];
+
+/** Returns the backend that receives the decrypted connections of a channel that starts with `port-`. */
+export const portChannelBackend = (channel: string): string => `decrypted-${channel}`;
+
+/** Renders the backends that lead to the TLS listeners, and the listener for the ports of apps. */
+export function tunnelSections(settings: HaproxySettings): string[] {
+  if (settings.nodeTls === undefined) return [];
+  const backend = (kind: Scheme | 'port', options = '') =>
+    formatHaproxySection(`backend tunnel-${kind}`, [
+      'mode tcp',
+      `server tls ${tunnelSocket(settings, kind)} send-proxy-v2 ${options}`,
+    ]);
+  return [
+    backend('http'),
+    backend('https'),
+    backend('port', `set-proxy-v2-tlv-fmt(${CHANNEL_TLV}) %[var(txn.alpn),bytes(${ALPN_PREFIX.length})]`),
+    formatHaproxySection('frontend tunnel-port', [
+      // A renewal changes this line, which causes a reload.
+      `description certificate ${settings.nodeTls.digest}`,
+      'mode tcp',
+      UNLIMITED_MAXCONN,
+      ...tlsListener(settings, 'port'),
+      `use_backend ${portChannelBackend(`%[fc_pp_tlv(${CHANNEL_TLV})]`)}`,
+    ]),
+  ];
+}

@@ -1,0 +1,143 @@
+import { createHash } from 'node:crypto';
+import { encryptsTo, FORCE_HTTP1, portChannelBackend, tunnelServerOptions } from './node-tls.ts';
+import { formatHaproxyHost, formatHaproxySection, type HaproxySection } from './parts.ts';
+import { backendName, type HaproxyBackend, type HaproxyDefinition, isBuiltInFrontend } from './sections.ts';
+import type { HaproxySettings } from './settings.ts';
+
+/** The server options that mean the same in an encrypted connection. */
+const FLAGS = 'check|check-ssl|check-send-proxy|backup|enabled|stick|non-stick|send-proxy|send-proxy-v2';
+const VALUED =
+  'addr|port|inter|fastinter|downinter|rise|fall|check-sni|verify|ca-file|on-marked-down|on-marked-up|' +
+  'weight|slowstart|maxconn|minconn|maxqueue|max-reuse|pool-low-conn|pool-max-conn|pool-purge-delay|' +
+  'proto|source|tcp-ut|resolvers|resolve-prefer|init-addr';
+const onlyOptions = (valued: string) => new RegExp(`^(?:(?:${FLAGS}) |(?:${valued}) [^ #"']+ )*$`);
+
+/** A checked server is rendered twice, so it cannot have the options that must be unique. */
+const SUPPORTED = { checked: onlyOptions(VALUED), unchecked: onlyOptions(`${VALUED}|id|guid|cookie`) };
+
+interface NodeAddress {
+  readonly name: string;
+  readonly address: string;
+}
+
+/** The parts of an app that determine its tunnels. */
+export interface TunneledApp {
+  readonly master: string;
+  readonly ip: string;
+  readonly haproxy?: HaproxyDefinition;
+  readonly spread?: { readonly containers: readonly string[]; readonly nodes: readonly NodeAddress[] };
+}
+
+/** How the connections of one backend reach `peer_port` on another node. */
+interface Tunnel {
+  /** The channel that leads to that port and nowhere else. */
+  readonly channel: string;
+  /** For a multi-node service, the channel that continues to another node if the port is closed. */
+  readonly redispatchChannel: string | undefined;
+  /** The option with which the app asks for a PROXY header, or an empty string. */
+  readonly sendProxy: string;
+  readonly isChecked: boolean;
+  readonly hasProto: boolean;
+}
+
+/** Returns undefined if the server options need a direct connection, as the app's own `ssl` does. */
+function tunnelOf(
+  app: TunneledApp,
+  key: string,
+  backend: HaproxyBackend,
+  { ports }: HaproxySettings,
+): Tunnel | undefined {
+  const { server_option = '', options = [], peer_port: port, ct = '' } = backend;
+  const defaults = options.flatMap((line) => /^\s*default-server\s(.*)$/.exec(line)?.[1] ?? []);
+  const words: string[] = [...defaults, server_option].join(' ').match(/\S+/g) ?? [];
+  const isChecked = isBuiltInFrontend(key) || words.includes('check');
+  if (!SUPPORTED[isChecked ? 'checked' : 'unchecked'].test([...words, ''].join(' '))) return undefined;
+  if (isChecked && options.some((line) => /^\s*use-server\s/.test(line))) return undefined;
+  const sendProxy = ['send-proxy-v2', 'send-proxy'].find((option) => words.includes(option)) ?? '';
+  const builtIn = new Map([
+    [ports.peerHttp, 'http'],
+    [ports.peerHttps, 'https'],
+  ]).get(port ?? 0);
+  const channel = builtIn ?? `port-${port}${sendProxy && `-${sendProxy}`}`;
+  const id = createHash('sha256')
+    .update(backendName(key, backend, false))
+    .digest()
+    .toString('hex', 0, 6);
+  const redispatchChannel = !builtIn && app.spread?.containers.includes(ct) ? `${channel}-${id}` : undefined;
+  return { channel, redispatchChannel, sendProxy, isChecked, hasProto: words.includes('proto') };
+}
+
+const tunnelAddress = ({ name, address }: NodeAddress, { ports }: HaproxySettings): string =>
+  `${formatHaproxyHost(address, name)}:${ports.peerHttps}`;
+
+/**
+ * Returns the lines that replace a backend's server line if it leads to another node. A server with
+ * health checks stays without traffic, because the checks may use another port and their own TLS.
+ */
+export function tunneledServers(
+  app: TunneledApp,
+  { key, backend, mode, line }: { key: string; backend: HaproxyBackend; mode: string; line: string },
+  settings: HaproxySettings,
+): string[] {
+  const [, name = '', , ...options] = line.split(' ');
+  const tunnel = encryptsTo(settings, name) && tunnelOf(app, key, backend, settings);
+  if (!tunnel) return [line];
+  const node = app.spread?.nodes.find((each) => each.name === name) ?? { name, address: app.ip };
+  const ownMode = backend.options?.flatMap((option) => /^\s*mode\s+(\w+)/.exec(option)?.[1] ?? []).at(-1);
+  const server = [
+    tunnelAddress(node, settings),
+    ...options,
+    tunnelServerOptions(name, tunnel.redispatchChannel ?? tunnel.channel, settings),
+    ...((ownMode ?? mode) === 'http' && !tunnel.hasProto ? [FORCE_HTTP1] : []),
+  ].join(' ');
+  return tunnel.isChecked
+    ? [`${line} weight 0`, `server ${name}:tls ${server} no-check track ${name}`]
+    : [`server ${name} ${server}`];
+}
+
+/**
+ * Renders the backends that connect an app's decrypted traffic to `peer_port` on this node. Every
+ * node has them, so they exist before the app moves. Apps with the same `peer_port` share them.
+ * @param hasServers whether the app's own backends currently have their servers
+ */
+export function portChannelSections(
+  app: TunneledApp,
+  hasServers: boolean,
+  settings: HaproxySettings,
+): HaproxySection[] {
+  const { nodeTls } = settings;
+  if (nodeTls === undefined) return [];
+  const section = (channel: string, lines: readonly string[]): HaproxySection => {
+    const name = portChannelBackend(channel);
+    return { kind: 'backend', name, text: formatHaproxySection(`backend ${name}`, ['mode tcp', ...lines]) };
+  };
+  const sectionsOf = (key: string, backend: HaproxyBackend): HaproxySection[] => {
+    const tunnel = tunnelOf(app, key, backend, settings);
+    if (!tunnel?.channel.startsWith('port-')) return [];
+    const { channel, redispatchChannel, sendProxy, isChecked } = tunnel;
+    const direct = ({ name, address }: NodeAddress) =>
+      `${formatHaproxyHost(address, name)}:${backend.peer_port} ${sendProxy}`;
+    const local = `server :local ${direct(nodeTls.self)}`;
+    if (redispatchChannel === undefined) return [section(channel, [local])];
+    // The sender's connection has succeeded, so only this node can retry it on another one.
+    const others = (app.spread?.nodes ?? [])
+      .filter(({ name }) => hasServers && name !== nodeTls.self.name)
+      .map((node) => {
+        const target = encryptsTo(settings, node.name)
+          ? `${tunnelAddress(node, settings)} ${tunnelServerOptions(node.name, channel, settings)}`
+          : direct(node);
+        const track = isChecked ? `track ${backendName(key, backend, false)}/${node.name}` : '';
+        return `server ${node.name} ${target} ${track}`;
+      });
+    const redispatch = [
+      'use-server :local if TRUE',
+      'option redispatch 1',
+      'timeout connect 1s',
+      'retries 5',
+    ];
+    return [section(channel, [local]), section(redispatchChannel, [...redispatch, local, ...others])];
+  };
+  return Object.entries(app.haproxy ?? {}).flatMap(([key, { backends }]) =>
+    backends.flatMap((backend) => sectionsOf(key, backend)),
+  );
+}
