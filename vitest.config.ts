@@ -42,6 +42,7 @@ const LONG = [
   'cli/event',
   'cli/examples',
   'cli/grow',
+  'cli/firewall',
   'cli/json',
   'cli/lists',
   'cli/login',

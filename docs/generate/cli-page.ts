@@ -60,6 +60,7 @@ These commands print documents that are not API messages:
 - \`ui\`: \`{url}\`, as soon as the web UI is ready
 - \`ca\`: \`{cert, key}\`, the paths of the files; \`ca bundle\`: \`{bundle}\`, the path of the file; \`ca root\` prints a \`RootCertificateReply\`
 - \`cluster recover\`: a [RecoverClusterReply](api.md#recoverclusterreply) for the plan, and one for the result; \`cluster rejoin\`: \`{rejoined}\`
+- \`cluster firewall\`: \`{machine, installed, backend, rules, closes, problems}\` for each node; with \`--remove\`, \`{machine, installed}\`
 - \`cluster use\`: \`{cluster}\`; \`cluster list\`: \`{clusters}\`, a list of \`{name, peers, current, by}\`
 - \`login\`: \`{cluster, current, user, role}\`; \`logout\`: \`{cluster}\`
 - \`completion\`: \`{shell, script}\`

@@ -3,6 +3,7 @@ import { listSavedClusters, selectedClusterName, setDefaultCluster } from '../cl
 import { isJson, PLAN_HELP, YES_HELP } from '../options.ts';
 import { formatTable, print, printJson } from '../output.ts';
 import { interruptible } from '../session.ts';
+import { firewallCommand } from './firewall/command.ts';
 import { growCommand } from './grow.ts';
 import type { RecoverOptions } from './recover.ts';
 import { handOverCommand, rebootCommand, upgradeCommand } from './rolling/commands.ts';
@@ -21,6 +22,7 @@ export function clusterCommand(): Command {
     .addCommand(handOverCommand())
     .addCommand(secureCommand())
     .addCommand(growCommand())
+    .addCommand(firewallCommand())
     .addCommand(recoverCommand())
     .addCommand(rejoinCommand())
     .addCommand(uninstallCommand())

@@ -10,6 +10,7 @@ import { gossipHandler } from './gossip-handler.ts';
 import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './leave.ts';
 import { nodesHandler } from './list.ts';
 import { createMembership } from './membership.ts';
+import { createNodeNetwork } from './network/node-network.ts';
 import { createNodeObserver } from './node-observer.ts';
 import { recoverClusterHandler, recoveryPeerHandlers } from './recovery/handlers.ts';
 import type { NodeRecovery } from './recovery/node-recovery.ts';
@@ -67,6 +68,7 @@ export function nodesFeature(
   watched.memory.subscribe(() => onMembers(gossip.members() ?? []));
   const recoveryDeps = { config, consul: consul.client, recovery, view: watched.view.get, logger };
   const agentDeps = { node, members: consul.members, agent: recovery.agent };
+  const network = createNodeNetwork({ config, gossip, watched, cluster }, recovery);
   return {
     rules: NODE_ACCESS_RULES,
     periodicChecks: [osUpdatesCheck(config.state)],
@@ -86,12 +88,15 @@ export function nodesFeature(
         Forget: forgetHandler({ ...cluster, membership }),
         SetConsulRole: setConsulRoleHandler({ ...agentDeps, directory: consulClusterDirectory(config) }),
         RelayLease: relayLeaseHandler(consul.kv, cluster.insecure),
-        ...recoveryPeerHandlers(recoveryDeps),
+        ProbeNode: network.probeNode,
+        ...recoveryPeerHandlers(recoveryDeps, network.firewall.onCallFrom),
       },
     },
+    checks: network.checks,
     tasks: {
       'node status': observer.run,
       'cluster recovery': recovery.run,
+      firewall: network.firewall.run,
       "Consul's voters": (signal) =>
         manageVoters(
           {

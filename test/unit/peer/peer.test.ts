@@ -100,6 +100,8 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'replica rebuilds',
     'secrets',
     'cluster settings',
+    'connections',
+    'firewall',
   ]);
   expect(features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? [])).toEqual(APP_KEY_PREFIXES);
   expect(Object.keys(protocols)).toEqual([volumeProtocol, imageProtocol, releaseProtocol]);

@@ -141,14 +141,19 @@ async function waitForConsistentRead(consul: ConsulClient, signal: AbortSignal):
   }
 }
 
-/** The calls with which the peers carry out a recovery and find out about one. */
-export function recoveryPeerHandlers({
-  config: { node },
-  consul,
-  recovery,
-}: RecoveryHandlerDeps): Pick<RpcHandlers['Peer'], 'LastRecovery' | 'ConsulAgent' | 'AdoptRecovery'> {
+/**
+ * The calls with which the peers carry out a recovery and find out about one.
+ * @param onQuery receives the name of a node that is starting or cannot reach this one through Consul
+ */
+export function recoveryPeerHandlers(
+  { config: { node }, consul, recovery }: RecoveryHandlerDeps,
+  onQuery?: (node: string) => void,
+): Pick<RpcHandlers['Peer'], 'LastRecovery' | 'ConsulAgent' | 'AdoptRecovery'> {
   return {
-    LastRecovery: async () => ({ recovery: recovery.agent.recovery() ?? null }),
+    LastRecovery: async (_request, { caller }) => {
+      onQuery?.(caller.name);
+      return { recovery: recovery.agent.recovery() ?? null };
+    },
     ConsulAgent: async (_request, { signal }) => {
       const { agent } = recovery;
       // During a change, the running agent may still belong to the cluster from before it.
