@@ -29,7 +29,6 @@ import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { memo } from './memo.ts';
-import type { NodeTlsSource } from './node-tls/negotiation.ts';
 import { withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import { nextHostOwners } from './shared-hosts.ts';
@@ -44,6 +43,14 @@ import {
   withoutRejectedParts,
 } from './swarm.ts';
 import { type ProxyFiles, type ProxyParts, renderProxyFiles, renderProxyFilesOfApp } from './texts.ts';
+
+/** Supplies the TLS settings for each configuration of HAProxy. */
+export interface NodeTlsSource {
+  /** Returns the settings to apply next. Unchanged settings are the same object. */
+  next(members: ClusterView['members']): HaproxyNodeTls | undefined;
+  /** Reports that HAProxy runs with the last result of `next`. */
+  applied(): void;
+}
 
 export interface ApplierDeps {
   node: string;

@@ -35,7 +35,6 @@ import { containerAddresses, resolveContainerName, serveContainerDns } from '../
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
-import { openNodeTlsNegotiation } from '../../proxy/node-tls/negotiation.ts';
 import { serveOutagePage } from '../../proxy/outage-page.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
@@ -44,6 +43,7 @@ import { saveSoon } from '../../proxy/save-soon.ts';
 import type { TlsKeys } from '../../rpc/tls.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
+import { openNodeTlsNegotiation } from './node-tls.ts';
 import { caddySettingsOf, followLiveSettings, haproxySettingsOf } from './settings.ts';
 
 /** The DNS server at which HAProxy resolves container names. */

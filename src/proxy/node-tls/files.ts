@@ -2,7 +2,6 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { readIfExists, syncDirectory, writeNewFile } from '../../lib/files.ts';
 import { NODE_TLS_FILES } from '../../render/haproxy/node-tls.ts';
-import type { TlsKeys } from '../../rpc/tls.ts';
 
 /** The node certificate that HAProxy loads at its next start or reload. */
 export interface InstalledNodeCertificate {
@@ -22,7 +21,7 @@ export interface InstalledNodeCertificate {
  */
 export async function installNodeCertificate(
   directory: string,
-  { ca, cert, key }: TlsKeys,
+  { ca, cert, key }: { ca: string; cert: string; key: string },
 ): Promise<InstalledNodeCertificate> {
   const files = { [NODE_TLS_FILES.ca]: ca, [NODE_TLS_FILES.keyPair]: `${cert.trimEnd()}\n${key}` };
   for (const [name, text] of Object.entries(files)) {

@@ -11,7 +11,7 @@ import { openSourcesCache } from '../../../src/cluster/sources.ts';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { MINUTE_MS } from '../../../src/lib/durations.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { openNodeTlsNegotiation } from '../../../src/proxy/node-tls/negotiation.ts';
+import { openNodeTlsNegotiation } from '../../../src/peer/proxies/node-tls.ts';
 import { createProxyRoutes } from '../../../src/proxy/routes.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import type { TlsKeys } from '../../../src/rpc/tls.ts';

@@ -10,19 +10,17 @@ import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../../lib/state-file.ts';
+import type { NodeTlsSource } from '../../proxy/applier.ts';
+import {
+  decideNodeTls,
+  NO_TLS,
+  type TlsAnnouncement,
+  tlsAnnouncementSchema,
+} from '../../proxy/node-tls/announcements.ts';
+import { type InstalledNodeCertificate, installNodeCertificate } from '../../proxy/node-tls/files.ts';
 import { compareCodeUnits } from '../../render/haproxy/domains.ts';
 import type { HaproxyNodeTls } from '../../render/haproxy/settings.ts';
 import type { TlsKeys } from '../../rpc/tls.ts';
-import { decideNodeTls, NO_TLS, type TlsAnnouncement, tlsAnnouncementSchema } from './announcements.ts';
-import { type InstalledNodeCertificate, installNodeCertificate } from './files.ts';
-
-/** Supplies the TLS settings for each configuration of HAProxy. */
-export interface NodeTlsSource {
-  /** Returns the settings to apply next. Unchanged settings are the same object. */
-  next(members: ClusterView['members']): HaproxyNodeTls | undefined;
-  /** Reports that HAProxy runs with the last result of `next`. */
-  applied(): void;
-}
 
 export interface NodeTlsNegotiation extends NodeTlsSource {
   /** Runs until the signal aborts, and calls `onOutdated` whenever the settings must be applied. */
