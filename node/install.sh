@@ -479,6 +479,7 @@ END
 # Installs the units for a graceful shutdown and for the count of security updates.
 units() {
   for each in lifecycle os-updates; do write /usr/local/sbin/covey-$each 755 < "$here/$each"; done
+  [ ! -e /usr/local/sbin/covey-firewall ] || write /usr/local/sbin/covey-firewall 755 < "$here/firewall"
   [ -d /run/systemd/system ] || return 0
   for each in "$here"/systemd/*; do write "/etc/systemd/system/${each##*/}" 644 < "$each"; done
   # This also makes systemd order the store's new line in /etc/fstab.

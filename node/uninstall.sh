@@ -156,6 +156,7 @@ if command -v docker > /dev/null; then
 fi
 [ "$mode" != --stop-apps ] || exit 0
 rm -f /etc/apt/apt.conf.d/20covey
+[ ! -x /usr/local/sbin/covey-firewall ] || /usr/local/sbin/covey-firewall remove
 remove_units
 [ -z "$has_docker" ] || remove_docker_objects
 remove_store

@@ -60,7 +60,7 @@ function addNodeCommand(): Command {
 const uninstallHelp = `
 Stops all apps and removes covey, its settings and its keys from every node.
 Volumes, snapshots and release directories stay, unless you pass
-\`--delete-data\`. To clean up only machines that have left the cluster, list them.
+\`--delete-data\`. To clean up only former nodes, list them.
 
 Examples:
   covey cluster uninstall --plan

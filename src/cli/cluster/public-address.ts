@@ -5,7 +5,7 @@ import { isPrivateAddress } from '../../lib/ip-addresses.ts';
 export function publicAddressWarning(address: string): string | undefined {
   if (!isIPv4(address) || isPrivateAddress(address)) return undefined;
   return (
-    `${address} is a public address, and plain HTTP and the ports of apps are not encrypted between nodes. ` +
-    'Pass an address on a private network or VPN with `--address` (docs/guides/network.md, "Traffic between nodes").'
+    `${address} is a public address. Close the internal ports with \`covey cluster firewall\`. ` +
+    'covey does not encrypt the connections that containers open to other nodes (docs/guides/network.md, "Traffic between nodes").'
   );
 }

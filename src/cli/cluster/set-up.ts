@@ -2,6 +2,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import { listSavedClusters, selectedClusterName } from '../clusters.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
+import { sanitizeLine } from '../output.ts';
 import { assertAcmeEmail, promptForAcmeEmail, storeAcmeEmail } from './acme-email.ts';
 import {
   type Candidate,
@@ -14,6 +15,8 @@ import {
 } from './candidates.ts';
 import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './cluster-ca.ts';
 import { archiveNodeFiles, type NodeFiles } from './files.ts';
+import { type ClusterFirewall, findClusterFirewall } from './firewall/joining.ts';
+import { sshDestinationOf } from './inventory.ts';
 import { fetchClusterNodes } from './join.ts';
 import { onAllMachines } from './parallel.ts';
 import { sharePeerImage } from './peer-image.ts';
@@ -83,7 +86,8 @@ export async function setUpNodes(
     files: await archiveNodeFiles(),
     signal,
   };
-  const machines = planMachines(await inspectAll(requests, context), context);
+  const firewall = await findFirewall(context);
+  const machines = planMachines(await inspectAll(requests, context, { testsPorts: !firewall }), context);
 
   const createCaStep = {
     name: 'authority',
@@ -102,6 +106,11 @@ export async function setUpNodes(
   }
   if (options.dryRun) return;
   assertNoProblems(action, machines);
+  if (firewall) {
+    // The machines cannot test the nodes' ports until they are admitted, which expires if they do not join.
+    for (const { address } of machines) await firewall.admit(address);
+    assertNoProblems(action, await inspectAll(requests, context, { testsPorts: true }));
+  }
   // The CLI saves its first peer after the email is stored, so a resumed run asks only if it has to.
   const asksForEmail = peers.length === 0 && options.certificates !== 'internal' && !options.json;
   const email = options.acmeEmail ?? (asksForEmail ? await promptForAcmeEmail(signal) : '');
@@ -120,6 +129,7 @@ export async function setUpNodes(
           storeAcmeEmail(email, machine.cliAddress, await ca.operator(), signal),
         );
       await runSteps(machine, ['access'], ca);
+      await firewall?.extendTo(machine.machine);
     }
   }
   for (const machine of machines)
@@ -149,14 +159,27 @@ function parseRequests(targets: readonly string[], options: NodeSetupOptions): M
   }));
 }
 
+async function findFirewall({ cluster, nodes, signal }: SetupContext): Promise<ClusterFirewall | undefined> {
+  const targets = await Promise.all(
+    nodes.filter(({ isAlive }) => isAlive).map((node) => sshDestinationOf(cluster, node)),
+  );
+  // Scripts parse the output of `--dry-run --json` as one object.
+  const warn = (message: string) => process.stderr.write(`warning: ${sanitizeLine(message)}\n`);
+  return findClusterFirewall(targets.map(createSshMachine), warn, signal);
+}
+
 /** Returns the machines with all their problems. The cluster's first node comes first. */
-async function inspectAll(requests: readonly MachineRequest[], context: SetupContext): Promise<Candidate[]> {
+async function inspectAll(
+  requests: readonly MachineRequest[],
+  context: SetupContext,
+  { testsPorts }: { testsPorts: boolean },
+): Promise<Candidate[]> {
   const { action, options, existingCa, nodes, signal } = context;
   const common = {
     nodes,
     isWitness: options.witness,
     caDigest: existingCa?.digest,
-    liveAddresses: nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : [])),
+    liveAddresses: nodes.flatMap(({ isAlive, address }) => (isAlive && testsPorts ? [address] : [])),
     needsApi: action !== 'upgrade',
     onWait: options.dryRun ? undefined : createSetupReporter(options.json).note,
   };

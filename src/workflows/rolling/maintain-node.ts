@@ -28,7 +28,7 @@ export const nodeProgressSchema = z.object({
   ),
   isWorkDone: z.boolean(),
 });
-export type NodeProgress = z.output<typeof nodeProgressSchema>;
+type NodeProgress = z.output<typeof nodeProgressSchema>;
 
 type Report = (message: string) => void;
 

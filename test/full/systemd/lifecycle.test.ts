@@ -3,6 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { requestSite } from '../../../lab/http-client.ts';
+import { isMachineReachable } from '../../../src/rpc/reachability.ts';
 import { folder } from '../../integration/peer/installed.ts';
 import {
   addresses,
@@ -89,6 +90,15 @@ it("`up` serves an app over HTTPS, on a network with the host's MTU", async () =
   );
 });
 
+it('`cluster firewall` closes the internal ports to everyone except the nodes', async () => {
+  await must(['cluster', 'firewall', '--apply']);
+  for (const address of Object.values(addresses))
+    expect(await isMachineReachable(address, 8301, 2_000)).toBe(false);
+  const connections = async () =>
+    (await query('doctor', '--all')).findings.filter(({ check }) => check === 'connections');
+  await expect.poll(connections, WAIT).toMatchObject(SERVERS.map(() => ({ state: 'ok' })));
+});
+
 it('`status` shows pending security updates and a required reboot', async () => {
   await shell('server2', OFFER_SECURITY_UPDATE);
   await expect.poll(notices, WAIT).toMatch(/server2.*pending security updates: \d+; reboot required/);
@@ -147,7 +157,7 @@ it('`systemctl reboot` first moves an app with automatic failover to its slave',
   await expectHealthy();
 });
 
-it('during `systemctl reboot`, another app gets no 502, and Docker does not wait for the volume driver', async () => {
+it('during `systemctl reboot`, another app shows the maintenance page, and Docker does not wait for the volume driver', async () => {
   await must(['failover', 'book', 'off']);
   const { master, slave } = await placement();
   const request = { via: addresses[slave], host: HOST, path: '/health', ca: await siteCa() };
@@ -163,8 +173,7 @@ it('during `systemctl reboot`, another app gets no 502, and Docker does not wait
     return wasBooted && outcome === 200;
   };
   await Promise.all([reboot, expect.poll(isServingAgain, { ...WAIT, interval: 200 }).toBe(true)]);
-  console.error(outcomes);
-  expect.soft([...outcomes].filter((outcome) => outcome === 500 || outcome === 502)).toEqual([]);
+  expect.soft(outcomes).toEqual(new Set([200, 503]));
   const log = await shell(master, 'journalctl --boot -1 --unit docker --unit covey-lifecycle');
   expect(log).toContain('Moved 0 of 0 apps');
   expect(log.split('Moved 0 of 0 apps')[1]).not.toContain('Unable to connect to plugin');
@@ -191,6 +200,16 @@ it("`cluster uninstall MACHINE` refuses a member, and deletes a former member's 
   await must(command);
   expect(await shell(slave, LEFTOVERS)).toBe('');
   expect(await shell(slave, 'docker ps --all --format {{.Names}}; ls -A /deploy')).toBe('other\nnotes');
+});
+
+it('`cluster add` sets the removed server up again, with the firewall and the settings', async () => {
+  const used = Object.values(await placement());
+  const server = SERVERS.find((each) => !used.includes(each));
+  await must(['cluster', 'add', `admin@${server}`, '--store-size', '3G']);
+  expect(await isMachineReachable(addresses[server], 8301, 2_000)).toBe(false);
+  expect(await shell(server, 'covey config get acme.email')).toContain('ops@covey.test');
+  await must(['cluster', 'grow', `admin@${server}`, '--size', '4G']);
+  expect(await shell(server, 'df --human-readable --output=size /var/lib/buttervolume')).toContain('4.0G');
 });
 
 it('`cluster uninstall` removes everything except the data', async () => {

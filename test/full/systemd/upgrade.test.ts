@@ -78,10 +78,10 @@ beforeAll(async () => {
   const local = await machines.publish('local', { 'docker-compose.yml': WITH_LOCAL_VOLUME });
   await must(['deploy', local, 'master', '--master', 'server3'], { program });
   await dns.update(...SERVERS.map((server) => `update add ${HOST}. 5 A ${addresses[server]}`));
-  await expectHealthy();
 }, LONG_TEST_MS);
 
 it('refuses to start while an app has data that would not move', async () => {
+  await expectHealthy();
   const { exitCode, all } = await covey(['cluster', 'upgrade']);
   expect(exitCode).toBe(72);
   expect(all).toMatch(/local\S+ stays: Its data in \S+_files is not replicated/);

@@ -40,7 +40,9 @@ const mention =
   /(?:"(?<before>[^"\n]+)" in )?(?<page>docs\/[\w/-]+\.md|\bREADME\b)(?:, "(?<behind>[^"\n]+)")?/g;
 
 test('every page and heading that a hint, a comment or a script mentions exists', () => {
-  const sources = globSync(['src/**/*.ts', 'proto/**/*.proto', 'node/*', 'examples/**/*.yml'], { cwd: root });
+  const sources = globSync(['src/**/*.ts', 'proto/**/*.proto', 'node/!(systemd)', 'examples/**/*.yml'], {
+    cwd: root,
+  });
   const mentions = sources.flatMap((name) =>
     [...read(name).matchAll(mention)].map(({ groups: { page = '', before, behind } = {} }) => ({
       name,

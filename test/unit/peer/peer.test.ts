@@ -100,6 +100,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'replica rebuilds',
     'secrets',
     'cluster settings',
+    'os updates',
     'connections',
     'firewall',
   ]);

@@ -6,7 +6,7 @@ export interface RollingNode extends InspectedMachine {
   node: Node;
 }
 
-export interface JobContext extends Pick<NodeMaintenance, 'step' | 'signal' | 'timeoutMs'> {
+interface JobContext extends Pick<NodeMaintenance, 'step' | 'signal' | 'timeoutMs'> {
   target: RollingNode;
   all: readonly RollingNode[];
   /** The value that an interrupted run has saved for this node. */
