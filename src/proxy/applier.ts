@@ -13,7 +13,7 @@ import {
 } from '../render/caddy.ts';
 import { type HaproxyApp, renderHaproxy, renderHaproxyApp } from '../render/haproxy/config.ts';
 import { type DomainMap, renderDomainMap } from '../render/haproxy/domains.ts';
-import { type HaproxySettings, haproxyDefaults } from '../render/haproxy/settings.ts';
+import { type HaproxyNodeTls, type HaproxySettings, haproxyDefaults } from '../render/haproxy/settings.ts';
 import { buildCaddyApp, buildHaproxyApp, createAppPartsBuilder } from './app-parts.ts';
 import type { CaddyControl } from './caddy/caddy.ts';
 import {
