@@ -5,6 +5,7 @@ import Consul from 'consul';
 import { CoveyError } from '../lib/errors.ts';
 import { hasCode } from '../lib/files.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import { retryDuringElection } from './election.ts';
 import { requestConsul } from './http.ts';
 
 /** The address and credentials of the local agent's HTTP API. */
@@ -96,7 +97,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
   // pool a slow disk would delay lease renewals.
   const token = () => readConsulToken(options);
 
-  const call: ConsulClient['call'] = async (
+  const callOnce: ConsulClient['call'] = async (
     run,
     { signal, timeoutMs = DEADLINE_MS, isBlocking = false, urgent = false } = {},
   ) => {
@@ -130,6 +131,9 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
       releaseSlot?.();
     }
   };
+
+  const call: ConsulClient['call'] = (run, { timeoutMs = DEADLINE_MS, ...limits } = {}) =>
+    retryDuringElection((remainingMs) => callOnce(run, { ...limits, timeoutMs: remainingMs }), timeoutMs);
 
   async function acquireSlot(signal: AbortSignal | undefined, urgent: boolean): Promise<() => void> {
     try {

@@ -1,0 +1,27 @@
+import { asCoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
+
+const RETRY_MS = 250;
+
+/**
+ * Repeats a request that reached a former leader, for example when a server that returns from a
+ * partition forces an election. Raft rejects such a request before it is in the log, so a write can
+ * be repeated too. That is not true of the error "leadership lost".
+ */
+export async function retryDuringElection<T>(
+  attempt: (remainingMs: number) => Promise<T>,
+  timeoutMs: number,
+): Promise<T> {
+  const deadline = performance.now() + timeoutMs;
+  let remainingMs = timeoutMs;
+  for (;;) {
+    try {
+      return await attempt(remainingMs);
+    } catch (thrown) {
+      remainingMs = Math.floor(deadline - performance.now()) - RETRY_MS;
+      if (remainingMs < RETRY_MS || !asCoveyError(thrown).message.includes('node is not the leader'))
+        throw thrown;
+    }
+    await sleep(RETRY_MS);
+  }
+}
