@@ -109,7 +109,6 @@ export async function waitUntilUp(
   network = CLUSTER_NETWORK,
 ): Promise<Container[]> {
   const { project, sites, except = [], only, isKnown, hangTimeoutMs, isUrgent = false } = target;
-  const { holdEnds = Number.POSITIVE_INFINITY } = target;
   const waitStartedAt = performance.now();
   using deadline = createDeadline(timeout);
   const { signal: timedOut } = deadline;
@@ -157,7 +156,8 @@ export async function waitUntilUp(
         const after = timedOut.aborted ? deadline.totalMs() : performance.now() - waitStartedAt;
         throw timeoutError(names, notResponding, { after, isEarly: !timedOut.aborted, containers });
       }
-      const message = `waiting for ${names}${performance.now() >= holdEnds ? HOLD_EXPIRED_SUFFIX : ''}`;
+      const hasHoldEnded = target.holdEnds !== undefined && performance.now() >= target.holdEnds;
+      const message = `waiting for ${names}${hasHoldEnded ? HOLD_EXPIRED_SUFFIX : ''}`;
       if (message !== lastMessage) report(-1, message);
       lastMessage = message;
       await sleepOrThrow(POLL_INTERVAL_MS, signal);

@@ -224,9 +224,10 @@ it('reports that held requests get the maintenance page once the hold has timed 
     containers: async () => [{ id: 'a', name: 'foo-web-1', number: 1, state: 'created' } as Container],
   };
   const deps = { engine: engine as Engine, health: { timeout: 60_000, steady: 0 } };
-  const target = { project: 'foo', sites, holdEnds: performance.now() + 100 };
+  const target = { project: 'foo', sites, holdEnds: Number.POSITIVE_INFINITY };
   const report = (_: number, line: string) => {
     reported.push(line);
+    target.holdEnds = performance.now();
     if (reported.length === 2) controller.abort();
   };
   await expect(waitUntilUp(deps, target, { signal: controller.signal, report })).rejects.toThrow();
