@@ -40,7 +40,7 @@ describe.each(Object.entries(faults))('a site that responds with %s', (_, { beha
   test('fails requests on every kind of connection during the fault, but not before or after it', async () => {
     const isLate = problemPattern.test('no response within 1 s');
     // Use a rate at which every response arrives in time, even while other tests use the CPUs.
-    const { site, load, samples } = await startLoadedSite(isLate ? { timeoutMs: 1_000, rate: 25 } : {});
+    const { site, load, samples } = await startLoadedSite({ rate: 25, ...(isLate && { timeoutMs: 1_000 }) });
     load.mark('fault');
     // Earlier requests may still be in flight when the fault starts, so use only the finished ones.
     const before = [...samples];
