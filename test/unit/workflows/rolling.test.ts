@@ -8,8 +8,17 @@ const { signal } = new AbortController();
 const ignore = () => undefined;
 
 const app = (name, fields = {}) => ({
-  ...{ name, repo: name, branch: 'main', master: 'a', slave: 'b', state: 'live', error: '' },
-  ...{ quorum: [], balanced: [], unreplicated: [], ...fields },
+  name,
+  repo: name,
+  branch: 'main',
+  master: 'a',
+  slave: 'b',
+  state: 'live',
+  error: '',
+  quorum: [],
+  balanced: [],
+  unreplicated: [],
+  ...fields,
 });
 
 /** Three nodes, of which `a` is maintained. `log` lists the changes. */

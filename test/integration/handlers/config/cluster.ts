@@ -141,7 +141,16 @@ export async function startPeer(
   const connection = channels.to({ name: node, address, port });
   const options = { signal, deadline: 40_000 };
   return {
-    ...{ core, config, live: settings.live, secrets, feature, access, events, memory, connection, powerOff },
+    core,
+    config,
+    live: settings.live,
+    secrets,
+    feature,
+    access,
+    events,
+    memory,
+    connection,
+    powerOff,
     set: (set: Record<string, string>) => connection.call(clusterMethods.SetConfig, { set }, options),
     unset: (...unset: string[]) => connection.call(clusterMethods.SetConfig, { unset }, options),
     list: () => connection.call(clusterMethods.Config, {}, options),
