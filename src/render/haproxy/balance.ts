@@ -3,6 +3,7 @@ import { isHaproxyIdentifier } from './line.ts';
 import { nodeCheckOptions, nodeServer } from './node-tls.ts';
 import { OUTAGE_ERROR_LINES } from './outage.ts';
 import { ABORT_ON_CLOSE_OPTION, formatHaproxySection } from './parts.ts';
+import { SESSION_SHUTDOWN_LINES } from './session-shutdown.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /** The input for balancing an app's sites across the nodes that run them. */
@@ -195,6 +196,7 @@ export function balanceSections(
   const httpsBackend = (name: string, certificateChecks: readonly string[]) =>
     formatHaproxySection(`backend ${name}-https`, [
       'mode tcp',
+      ...SESSION_SHUTDOWN_LINES,
       ...redispatchLines(3, balance),
       `use-server ${FALLBACK_SERVER} if { req.ssl_alpn acme-tls/1 }`,
       ...checks,

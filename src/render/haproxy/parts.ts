@@ -10,6 +10,7 @@ import {
   type HaproxyFrontend,
   isBuiltInFrontend,
 } from './sections.ts';
+import { sessionShutdownLinesFor } from './session-shutdown.ts';
 import { withoutTlvConditions } from './tlv.ts';
 
 /** A definition and the details of its owner that determine name prefixes and server lines. */
@@ -48,7 +49,7 @@ export interface HaproxyPartOwner {
 export interface PortBackend {
   readonly name: string;
   readonly mode: string;
-  /** The lines that select among several servers. `options` come later and override them. */
+  /** covey's lines for selecting a server and for its failure. `options` come later and override them. */
   readonly choice: readonly string[];
   /** The lines before the server lines. */
   readonly options: readonly string[];
@@ -117,7 +118,10 @@ export function renderHaproxyParts(owner: HaproxyPartOwner): HaproxyParts {
       const port: PortBackend = {
         name: names[index] ?? '',
         mode,
-        choice: servers.length > 1 ? MULTI_SERVER_LINES : [],
+        choice: [
+          ...sessionShutdownLinesFor(mode, [...(backend.options ?? []), ...servers]),
+          ...(servers.length > 1 ? MULTI_SERVER_LINES : []),
+        ],
         options: [...(mode === 'http' ? [ABORT_ON_CLOSE_OPTION] : []), ...(backend.options ?? [])],
         servers: servers.flatMap((line) => owner.tunnel?.({ key, backend, mode, line }) ?? line),
       };

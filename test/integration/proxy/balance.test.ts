@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { probeCheckSite } from '../../../src/proxy/probe-check-site.ts';
 import {
@@ -56,11 +56,11 @@ describe('an app on two nodes', () => {
       .poll(() => sampleResponders(3), { timeout: 20_000, interval: 100 })
       .toEqual(onlyResponding('n1'));
     const { failures } = await clients.stop();
+    await startServer('n2');
     expect(Math.max(0, ...failures.map(({ at }) => at - stoppedAt))).toBeLessThan(3_000);
     // HAProxy retries a GET on another node.
     expect(failures.filter(({ what }) => /http status 50[23]$/.test(what))).toEqual([]);
-    expect(Math.max(0, ...failures.map(({ took }) => took))).toBeLessThan(3_000);
-    await startServer('n2');
+    expect(failures.filter(({ took }) => took >= 3_000)).toEqual([]);
     await untilBothRespond();
   });
 
@@ -102,6 +102,27 @@ describe('an app on two nodes', () => {
     }
     expect(Math.max(0, ...failures)).toBeLessThan(3_000);
     await untilBothRespond();
+  });
+
+  it("closes a client's connection if its node is dropped during the handshake between the nodes", async () => {
+    await untilBothRespond();
+    const signal = AbortSignal.timeout(60_000);
+    const onServer = (command: string) => nodes.n1.runtime(`${command} app-shop-https/n2`, signal);
+    await onServer('disable health');
+    await run(['docker', 'pause', nodes.n2.settings.haproxyContainer]);
+    try {
+      // One of two requests goes to n2. If it is redispatched before the shutdown, try again.
+      const shutDownHandshake = async () => {
+        const requests = [requestVia('n1', 'https'), requestVia('n1', 'https')];
+        await Promise.race(requests);
+        await onServer('shutdown sessions server');
+        return (await Promise.all(requests)).find((result) => result !== 'n1');
+      };
+      expect(await vi.waitUntil(shutDownHandshake, 30_000)).toMatch(/disconnected|ECONNRESET/);
+    } finally {
+      await run(['docker', 'unpause', nodes.n2.settings.haproxyContainer]);
+      await onServer('enable health');
+    }
   });
 
   it('loses no request while a node is updated, if the node is first removed from load balancing', async () => {

@@ -52,6 +52,8 @@ describe('an app on several nodes', () => {
 
 backend app-shop_m.1-https
     mode tcp
+    filter bwlim-in covey-shutdown default-limit 2000m default-period 1s
+    tcp-request content set-bandwidth-limit covey-shutdown
     balance roundrobin
     timeout connect 1s
     retries 3
