@@ -7,6 +7,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 
 const EMAIL = /^[\w.+'-]{1,64}@[A-Za-z0-9.-]{1,189}$/;
+const QUESTION = "Email address for the Let's Encrypt account (optional): ";
 const STORE_TIMEOUT_MS = 40_000;
 
 /** Errors: `invalid`. An empty text means no address. */
@@ -22,11 +23,11 @@ export async function promptForAcmeEmail(signal: AbortSignal): Promise<string> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return '';
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const answer = await terminal.question("Email address for the Let's Encrypt account (optional): ", {
-      signal,
-    });
-    assertAcmeEmail(answer.trim());
-    return answer.trim();
+    for (;;) {
+      const answer = (await terminal.question(QUESTION, { signal })).trim();
+      if (answer === '' || EMAIL.test(answer)) return answer;
+      process.stderr.write('That is not a valid email address. Press Enter to continue without one.\n');
+    }
   } finally {
     terminal.close();
   }
