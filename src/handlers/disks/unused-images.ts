@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { JOURNAL_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
+import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { RETAINED_IMAGE_PREFIX, shortImageName, splitImageName } from '../../docker/images/image-name.ts';
 import type { ListedImage } from '../../docker/images/images.ts';
@@ -12,6 +13,9 @@ import { logFailedWrite, logStateLoss, openStateFile } from '../../lib/state-fil
 
 /** The image of the peer, as docker-compose.yml names it. */
 export const NODE_PEER_IMAGE = 'covey/peer:latest';
+
+/** The compose project of the node's own services. */
+const NODE_PROJECT = 'covey';
 
 /** By image ID: the tags that covey's pulls have created, and since when nothing needs the image. */
 const ledgerSchema = z.record(
@@ -84,9 +88,17 @@ export async function openUnusedImages(deps: {
     await ledger.set(entries);
   }
 
+  /** Adds the images of HAProxy, Caddy and Consul to the ledger. The installer has pulled them. */
+  function withServiceImages(containers: readonly Container[]): Ledger {
+    const entries = { ...ledger.value() };
+    for (const { project, image, imageId } of containers)
+      if (project === NODE_PROJECT && image !== NODE_PEER_IMAGE) entries[imageId] ??= { tags: [image] };
+    return entries;
+  }
+
   /** Returns the image IDs of all containers, of all releases in the cluster, and of operations. */
-  async function referencedIds(signal: AbortSignal): Promise<Set<string>> {
-    const ids = (await docker.containers({ signal })).map(({ imageId }) => imageId);
+  async function referencedIds(containers: readonly Container[], signal: AbortSignal): Promise<Set<string>> {
+    const ids = containers.map(({ imageId }) => imageId);
     // Searching the text also protects the images in entries that this version cannot parse.
     for (const prefix of [JOURNAL_PREFIX, RELEASES_PREFIX])
       for (const { value } of await kv.list(prefix, { signal }))
@@ -122,12 +134,14 @@ export async function openUnusedImages(deps: {
       if (activeUses > 0 || deps.isBusy()) return false;
       const usesAtStart = startedUses;
       const isOutdated = (): boolean => startedUses !== usesAtStart || deps.isBusy();
-      const referenced = await referencedIds(signal);
+      const containers = await docker.containers({ signal });
+      const referenced = await referencedIds(containers, signal);
       const images = await docker.listImages({ signal });
       if (isOutdated()) return false;
+      const tracked = withServiceImages(containers);
       const entries: Ledger = {};
       for (const image of images) {
-        const entry = ledger.value()[image.id];
+        const entry = tracked[image.id];
         if (entry === undefined && !isReleaseOrPeerImage(image)) continue;
         const tags = image.tags.filter((tag) => entry?.tags.includes(tag));
         // Every other tag protects the image: that of a release, of the peer, or of the operator.

@@ -147,6 +147,22 @@ describe.each(['graph', 'containerd'] as const)('an engine with the %s image sto
     expect(await node.engine.hasImage('covey/peer:latest')).toBe(true);
   });
 
+  test("removes the image of a node's service after an upgrade has replaced it", async () => {
+    const id = await create('haproxy:1');
+    await node.docker(
+      'create',
+      '--name=proxy',
+      '--label=com.docker.compose.project=covey',
+      'haproxy:1',
+      'run',
+    );
+    await sweepOn(0, 10);
+    expect(await node.engine.hasImage(id)).toBe(true);
+    await node.docker('rm', 'proxy');
+    await sweepOn(11, 14);
+    expect(await node.engine.hasImage(id)).toBe(false);
+  });
+
   test('removes nothing during a step or a transfer, or without Consul', async () => {
     const id = await pull((await publish('busy')).name);
     expect(await (await open({ isBusy: () => true })).sweep(0, signal)).toBe(false);
