@@ -482,6 +482,8 @@ units() {
   [ ! -e /usr/local/sbin/covey-firewall ] || write /usr/local/sbin/covey-firewall 755 < "$here/firewall"
   [ -d /run/systemd/system ] || return 0
   for each in "$here"/systemd/*; do write "/etc/systemd/system/${each##*/}" 644 < "$each"; done
+  mkdir -p /etc/systemd/system/docker.service.d
+  write /etc/systemd/system/docker.service.d/covey.conf 644 < "$here/docker-stop.conf"
   # This also makes systemd order the store's new line in /etc/fstab.
   systemctl daemon-reload
   systemctl enable --quiet --now covey-lifecycle.service covey-os-updates.timer

@@ -81,6 +81,9 @@ remove_units() {
     systemctl disable --quiet --now $unit
     rm -rf /etc/systemd/system/$unit /etc/systemd/system/$unit.d
   done
+  drop_ins=/etc/systemd/system/docker.service.d
+  rm -f $drop_ins/covey.conf
+  [ ! -d $drop_ins ] || rmdir --ignore-fail-on-non-empty $drop_ins
 }
 
 # A store that the operator has mounted stays mounted, and only covey's directories in it are deleted.
