@@ -1,9 +1,11 @@
 import type { AppRecord } from '../app/record.ts';
 import type { ServedRoutes } from '../cluster/served.ts';
 import type { ClusterView } from '../cluster/view.ts';
+import type { Finding } from '../lib/check.ts';
 import type { Applier } from './applier.ts';
 import type { BalanceControl } from './balance.ts';
 import type { CaddyDetour, CaddyRequests } from './caddy/caddy.ts';
+import type { OutageCertificates } from './outage-page.ts';
 import type { SetReplacements } from './replacements.ts';
 import type { ProxyRoutes } from './routes.ts';
 
@@ -33,5 +35,8 @@ export interface NodeProxies {
   /** Makes the proxies reload their complete configuration. */
   reload(): void;
   detour: CaddyDetour['detour'];
+  outageCertificates: OutageCertificates;
+  /** Reports whether HAProxy encrypts its traffic to the other nodes. */
+  encryption(): Finding;
   close(): Promise<void>;
 }

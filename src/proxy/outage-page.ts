@@ -8,6 +8,7 @@ import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import { MAINTENANCE_TEXT, outagePageSocket } from '../render/haproxy/outage.ts';
 import { wildcardFor } from '../render/wildcards.ts';
+import { certificateDirectoryOf, type SiteCertificate } from './certificates/names.ts';
 import type { CaddyStorage } from './certificates/storage.ts';
 import { parseLeafCertificate } from './certificates/x509.ts';
 import { listenForProxy } from './socket-server.ts';
@@ -18,10 +19,13 @@ const TIMEOUT_MS = 10_000;
 
 const SERVER_OPTIONS = { maxHeaderSize: 64 * 1024, requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS };
 
+/** The certificates of other nodes' sites, by node. They are never written to disk. */
+export type OutageCertificates = Map<string, readonly SiteCertificate[]>;
+
 /**
  * Serves the maintenance page to the clients of a node that HAProxy cannot reach. HTTPS works for
- * the hosts that have a valid certificate in this node's storage. Caddy cannot do this: it would
- * either order certificates for these hosts, or not manage them after a failover.
+ * the hosts that have a valid certificate in this node's storage or cache. Caddy cannot do this: it
+ * would either order certificates for these hosts, or not manage them after a failover.
  * @throws CoveyError `unavailable` if a socket cannot be created
  */
 export async function serveOutagePage(deps: {
@@ -30,9 +34,10 @@ export async function serveOutagePage(deps: {
   /** The directory that contains `index.html`. */
   pages: string;
   storage: Pick<CaddyStorage, 'certificatesNamed'>;
+  cache: OutageCertificates;
   logger: Pick<Logger, 'warn'>;
 }): Promise<{ close(): Promise<void> }> {
-  const { run, pages, storage, logger } = deps;
+  const { run, pages, storage, cache, logger } = deps;
   const logFilter = createLogFilter();
   const warn = (thrown: unknown): undefined => {
     const { message } = asCoveyError(thrown);
@@ -55,8 +60,10 @@ export async function serveOutagePage(deps: {
   };
 
   async function findContext(host: string): Promise<SecureContext | undefined> {
-    const stored = await storage.certificatesNamed([host, wildcardFor(host)]);
-    const [latest] = stored
+    const names = [host, wildcardFor(host)];
+    const directories = names.map(certificateDirectoryOf);
+    const cached = [...cache.values()].flat().filter((each) => directories.includes(each.host));
+    const [latest] = [...(await storage.certificatesNamed(names)), ...cached]
       .map((pair) => ({ ...pair, expiresAt: parseLeafCertificate(pair)?.validToDate.getTime() ?? 0 }))
       .filter(({ expiresAt }) => expiresAt > Date.now())
       .toSorted((a, b) => b.expiresAt - a.expiresAt);

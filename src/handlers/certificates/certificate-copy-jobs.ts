@@ -5,6 +5,7 @@ import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { JobKind } from '../job.ts';
+import { type CERTIFICATE_COPY_TIMES_MS, createCertificateCopySchedule } from './copy-schedule.ts';
 
 export interface CertificateCopyDeps {
   node: string;
@@ -14,14 +15,8 @@ export interface CertificateCopyDeps {
   /** Returns when a peer last ordered a host's certificate, which is then copied soon. */
   issuedAt?: (host: string) => number | undefined;
   logger: Logger;
-  times?: typeof TIMES_MS;
+  times?: typeof CERTIFICATE_COPY_TIMES_MS;
 }
-
-/**
- * `first` is the delay before the first copy, when the master may still be obtaining a certificate.
- * The interval then doubles up to `every`. `retry` is the longest delay after a failure.
- */
-const TIMES_MS = { first: 15_000, every: 60 * 60_000, retry: 5 * 60_000 };
 
 /** The sites of an app that this node serves, or may serve after a failover. */
 interface CertificateCopy {
@@ -43,10 +38,12 @@ export function certificateCopyJobs({
   reload,
   issuedAt = () => undefined,
   logger,
-  times = TIMES_MS,
+  times,
 }: CertificateCopyDeps): JobKind {
-  /** The schedule of each copy. Another master, host list or order starts a new schedule. */
-  let next = new Map<string, { due: number; gap: number }>();
+  const schedule = createCertificateCopySchedule(times);
+  /** Another master, host list or order starts a new schedule. */
+  const keyOf = ({ app, master, hosts }: CertificateCopy) =>
+    JSON.stringify([app, master, hosts, ...hosts.flatMap((host) => issuedAt(host) ?? [])]);
 
   async function copyCertificates(
     { app, master, hosts, isServed }: CertificateCopy,
@@ -63,32 +60,14 @@ export function certificateCopyJobs({
   return {
     failure: "Cannot copy the app's certificates from its master",
     concurrency: 1,
-    jobs: (view) => {
-      const keyOf = ({ app, master, hosts }: CertificateCopy) =>
-        JSON.stringify([app, master, hosts, ...hosts.flatMap((host) => issuedAt(host) ?? [])]);
-      const keyed = certificateCopiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));
-      const initialSchedule = () => ({ due: Date.now() + times.first, gap: times.first });
-      // A clock that was set back must not postpone the copy. The capped time is stored, because a
-      // time that is recomputed from now would never be reached.
-      const latest = Date.now() + times.every;
-      const capped = ({ due, gap } = initialSchedule()) => ({ due: Math.min(due, latest), gap });
-      next = new Map(keyed.map(({ key }) => [key, capped(next.get(key))]));
-      return keyed.map(({ key, copy }) => {
-        const { due, gap } = next.get(key) ?? initialSchedule();
-        return {
-          key,
+    jobs: (view) =>
+      schedule(
+        certificateCopiesOf(node, view).map((copy) => ({
+          key: keyOf(copy),
           subject: { app: copy.app, master: copy.master },
-          waitsForLock: false,
-          due,
-          retry: { first: times.first, longest: times.retry },
-          run: async (signal) => {
-            await copyCertificates(copy, signal);
-            next.set(key, { due: Date.now() + gap, gap: Math.min(gap * 2, times.every) });
-            return 'done';
-          },
-        };
-      });
-    },
+          copy: (signal) => copyCertificates(copy, signal),
+        })),
+      ),
   };
 }
 

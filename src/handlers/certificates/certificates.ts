@@ -12,6 +12,7 @@ import type { JobKind } from '../job.ts';
 import { certificateCopyJobs } from './certificate-copy-jobs.ts';
 import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
+import { outageCertificateJobs } from './outage-certificates.ts';
 import { createCertificateReissuer } from './reissue.ts';
 import { type RootFingerprints, readRootFingerprints, runInternalRootSync } from './root.ts';
 import type { WildcardOrderDeps } from './wildcards/order.ts';
@@ -34,7 +35,7 @@ export interface SiteCertificates {
 
 export function createSiteCertificates(
   deps: PeerDirectory & {
-    config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'certificates'>;
+    config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'certificates' | 'witness'>;
     acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
     tenantDomains: WildcardOrderDeps['tenantDomains'];
@@ -42,7 +43,7 @@ export function createSiteCertificates(
     encrypted: boolean;
     kv: Kv;
     members: ConsulMembers;
-    proxies: Pick<NodeProxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
+    proxies: Pick<NodeProxies, 'waitForView' | 'show' | 'reload' | 'detour' | 'outageCertificates'>;
     logger: Logger;
   },
 ): SiteCertificates {
@@ -72,12 +73,16 @@ export function createSiteCertificates(
     reload,
     logger,
   });
+  // A witness gets no traffic.
+  const outageJobs = config.witness
+    ? []
+    : [outageCertificateJobs({ node, client, cache: proxies.outageCertificates, logger })];
   return {
     wildcards,
     here: { storage, encrypted },
     take,
     roots: encrypted ? (signal) => readRootFingerprints({ kv, storage }, signal) : undefined,
-    jobKinds: encrypted ? [copyJobs, wildcards.jobKind] : [wildcards.jobKind],
+    jobKinds: encrypted ? [copyJobs, ...outageJobs, wildcards.jobKind] : [wildcards.jobKind],
     run: async (signal) => {
       await storage
         .sweep()

@@ -52,6 +52,13 @@ export function routesFeature({
           signal,
         ),
     },
-    periodicChecks: bindAddressChecks(watched.view.get),
+    periodicChecks: [
+      ...bindAddressChecks(watched.view.get),
+      {
+        name: 'traffic encryption',
+        hint: 'Run `docker logs covey-peer` to find the cause.',
+        run: async () => proxies.encryption(),
+      },
+    ],
   };
 }

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { PROXY_TLS_PREFIX } from '../../app/keys.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import { type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
@@ -25,12 +26,17 @@ import type { TlsKeys } from '../../rpc/tls.ts';
 export interface NodeTlsNegotiation extends NodeTlsSource {
   /** Runs until the signal aborts, and calls `onOutdated` whenever the settings must be applied. */
   run(onOutdated: () => void, signal: AbortSignal): Promise<void>;
+  /** Returns a warning if traffic to a node has been unencrypted for longer than a negotiation takes. */
+  finding(): Finding;
 }
 
 const POLL_INTERVAL_MS = 1_000;
 
 /** How long the old HAProxy processes of other nodes may still open unencrypted connections. */
 const REQUIRE_DELAY_MS = 60_000;
+
+/** A new node is a member before its peer has started and announced its certificate. */
+const NEGOTIATION_GRACE_MS = 120_000;
 
 const storedSchema = z.object({
   announcements: z.array(z.tuple([z.string(), tlsAnnouncementSchema])),
@@ -67,6 +73,8 @@ export async function openNodeTlsNegotiation(deps: {
   let desired: Plan | undefined;
   let live: Plan | undefined;
   let inConsul: ReadonlyMap<string, TlsAnnouncement> | undefined;
+  /** Since when the running HAProxy has sent unencrypted traffic, by node. */
+  let plainSince = new Map<string, number>();
   const [installErrors, reports] = [createLogFilter(), createLogFilter()];
 
   async function install(): Promise<void> {
@@ -126,17 +134,27 @@ export async function openNodeTlsNegotiation(deps: {
 
   function report({ encryptsTo }: TlsAnnouncement): void {
     const names = (members ?? []).map(({ name }) => name);
-    const plain = names
-      .filter((name) => name !== node && !encryptsTo.includes(name))
-      .sort()
-      .join(', ');
+    const plainNodes = names.filter((name) => name !== node && !encryptsTo.includes(name)).sort();
+    plainSince = new Map(plainNodes.map((name) => [name, plainSince.get(name) ?? now()]));
+    const plain = plainNodes.join(', ');
     if (tls === undefined || !reports.isNew(plain)) return;
-    if (plain === '') logger.info('HAProxy encrypts its traffic to all other nodes');
+    if (plain === '') logger.info(ENCRYPTED_TEXT);
     else logger.warn({ hint: PLAIN_HINT }, `HAProxy does not encrypt its traffic to ${plain}.`);
+  }
+
+  function finding(): Finding {
+    if (tls === undefined) return okFinding('turned off by the setting `insecure`');
+    const overdue = [...plainSince]
+      .filter(([, since]) => now() - since >= NEGOTIATION_GRACE_MS)
+      .map(([name]) => name);
+    if (overdue.length > 0)
+      return warningFinding(`HAProxy does not encrypt its traffic to ${overdue.join(', ')}`, PLAIN_HINT);
+    return okFinding(live && plainSince.size === 0 ? ENCRYPTED_TEXT : 'the nodes are still negotiating TLS');
   }
 
   await install();
   return {
+    finding,
     next: (current) => {
       members = current;
       const planned = plan(current);
@@ -182,6 +200,7 @@ export async function openNodeTlsNegotiation(deps: {
   };
 }
 
+const ENCRYPTED_TEXT = 'HAProxy encrypts its traffic to all other nodes';
 const PLAIN_HINT = 'Both nodes need this version of covey, and valid certificates from the same CA.';
 
 /** Settings for HAProxy, with the announcement that is true once it runs with them. */

@@ -35,7 +35,7 @@ import { containerAddresses, resolveContainerName, serveContainerDns } from '../
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
-import { serveOutagePage } from '../../proxy/outage-page.ts';
+import { type OutageCertificates, serveOutagePage } from '../../proxy/outage-page.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
 import { createProxyRoutes } from '../../proxy/routes.ts';
@@ -166,10 +166,12 @@ export async function startProxies(deps: {
     permissionSocket(config.run),
   );
 
+  const outageCertificates: OutageCertificates = new Map();
   const outagePage = await serveOutagePage({
     run: config.run,
     pages: paths.caddy.pages,
     storage: openCaddyStorage(config.caddyStorage),
+    cache: outageCertificates,
     logger,
   });
 
@@ -236,6 +238,8 @@ export async function startProxies(deps: {
     served,
     reload: routes.reapply,
     detour: caddy.detour,
+    outageCertificates,
+    encryption: nodeTls.finding,
     waitForView: async (until) => {
       const aborted = Promise.withResolvers<void>();
       until.addEventListener('abort', () => aborted.resolve(), { once: true });

@@ -5,6 +5,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { run } from '../../../lab/run.ts';
 import { PROXY_TLS_PREFIX } from '../../../src/app/keys.ts';
 import { createServedRoutes } from '../../../src/cluster/served.ts';
 import { openSourcesCache } from '../../../src/cluster/sources.ts';
@@ -42,7 +43,10 @@ const GET = 'GET / HTTP/1.1\r\nHost: site.test\r\nConnection: close\r\n\r\n';
 const signal = AbortSignal.timeout(900_000);
 const logger = createLogger({ level: 'error' });
 const cleanup = new AsyncDisposableStack();
-const peers = new Map<Name, { stop(): Promise<void>; isOld: boolean; isCurrent(): boolean }>();
+const peers = new Map<
+  Name,
+  { stop(): Promise<void>; isOld: boolean; isCurrent(): boolean; finding(): unknown }
+>();
 let nodes: Record<Name, Node>;
 let keys: Record<Name, TlsKeys>;
 let kv: Kv;
@@ -114,15 +118,16 @@ function records() {
 }
 
 /** Starts or restarts the proxy components of a peer. An old one has no TLS between proxies. */
-async function startPeer(node: Name, { isOld = false } = {}): Promise<void> {
+async function startPeer(node: Name, { isOld = false, isInsecure = false } = {}): Promise<void> {
   await peers.get(node)?.stop();
   const { state } = nodes[node].settings;
   const stopping = new AbortController();
   const olderNodes = () => NAMES.filter((name) => peers.get(name)?.isOld);
   const now = () => Date.now() + clockOffsetMs;
+  const tls = isInsecure ? undefined : keys[node];
   const nodeTls = isOld
     ? undefined
-    : await openNodeTlsNegotiation({ node, state, tls: keys[node], kv, olderNodes, logger, now });
+    : await openNodeTlsNegotiation({ node, state, tls, kv, olderNodes, logger, now });
   const haproxySettings = { ...haproxyDefaults, proof: NODE_SECRET };
   const applier = nodeApplier(node, nodes[node], state, { haproxySettings, ...(nodeTls && { nodeTls }) });
   const served = createServedRoutes();
@@ -134,7 +139,7 @@ async function startPeer(node: Name, { isOld = false } = {}): Promise<void> {
     stopping.abort();
     await Promise.all([running, routes.idle()]);
   };
-  peers.set(node, { stop, isOld, isCurrent });
+  peers.set(node, { stop, isOld, isCurrent, finding: () => nodeTls?.finding() });
   const common = {
     repo_url: 'https://git.example.com/a',
     branch: 'master',
@@ -359,6 +364,22 @@ describe('with required TLS', () => {
     await vi.waitFor(expectAllPathsWork, WAIT);
   });
 
+  it("a connection to an app's port is closed if its session is shut down during the handshake", async () => {
+    await run(['docker', 'pause', nodes.n2.settings.haproxyContainer]);
+    const socket = connect(PORTS.leader, nodes.n1.address);
+    socket.on('error', () => socket.destroy()).resume();
+    const shutDown = async () => {
+      await nodes.n1.runtime('shutdown sessions server backend-leader/n2:tls', signal);
+      return socket.closed;
+    };
+    try {
+      await expect.poll(shutDown, { timeout: 15_000 }).toBe(true);
+    } finally {
+      await run(['docker', 'unpause', nodes.n2.settings.haproxyContainer]);
+    }
+    await vi.waitFor(expectAllPathsWork, WAIT);
+  });
+
   it('HAProxy is not reloaded if the peers restart and Consul has lost their announcements', async () => {
     await untilMode('requires');
     const pids = () => Promise.all(NAMES.map((name) => nodes[name].info('Pid')));
@@ -383,16 +404,32 @@ describe('with required TLS', () => {
   });
 });
 
-it('nodes stop using a certificate that is about to expire, without a failed request', async () => {
+it('nodes stop using a certificate that is about to expire, with a warning and without a failed request', async () => {
   const remainingMs = new X509Certificate(keys.n1.cert).validToDate.getTime() - Date.now();
   await withoutFailedRequest(async () => {
     clockOffsetMs = remainingMs - 90 * MINUTE_MS;
     await untilMode('encrypts');
     clockOffsetMs = remainingMs - 30 * MINUTE_MS;
     await untilMode('plain');
+    const { finding } = peers.get('n1');
+    expect(finding()).toMatchObject({ state: 'ok', found: 'the nodes are still negotiating TLS' });
+    clockOffsetMs += 2 * MINUTE_MS;
+    expect(finding()).toMatchObject({
+      state: 'warning',
+      found: 'HAProxy does not encrypt its traffic to n2',
+    });
     clockOffsetMs = 0;
     await untilMode('encrypts');
+    expect(finding()).toMatchObject({ state: 'ok', found: expect.stringContaining('all other nodes') });
   });
+});
+
+it('a node with the setting `insecure` exchanges unencrypted traffic with the others', async () => {
+  await startPeer('n2', { isInsecure: true });
+  await untilMode('plain');
+  await vi.waitFor(expectAllPathsWork, WAIT);
+  await startPeer('n2');
+  await untilMode('encrypts');
 });
 
 it('a downgraded node becomes reachable again', async () => {

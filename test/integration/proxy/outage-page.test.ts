@@ -15,6 +15,7 @@ import { httpUpstream, listening, type Upstream } from './upstream.ts';
 const PAGE = { status: 503, body: 'the page', headers: { 'retry-after': '60', 'cache-control': 'no-store' } };
 const schemes = ['http', 'https'] as const;
 const hangingRequest = Promise.withResolvers<void>();
+const cache = new Map();
 let entry: Node;
 let master: Node;
 let web: Upstream;
@@ -63,7 +64,7 @@ beforeAll(async () => {
     expect(await applier.apply(view, AbortSignal.timeout(60_000))).toEqual([]);
   }
   const storage = openCaddyStorage(join(entry.data, 'caddy'));
-  outagePage = await serveOutagePage({ ...entry, storage, logger: createLogger({ level: 'silent' }) });
+  outagePage = await serveOutagePage({ ...entry, storage, cache, logger: createLogger({ level: 'silent' }) });
   // Caddy issues the certificates in the background.
   for (const app of Object.keys(sites).filter((name) => name !== 'hanging'))
     await vi.waitFor(() => visit('https', app), 15_000);
@@ -113,6 +114,7 @@ it('a request waits for a master that refuses connections briefly', async () => 
 it('another node serves the page while the master is down, over HTTPS if it has the certificate', async () => {
   const certificate = 'caddy/certificates/local/up.test';
   await cp(join(master.data, certificate), join(entry.data, certificate), { recursive: true });
+  cache.set('master', await openCaddyStorage(join(master.data, 'caddy')).certificates(['php.test']));
   const inFlight = visit('http', 'hanging');
   await hangingRequest.promise;
   await master.kill('haproxy');
@@ -121,6 +123,7 @@ it('another node serves the page while the master is down, over HTTPS if it has 
     expect(visit('http', 'up')).resolves.toMatchObject(PAGE),
     expect(entry.visit('up.test', '/', 'POST')).resolves.toMatchObject(PAGE),
     expect(visit('https', 'up')).resolves.toMatchObject(PAGE),
+    expect(visit('https', 'php')).resolves.toMatchObject(PAGE),
     expect(visit('https', 'stopped')).rejects.toThrow(/before secure TLS|ECONNRESET/),
   ]);
 });

@@ -1,7 +1,7 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
 import type { Feature } from '../../../src/handlers/feature.ts';
 import { assembleFeatures } from '../../../src/peer/assemble.ts';
@@ -13,7 +13,10 @@ import { fakeCore } from '../../support/fake-core.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'covey-features-'));
 const core = fakeCore(directory);
-const { all: features } = await createFeatures(core);
+// The volumes feature reads the help of `btrfs`, which a fresh machine does not have.
+await writeFile(join(directory, 'btrfs'), '#!/bin/sh\n', { mode: 0o755 });
+vi.stubEnv('PATH', `${directory}:${process.env.PATH}`);
+const { all: features } = await createFeatures(core).finally(() => vi.unstubAllEnvs());
 const assemble = (list: readonly Feature[]) => assembleFeatures(list, core.cluster);
 const { handlers, actions, protocols } = assemble(features);
 core.setAssembled({ features, calls: handlers.Cluster, actions, port: 7700 });
@@ -76,6 +79,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     "Cannot back up Consul's data",
     'Cannot verify the newest backup',
     "Cannot copy the app's certificates from its master",
+    "Cannot cache another node's certificates for the maintenance page",
     'Cannot check the wildcard certificate',
     'Cannot run a scheduled job',
     "Cannot sync this node's copy of the pushed commits",
@@ -97,6 +101,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'ports for tenants',
     'commands by the clock',
     'app addresses',
+    'traffic encryption',
     'replica rebuilds',
     'secrets',
     'cluster settings',
