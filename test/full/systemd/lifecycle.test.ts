@@ -140,10 +140,25 @@ it('`cluster reboot --update` fails no request, even if the CLI is killed and a 
   await expect.poll(notices, WAIT).not.toMatch(/drained|security updates|reboot required/);
 });
 
+const untilFailoverIsReady = () =>
+  expect.poll(async () => (await query('status')).risks, WAIT).toMatchObject([{ failover: 'automatic' }]);
+
+it('a hand-over that exceeds its time limit is undone without a failed request', async () => {
+  await untilFailoverIsReady();
+  const before = await placement();
+  const fault = '/var/lib/covey/faults/run:start';
+  await shell(before.slave, `mkdir -p $(dirname ${fault}); echo wait > ${fault}`);
+  await underLoad(async () => {
+    const { exitCode, all } = await covey(['cluster', 'hand-over', before.master, '--timeout', '15']);
+    expect({ exitCode, all }).toEqual({ exitCode: 1, all: expect.stringContaining('Moved 0 of 1 apps') });
+  });
+  await shell(before.slave, `rm ${fault}*`);
+  expect(await placement()).toEqual(before);
+  await expectHealthy();
+});
+
 it('`systemctl reboot` first moves an app with automatic failover to its slave', async () => {
-  await expect
-    .poll(async () => (await query('status')).risks, WAIT)
-    .toMatchObject([{ failover: 'automatic' }]);
+  await untilFailoverIsReady();
   const { master, slave } = await placement();
   // An ordinary reboot does not wait for DNS, so the clients use only the other nodes.
   await must(['dns', 'off', dns.zone]);
@@ -157,27 +172,60 @@ it('`systemctl reboot` first moves an app with automatic failover to its slave',
   await expectHealthy();
 });
 
+/** Prints when Docker became ready, and when each container started. */
+const PRINT_START_TIMES = `systemctl show docker --property ActiveEnterTimestamp
+docker inspect --format '{{.State.StartedAt}} {{.Name}}' $(docker ps --quiet)`;
+
 it('during `systemctl reboot`, another app shows the maintenance page, and Docker does not wait for the volume driver', async () => {
   await must(['failover', 'book', 'off']);
   const { master, slave } = await placement();
-  const request = { via: addresses[slave], host: HOST, path: '/health', ca: await siteCa() };
+  const third = SERVERS.find((server) => server !== master && server !== slave);
+  const readPeerLog = () =>
+    shell(
+      third,
+      'docker logs --since $(docker inspect -f {{.State.StartedAt}} covey-peer) covey-peer 2>&1 | grep Cached | tail -n 1',
+    );
+  await expect.poll(readPeerLog, WAIT).toContain(`Cached the site certificates of ${master}`);
+  const request = { host: HOST, path: '/health', ca: await siteCa() };
   const outcomes = new Set();
   let hasBooted = false;
   const reboot = machines.reboot(master).finally(() => {
     hasBooted = true;
   });
-  const isServingAgain = async () => {
+  const isServingAgain = async (server) => {
     const wasBooted = hasBooted;
-    const outcome = await requestSite(request).then(({ status }) => status, String);
+    const outcome = await requestSite({ ...request, via: addresses[server] }).then(
+      ({ status }) => status,
+      String,
+    );
     outcomes.add(outcome);
     return wasBooted && outcome === 200;
   };
-  await Promise.all([reboot, expect.poll(isServingAgain, { ...WAIT, interval: 200 }).toBe(true)]);
+  const clients = [slave, third].map((server) =>
+    expect.poll(() => isServingAgain(server), { ...WAIT, interval: 200 }).toBe(true),
+  );
+  await Promise.all([reboot, ...clients]);
+  console.error(await shell(master, PRINT_START_TIMES));
   expect.soft(outcomes).toEqual(new Set([200, 503]));
   const log = await shell(master, 'journalctl --boot -1 --unit docker --unit covey-lifecycle');
   expect(log).toContain('Moved 0 of 0 apps');
   expect(log.split('Moved 0 of 0 apps')[1]).not.toContain('Unable to connect to plugin');
   expect((await placement()).master).toBe(master);
+  await expectHealthy();
+});
+
+it('`systemctl restart docker` does not wait for the volume driver, and the app starts again', async () => {
+  const { master } = await placement();
+  const log = await shell(
+    master,
+    `run=$(systemctl show docker --value --property InvocationID) since=$(date +%s)
+systemctl restart docker
+journalctl --since @$since _SYSTEMD_INVOCATION_ID=$run`,
+  );
+  expect(log).toContain('Daemon shutdown complete');
+  expect(log).not.toContain('Unable to connect to plugin');
+  const request = { via: addresses[master], host: HOST, path: '/notes', ca: await siteCa() };
+  await expect.poll(() => requestSite(request), WAIT).toMatchObject({ status: 200 });
   await expectHealthy();
 });
 

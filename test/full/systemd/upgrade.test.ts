@@ -89,7 +89,7 @@ it('refuses to start while an app has data that would not move', async () => {
 });
 
 it(
-  'upgrades all nodes without a failed request, even if the CLI is killed twice',
+  'upgrades all nodes without a failed request, even if the CLI is killed twice and a node loses power',
   async () => {
     // The old release does not manage DNS, so clients reach a node while its HAProxy is replaced.
     await underLoad(
@@ -104,7 +104,16 @@ it(
         await expect
           .poll(onFirstNode, WAIT)
           .toContainEqual(expect.objectContaining({ reason: 'mixed-versions' }));
-        expect(await must(['cluster', 'upgrade'])).not.toContain('[server1]');
+        // A power cut would break the open connections of clients.
+        await dns.update(`update delete ${HOST}. A ${addresses.server3}`);
+        const interrupted = covey(['cluster', 'upgrade']);
+        await untilOutput(interrupted, "[server3]   Starting the node's services");
+        const listImages = () => machines.on('server3', 'docker', 'ps', '--all', '--format', '{{.Image}}');
+        await expect.poll(listImages, { ...WAIT, interval: 100 }).toContain(images.haproxy);
+        await machines.cutPower('server3');
+        await machines.powerOn('server3');
+        expect((await interrupted).all).not.toContain('[server1]');
+        expect(await must(['cluster', 'upgrade'])).not.toMatch(/\[server[12]\]/);
         for (const server of SERVERS) {
           const readTlsState = async () =>
             JSON.parse(await machines.on(server, 'cat', '/var/lib/covey/proxy-tls.json'));
