@@ -90,6 +90,20 @@ it("`up` serves an app over HTTPS, on a network with the host's MTU", async () =
   );
 });
 
+it('the peer scrubs and balances the store and cleans up Docker when these tasks are due', async () => {
+  const file = '/var/lib/covey/disk-tasks.json';
+  const allTasks = (state) =>
+    Object.fromEntries(['images', 'build-cache', 'balance', 'scrub'].map((name) => [name, state]));
+  await shell(
+    'server3',
+    `docker stop covey-peer; echo '${JSON.stringify(allTasks({ firstDueAt: 0 }))}' > ${file}; docker start covey-peer`,
+  );
+  await expect
+    .poll(async () => JSON.parse(await shell('server3', `cat ${file}`)), WAIT)
+    .toEqual(allTasks({ firstDueAt: 0, succeededAt: expect.any(Number) }));
+  expect(await shell('server3', 'cat /var/lib/covey/images.json')).toContain('haproxy:');
+});
+
 it('`cluster firewall` closes the internal ports to everyone except the nodes', async () => {
   await must(['cluster', 'firewall', '--apply']);
   for (const address of Object.values(addresses))
