@@ -16,7 +16,7 @@ import { removeSnapshotParts } from './parts.ts';
 import type { SnapshotPins } from './pins.ts';
 import type { Mandate } from './send.ts';
 import { canReceiveIncrements, openSnapshotStaging, sweepSnapshotStaging } from './staging.ts';
-import { newestReceiveStreamVersion } from './stream-version.ts';
+import { newestReceiveStreamVersion, type StreamVersion } from './stream-version.ts';
 
 export interface VolumeReceiverDeps {
   store: Pick<VolumeStore, 'root' | 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
@@ -82,7 +82,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       'This node can receive volumes only as full copies, because the volume store is mounted from a plain BTRFS directory. Make the store a subvolume.',
     );
   }
-  const newest = await newestReceiveStreamVersion();
+  let probedVersion: StreamVersion | undefined;
   const locked = createKeyedLock();
 
   return async (socket, caller, signal, invite) => {
@@ -141,6 +141,8 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       invite: IssueDataChannelTicket | undefined;
     },
   ): Promise<Received> {
+    probedVersion ??= await newestReceiveStreamVersion();
+    const newest = probedVersion;
     const { snapshot, identity, passing } = hello;
     const unmodified = await filterUnmodifiedSnapshots(all, link.signal);
     const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);

@@ -1,7 +1,7 @@
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
 import type { Feature } from '../../../src/handlers/feature.ts';
 import { assembleFeatures } from '../../../src/peer/assemble.ts';
@@ -13,10 +13,7 @@ import { fakeCore } from '../../support/fake-core.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'covey-features-'));
 const core = fakeCore(directory);
-// The volumes feature reads the help of `btrfs`, which a fresh machine does not have.
-await writeFile(join(directory, 'btrfs'), '#!/bin/sh\n', { mode: 0o755 });
-vi.stubEnv('PATH', `${directory}:${process.env.PATH}`);
-const { all: features } = await createFeatures(core).finally(() => vi.unstubAllEnvs());
+const { all: features } = await createFeatures(core);
 const assemble = (list: readonly Feature[]) => assembleFeatures(list, core.cluster);
 const { handlers, actions, protocols } = assemble(features);
 core.setAssembled({ features, calls: handlers.Cluster, actions, port: 7700 });
