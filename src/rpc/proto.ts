@@ -41,6 +41,10 @@ export const clusterMethods: ClusterDefinition = loaded.covey.v1.Cluster.service
 export const peerMethods: PeerDefinition = loaded.covey.v1.Peer.service;
 export const healthMethods: HealthDefinition = loaded.grpc.health.v1.Health.service;
 
+/** Returns the method for a workflow's call. The workflow is responsible for the name and the type. */
+export const clusterMethodNamed = <Reply>(name: string): RpcMethod<object, Reply> =>
+  Reflect.get(clusterMethods, name);
+
 /** The parts of a method that a client needs. Every generated MethodDefinition satisfies this. */
 export interface RpcMethod<Req, Res> {
   path: string;

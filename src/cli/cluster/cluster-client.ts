@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { clusterMethods, type RpcMethod } from '../../rpc/proto.ts';
+import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
 import { type ClusterCalls, isUnknownCall } from '../../workflows/calls.ts';
 import { selectedClusterName } from '../clusters.ts';
 import { loadPeerAccess } from '../options.ts';
@@ -26,9 +26,8 @@ export async function openClusterClient(command: Command): Promise<ClusterIdenti
     signal: AbortSignal,
   ) => {
     const connection = await connectToServingPeer({ ...access, peers }, true, signal);
-    const method = Reflect.get(clusterMethods, name) as RpcMethod<object, Reply>;
     return connection
-      .call(method, request, { signal, deadline: CALL_TIMEOUT_MS })
+      .call(clusterMethodNamed<Reply>(name), request, { signal, deadline: CALL_TIMEOUT_MS })
       .finally(() => connection.close());
   };
   return {

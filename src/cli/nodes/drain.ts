@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { problemText } from '../../lib/problem.ts';
-import { clusterMethods, type RpcMethod } from '../../rpc/proto.ts';
+import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
 import { type DrainEvent, prepareDrain, runDrain } from '../../workflows/drain.ts';
 import {
   appsWithServicesOn,
@@ -125,9 +125,7 @@ async function prepare(
   { connection, signal, json }: CliSession,
 ): Promise<void> {
   const call = <Reply>(name: string, request: object, until: AbortSignal) =>
-    connection.call(Reflect.get(clusterMethods, name) as RpcMethod<object, Reply>, request, {
-      signal: until,
-    });
+    connection.call(clusterMethodNamed<Reply>(name), request, { signal: until });
   for await (const event of prepareDrain({ call }, { node, waits }, signal)) {
     if ('warning' in event) process.stderr.write(`warning: ${sanitizeLine(problemText(event.warning))}\n`);
     else if (!json) print(sanitizeLine(event.message));
