@@ -12,7 +12,7 @@ import { withOutput } from '../../lib/output-block.ts';
 const SCRUB_SCRIPT = `
 uuid=$(btrfs scrub status /store | sed -n 's/^UUID: *//p')
 restore=:
-for limit in /run/btrfs/"$uuid"/devinfo/*/scrub_speed_max; do
+for limit in /run/sysfs/btrfs/"$uuid"/devinfo/*/scrub_speed_max; do
   previous=$(cat "$limit") && echo "$1" > "$limit" && restore="$restore; echo $previous > $limit" ||
     echo 'The rate of the scrub is not limited.'
 done
@@ -100,7 +100,8 @@ async function startScrubContainer(
     ...['--mount', `type=bind,source=${root},target=/store`],
     ...['--mount', `type=bind,source=${progressDirectory},target=/var/lib/btrfs`],
     // At its usual path, some versions of btrfs-progs would overwrite the limit with their own.
-    ...['--mount', 'type=bind,source=/sys/fs/btrfs,target=/run/btrfs'],
+    // The parent is mounted, because a node in a system container may have no /sys/fs/btrfs.
+    ...['--mount', 'type=bind,source=/sys/fs,target=/run/sysfs'],
     ...['--entrypoint', 'sh', image, '-c', SCRUB_SCRIPT, 'scrub', `${bytesPerSecond}`],
   ];
   await runCommand('docker', args, { env: { DOCKER_HOST: `unix://${socket}` }, signal });
