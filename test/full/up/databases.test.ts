@@ -188,11 +188,23 @@ it('replicates a row within a minute, and keeps it in a failover', async () => {
   await startNode2();
 });
 
+it('creates a new replica of both apps after the failover', async () => {
+  for (const app of APPS)
+    await eventually(
+      () => record(app),
+      ({ slave }) => Boolean(slave),
+      180_000,
+      1_000,
+    );
+});
+
 it('restores both apps with their settings and every row from a backup', async () => {
   await must('node3', 'mkdir', BACKUPS);
   const store = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
   expect((await runOn('node3', store, { input: 'RESTIC_PASSWORD=correct horse battery' })).exitCode).toBe(0);
   for (const app of APPS) {
+    // A slave would upload the backup.
+    await laptop.covey(app, 'move', app, '--to', 'node3', '--no-slave');
     await must('node3', 'covey', 'backup', app);
     await removeApp(app);
     await must('node3', 'consul', 'kv', 'delete', '-recurse', `covey/secrets/${app}/`);
