@@ -599,6 +599,9 @@ fi
 image
 say "Starting the node's services"
 if [ -n "$drained" ] && replaces_haproxy; then sh "$here/lifecycle" stop-proxy; fi
+# An interrupted `up` can leave a new container under a temporary name, which compose would keep.
+docker ps --all --quiet --filter label=com.docker.compose.project=covey --filter 'name=^[0-9a-f]{12}_covey-' |
+  xargs --no-run-if-empty docker rm --force > /dev/null
 docker compose --project-directory "$here/.." up --detach --quiet-pull
 sh "$here/lifecycle" start-proxy
 # Consul and the peer read their settings only at startup.
