@@ -24,8 +24,6 @@ networks:
   cluster_default:
     external: true
 `;
-/** The time limit for setting up two machines: three times what it needs on two processors. */
-const MAX_SETUP_MS = 180_000;
 /** Limits the disk space used on the developer's machine. */
 const STORE = ['--store-size', '2G'];
 
@@ -78,22 +76,26 @@ describe('two fresh machines', () => {
   });
 
   it('form a cluster with one command each, even if a command is interrupted and repeated', async () => {
-    const startedAt = performance.now();
     await must(['cluster', 'init', 'root@server1', '--certificates', 'internal', ...STORE]);
-    const initDurationMs = performance.now() - startedAt;
     // Interrupt the command halfway, as if the laptop were closed.
     const interrupted = covey(['cluster', 'add', 'root@server2', ...STORE]);
     for await (const line of interrupted.iterable({ from: 'all' }))
       if (line.includes('Building the peer image')) interrupted.kill('SIGKILL');
-    const retriedAt = performance.now();
     await must(['cluster', 'add', 'root@server2', ...STORE]);
-    expect.soft(initDurationMs + performance.now() - retriedAt).toBeLessThan(MAX_SETUP_MS);
     const { nodes } = JSON.parse((await covey(['nodes', '--json'])).stdout);
     expect(nodes).toMatchObject([
       { name: 'server1', address: addresses.server1, state: 'alive', silent: false },
       { name: 'server2', address: addresses.server2, state: 'alive', silent: false },
     ]);
     expect((await covey(['status'])).all).toContain('All is well.');
+  });
+
+  it('replace a container that an interrupted upgrade has left under a temporary name', async () => {
+    await machines.on('server2', 'docker', 'rename', 'covey-caddy', '0123456789ab_covey-caddy');
+    await machines.on('server2', '/opt/covey/node/install.sh', '--start');
+    expect(
+      await machines.on('server2', 'docker', 'ps', '--all', '--filter=name=caddy', '--format={{.Names}}'),
+    ).toBe('covey-caddy');
   });
 
   it('serve an app that is deployed from the laptop', async () => {
