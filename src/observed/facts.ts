@@ -130,7 +130,7 @@ const siteFact = z.object({
   urls: z.array(z.object({ url: truncatedTo(MAX_PATH_CHARS), cause: z.string() })),
 });
 
-/** When the peer started, and whether it has webhooks or mail servers. Older peers omit this fact. */
+/** When the peer started, and whether it is ready to send notifications. Older peers omit this fact. */
 const notifierFact = z.object({ startedAt: z.number(), hasChannels: z.boolean() });
 
 /** A recently delivered notification: a hash of the event, and when the node observed the event. */

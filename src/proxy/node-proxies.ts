@@ -17,6 +17,8 @@ export interface NodeProxies {
    * Returns the newest view, or the stored one. Undefined if this node has never read the records.
    */
   view(): ClusterView | undefined;
+  /** Returns true once Consul has sent the records since the peer started. */
+  hasLiveRecords(): boolean;
   progress: ProxyRoutes['progress'];
   served: ServedRoutes;
   /** Waits for the first view from Consul. If the signal aborts first, returns the stored view. */

@@ -72,15 +72,20 @@ export type ClusterEventDeps = {
   memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'isConsulReachable' | 'changes'>;
   /** If absent, there are no `problem.*` events. */
   problemTimes?: Pick<ProblemTimes, 'lasting'>;
+  /**
+   * Returns false while a starting peer has only its stored records. They are ignored, or every
+   * change since it last ran would be reported as new. If absent, all records are compared.
+   */
+  hasLiveRecords?: () => boolean;
 };
 
 /** Returns the current state of the cluster according to this node's cache. */
 function observeCluster(
-  { node: self, memory, problemTimes }: ClusterEventDeps,
+  { node: self, memory, problemTimes, hasLiveRecords = () => true }: ClusterEventDeps,
   at: number,
 ): ClusterObservation {
   const nodes = ifAvailable(() => memory.nodes()) ?? [];
-  const view = ifAvailable(() => memory.view());
+  const view = hasLiveRecords() ? ifAvailable(() => memory.view()) : undefined;
   return {
     at,
     self,

@@ -8,12 +8,12 @@ import { createWebhooks } from './webhooks/webhooks.ts';
 
 /** Detects cluster events, and sends them to `covey watch` and to the configured webhooks. */
 export async function eventsFeature(
-  { settings, gossip, cluster: { node, kv, memory, peer, logger } }: Core,
+  { settings, gossip, proxies, cluster: { node, kv, memory, peer, logger } }: Core,
   { problemTimes }: StatusFeature,
 ): Promise<Feature> {
   const load = createWebhookLoader(logger);
   const webhooks = createWebhooks(
-    { node, memory, problemTimes, gossip, logger },
+    { node, memory, problemTimes, gossip, logger, hasLiveRecords: proxies.hasLiveRecords },
     await load(settings.webhooks.get()),
   );
   return {

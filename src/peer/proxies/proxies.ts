@@ -189,11 +189,13 @@ export async function startProxies(deps: {
   const negotiating = nodeTls.run(routes.refresh, signal);
 
   const firstView = Promise.withResolvers<void>();
+  let hasLiveRecords = false;
   const gate = createRecordGate({ kv, logger, signal }, stored);
   const following = watchSources({ kv, members, logger }, signal, (received) => {
     const sources = gate(received);
     deps.onSources(sources);
     routes.update(sources);
+    hasLiveRecords = true;
     // Otherwise a booting node would start apps that were destroyed while it was offline.
     if (!sources.isUntold) firstView.resolve();
   });
@@ -234,6 +236,7 @@ export async function startProxies(deps: {
   return {
     remembered,
     view,
+    hasLiveRecords: () => hasLiveRecords,
     progress: routes.progress,
     served,
     reload: routes.reapply,

@@ -40,6 +40,13 @@ export function createWebhooks(
   const hooks = createWatched(initial);
   const queues = new Map<Webhook, ReceiverQueue>();
   let sending: Promise<unknown> | undefined;
+  let observesRecords = false;
+
+  /** Other nodes must not rely on this one as the sender until it can detect record changes. */
+  function announce(): void {
+    const hasChannels = queues.size > 0 && observesRecords;
+    gossip.publish('notifier', new Map([[undefined, { startedAt, hasChannels }]]));
+  }
 
   function replace(next: readonly Webhook[]): void {
     for (const [hook, { removed }] of queues) {
@@ -59,7 +66,7 @@ export function createWebhooks(
 
   async function runQueues(signal: AbortSignal): Promise<void> {
     for await (const _ of hooks.changes(signal)) {
-      gossip.publish('notifier', new Map([[undefined, { startedAt, hasChannels: queues.size > 0 }]]));
+      announce();
       for (const queue of queues.values())
         queue.running ??= queue.run(AbortSignal.any([signal, queue.removed.signal]));
     }
@@ -109,6 +116,10 @@ export function createWebhooks(
         if (queues.size === 0) continue;
         for await (const { events, seen } of watchClusterEvents(deps, signal)) {
           if (queues.size === 0) break;
+          if (!observesRecords && seen.view !== undefined) {
+            observesRecords = true;
+            announce();
+          }
           enqueue(election.select(seen, events.flatMap(forChannels)));
         }
       }

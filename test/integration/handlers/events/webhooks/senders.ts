@@ -24,9 +24,9 @@ export function useSenders() {
   /** Starts a node's webhook sender with these settings. */
   async function startSender(
     settings: readonly object[],
-    options: { limits?: Partial<WebhookDeliveryLimits>; name?: string } = {},
+    options: { limits?: Partial<WebhookDeliveryLimits>; name?: string; hasLiveRecords?: () => boolean } = {},
   ) {
-    const { name = 'node1', limits } = options;
+    const { name = 'node1', limits, hasLiveRecords = () => true } = options;
     const lines: Record<string, unknown>[] = [];
     const logger = createLogger({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) });
     const memory = mutableMemory({ nodes });
@@ -35,7 +35,10 @@ export function useSenders() {
     const hooks = await createWebhookLoader(logger)(webhooks);
     for (const hook of hooks)
       if ('channel' in hook) hook.channel.limits = { ...hook.channel.limits, retryDelay: 5, ...limits };
-    const sender = createWebhooks({ node: name, memory, gossip: joinGossip(name), logger }, hooks);
+    const sender = createWebhooks(
+      { node: name, memory, hasLiveRecords, gossip: joinGossip(name), logger },
+      hooks,
+    );
     const stop = new AbortController();
     const running = sender.run(stop.signal);
     // The sender has observed the initial cluster state once all pending promise callbacks have run.

@@ -201,3 +201,19 @@ test('a test message bypasses the filter, and reports disabled webhooks and miss
     { error: 'node1 has no webhooks or email settings.' },
   ]);
 });
+
+test('a returning node does not repeat the record changes that another node has sent', async () => {
+  const { url, received } = await createReceiver();
+  let isLive = false;
+  const returning = await startSender([{ url }], { hasLiveRecords: () => isLive });
+  const other = await startSender([{ url }], { name: 'node2' });
+  const sent = () => received.map(({ message }) => `${message.from} ${message.kind}`);
+  other.memory.becomes({ nodes, maintenance: [APP] });
+  await eventually(() => expect(sent()).toEqual(['node2 maintenance.on']));
+  // The first response of Consul also has a change whose receipt has expired.
+  isLive = true;
+  returning.memory.becomes({ nodes, maintenance: [APP, 'earlier'] });
+  await new Promise(setImmediate);
+  returning.memory.becomes({ nodes, maintenance: ['earlier'] });
+  await eventually(() => expect(sent()).toEqual(['node2 maintenance.on', 'node1 maintenance.off']));
+});
