@@ -97,12 +97,21 @@ const licences: Plugin = {
   },
 };
 
-/** Copies the static files of the web UI unchanged. */
+/**
+ * Copies the web UI's HTML page, and joins its stylesheets. The design system in `web/ui` comes
+ * first, so that a page's rules override it.
+ */
 const staticFiles: Plugin = {
   name: 'pages',
   async generateBundle() {
-    for (const name of ['index.html', 'style.css'])
-      this.emitFile({ type: 'asset', fileName: name, source: await readFile(join(root, 'web', name)) });
+    const read = (name: string) => readFile(join(root, 'web', name), 'utf8');
+    const isShared = (name: string) => Number(dirname(name) === 'ui');
+    const sheets = (await readdir(join(root, 'web'), { recursive: true }))
+      .filter((name) => name.endsWith('.css'))
+      .sort((a, b) => isShared(b) - isShared(a) || (a < b ? -1 : 1));
+    const styles = (await Promise.all(sheets.map(read))).join('');
+    this.emitFile({ type: 'asset', fileName: 'style.css', source: styles });
+    this.emitFile({ type: 'asset', fileName: 'index.html', source: await read('index.html') });
   },
 };
 

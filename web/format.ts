@@ -72,14 +72,10 @@ export function parseDeployDate(date: string): number {
   return day === undefined ? 0 : Date.parse(`${day}T${hour}:${minute}:${second}Z`);
 }
 
-/**
- * Returns the display name of an app: the address of its first site, or else its name without the
- * hash.
- */
-export function appTitleOf({ name, urls }: { name: string; urls: readonly string[] }): string {
-  const [first] = urls;
-  return first === undefined ? name.replace(/\.[0-9a-f]{5}$/, '') : displayUrlOf(first);
-}
+/** Returns the display name of an app, which is its name without the hash. */
+export const appTitleOf = ({ name }: { name: string }): string => name.replace(/\.[0-9a-f]{5}$/, '');
+
+export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 export const displayUrlOf = (url: string): string => url.replace(/^https?:\/\//, '').replace(/\/$/, '');
 
@@ -89,12 +85,15 @@ export const displayUrlOf = (url: string): string => url.replace(/^https?:\/\//,
  */
 export const safeSiteUrl = (url: string): string | undefined => (/^https?:\/\//i.test(url) ? url : undefined);
 
-/** Returns the link to an app's page. */
-export const appLinkOf = (app: string): string => `#/app/${encodeURIComponent(app)}`;
+/** Returns the link to the page with these URL segments. */
+export const linkTo = (...segments: string[]): string =>
+  `#/${segments.map(encodeURIComponent).join('/').replace(/\/+$/, '')}`;
+
+/** Returns the link to an app's page, or to one of its tabs. */
+export const appLinkOf = (app: string, ...path: string[]): string => linkTo('app', app, ...path);
 
 /** Returns the link to the page of an operation. */
-export const operationLinkOf = (app: string, id: string): string =>
-  `#/operation/${encodeURIComponent(app)}/${encodeURIComponent(id)}`;
+export const operationLinkOf = (app: string, id: string): string => linkTo('operation', app, id);
 
 /** Splits a URL fragment into its decoded segments. */
 export function parseRoute(hash: string): readonly string[] {
@@ -107,4 +106,4 @@ export function parseRoute(hash: string): readonly string[] {
 
 /** Quotes a command-line argument for a shell, if necessary. */
 export const shellQuote = (argument: string): string =>
-  /^[\w./:=@,+*-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
+  /^[\w./:=@,+-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;

@@ -1,5 +1,3 @@
-import { FRENCH } from './french.ts';
-
 /** The languages of the web UI, each with its native name. */
 export const LANGUAGES = { en: 'English', fr: 'Français' } as const;
 type Language = keyof typeof LANGUAGES;
@@ -29,7 +27,10 @@ export const locale = { en: 'en-GB', fr: 'fr-FR' }[language];
  */
 export const saveLanguage = (name: string): void => localStorage.setItem(LANGUAGE_STORAGE_KEY, name);
 
-const translate = (english: string): string => (language === 'fr' && FRENCH[english]) || english;
+/** The translations of the selected language. Only its users download them. */
+const dictionary = new Map(language === 'fr' ? Object.entries((await import('./french.ts')).FRENCH) : []);
+
+const translate = (english: string): string => dictionary.get(english) ?? english;
 
 /** `{}` stands for the next value, `{1}` for the second one. */
 const PLACEHOLDER = /\{(\d?)\}/;

@@ -6,6 +6,7 @@ import type { NodesReply__Output as NodesReply } from '../src/generated/covey/v1
 import type { StatusReply__Output as Status } from '../src/generated/covey/v1/StatusReply.ts';
 import type { UiOperation } from '../src/ui/operations.ts';
 import { type ApiError, CONNECTION_LOST, callApi, streamApi } from './api.ts';
+import { type AppFacts, indexAppFacts } from './facts.ts';
 import { parseRoute } from './format.ts';
 
 /** The most recently fetched state of the cluster. */
@@ -13,6 +14,7 @@ export interface ClusterState {
   apps: readonly App[];
   nodes: readonly Node[];
   status: Status;
+  facts: AppFacts;
 }
 
 /**
@@ -122,19 +124,26 @@ export function followLive(): Promise<void> {
 }
 
 /** Returns a value that the live stream updates. */
-function useLive<T>(read: () => T): T {
+function useLive<T>(read: () => T, key = ''): T {
   const [value, setValue] = useState(read);
   useEffect(() => {
     const listener = () => setValue(read);
     listener();
     listeners.add(listener);
     return () => void listeners.delete(listener);
-  }, []);
+  }, [key]);
   return value;
 }
 
 /** Returns the operations that were started from this web UI, even while no page was open. */
 export const useOperations = (): readonly UiOperation[] => useLive(() => operations);
+
+/** Returns the type of the operation that this web UI is running on an app, if there is one. */
+export const useRunningOperationOf = (app: string): string | undefined =>
+  useLive(
+    () => operations.find(({ plan, ended }) => plan?.app === app && ended === undefined)?.plan?.operation,
+    app,
+  );
 
 /** Returns whether the page needs a reload because covey was upgraded. */
 export const useIsOutdated = (): boolean => useLive(() => isOutdated);
@@ -188,6 +197,34 @@ export function useFetched<T>(load: (signal: AbortSignal) => Promise<T>, key = '
   return result.key === key ? result : {};
 }
 
+/**
+ * Fetches a value once, and again on `reload`. Use it instead of `useFetched` for an expensive call.
+ * @param key identifies the value; a new key discards the value and starts over
+ */
+export function useFetchedOnce<T>(
+  load: (signal: AbortSignal) => Promise<T>,
+  key = '',
+): Fetched<T> & { isLoading: boolean; reload: () => void } {
+  const [attempt, setAttempt] = useState(0);
+  const [result, setResult] = useState<Fetched<T> & { key: string; attempt: number }>();
+  useEffect(() => {
+    const controller = new AbortController();
+    const finish = (fetched: Fetched<T>) =>
+      controller.signal.aborted || setResult({ ...fetched, key, attempt });
+    load(controller.signal).then(
+      (data) => finish({ data }),
+      (error: ApiError) => finish({ error }),
+    );
+    return () => controller.abort();
+  }, [key, attempt]);
+  const current = result?.key === key ? result : undefined;
+  return {
+    ...current,
+    isLoading: current?.attempt !== attempt,
+    reload: () => setAttempt((last) => last + 1),
+  };
+}
+
 export const useCluster = (): Fetched<ClusterState> =>
   useFetched(async (signal) => {
     const [{ apps }, { nodes }, status] = await Promise.all([
@@ -195,7 +232,12 @@ export const useCluster = (): Fetched<ClusterState> =>
       callApi<NodesReply>('Nodes', {}, signal),
       callApi<Status>('Status', {}, signal),
     ]);
-    return { apps, nodes: nodes.filter(({ state }) => state !== 'left'), status };
+    return {
+      apps,
+      nodes: nodes.filter(({ state }) => state !== 'left'),
+      status,
+      facts: indexAppFacts(status),
+    };
   });
 
 /** Returns the segments of the URL fragment: the page, followed by its parameters. */

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify, stripVTControlCharacters } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
@@ -22,13 +23,12 @@ const HEARTBEAT_INTERVAL_MS = 5_000;
 /** The timeout of a request that needs no key. */
 const PUBLIC_REQUEST_TIMEOUT_MS = 15_000;
 
-/** All files of the web UI in `dist/web`, with their content types. */
-const FILES: Readonly<Record<string, string>> = {
-  'index.html': 'text/html; charset=utf-8',
-  'main.js': 'text/javascript; charset=utf-8',
-  'screen.js': 'text/javascript; charset=utf-8',
-  'style.css': 'text/css; charset=utf-8',
-};
+/** The content types of the files in `dist/web` that are served, by extension. */
+const CONTENT_TYPES = new Map([
+  ['.html', 'text/html; charset=utf-8'],
+  ['.js', 'text/javascript; charset=utf-8'],
+  ['.css', 'text/css; charset=utf-8'],
+]);
 
 /** The paths that serve `index.html`. A single sign-on provider redirects to the second. */
 const INDEX_PATHS = ['/', '/signed-in'];
@@ -93,11 +93,12 @@ export function createUiRequestHandler(options: {
       return await handleApi(pathname.slice('/api/'.length), String(key ?? ''), request, response);
     }
     const name = INDEX_PATHS.includes(pathname) ? 'index.html' : pathname.slice(1);
-    const file = Object.hasOwn(FILES, name) ? (await assets()).files.get(name) : undefined;
+    const contentType = CONTENT_TYPES.get(extname(name));
+    const file = contentType ? (await assets()).files.get(name) : undefined;
     if (file === undefined) return void response.writeHead(404, HEADERS).end();
     const acceptsGzip = /\bgzip\b/.test(String(request.headers['accept-encoding']));
     const body = acceptsGzip ? file : await promisify(gunzip)(file);
-    const contentHeaders = { 'content-type': FILES[name], 'content-length': body.length };
+    const contentHeaders = { 'content-type': contentType, 'content-length': body.length };
     const encodingHeader = acceptsGzip ? { 'content-encoding': 'gzip' } : {};
     response.writeHead(200, { ...HEADERS, ...contentHeaders, ...encodingHeader }).end(body);
   }
@@ -214,7 +215,7 @@ const withBase64Data = (reply: { data?: unknown }) =>
 export async function readWebAssets(directory: URL): Promise<WebAssets> {
   const compress = promisify(gzip);
   try {
-    const names = Object.keys(FILES);
+    const names = (await readdir(directory)).filter((name) => CONTENT_TYPES.has(extname(name))).sort();
     const files = await Promise.all(names.map((name) => readFile(new URL(name, directory), 'utf8')));
     const version = createHash('sha256').update(files.join()).digest('hex').slice(0, 12);
     const compressed = await Promise.all(

@@ -14,6 +14,8 @@ export interface UiSession {
   call: (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
   operations: UiOperations;
   terminals: Terminals;
+  /** Returns a connection for a call that streams its input, such as an upload. */
+  connection: UiConnections['connection'];
 }
 
 /** Provides connections to the cluster, authenticated as that user. */
@@ -64,6 +66,7 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
       if (method === 'Drill') return runExclusiveDrill(request, signal);
       return stream(method, request, signal);
     }),
+    connection: () => peers.connection(),
     terminals: createTerminals(async function* (inputs, signal) {
       const connection = await peers.connection();
       yield* connection.exchange(clusterMethods.Exec, inputs, { signal });
@@ -77,13 +80,17 @@ const methods = clusterMethods as unknown as Methods;
 /** The web UI may use only these operations and calls, regardless of the user's role. */
 const OPERATIONS = [
   ...['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Rollback', 'Migrate', 'Backup'],
-  ...['Stop', 'Start'],
+  ...['Stop', 'Start', 'Restart', 'Up', 'Protect', 'SetFailover', 'ChangeSource', 'Rename'],
+  ...['RestoreInto', 'ProveBackup'],
 ];
 const CALLS = [
   ...['WhoAmI', 'Apps', 'Nodes', 'Loads', 'Traffic', 'Status', 'Watch', 'History'],
   ...['App', 'Snapshots', 'Releases', 'Backups', 'Files', 'Steps', 'Logs', 'Plan', 'Maintenance', 'Follow'],
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
-  ...['Cordon', 'WithdrawTraffic'],
+  ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
+  ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
+  ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges'],
+  ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'SetDns', 'FloatingIp', 'TestNotification'],
 ];
 
 /**

@@ -14,7 +14,7 @@ const dateOf = (at: number) =>
 
 /**
  * Returns a fake three-node cluster that responds to all calls of the web UI. A test can change the
- * responses through `responses`.
+ * responses through `responses`. An async generator responds with a stream.
  * @param extra the numbers of additional nodes and apps
  */
 export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
@@ -43,6 +43,12 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     memoryBytes: 0,
     quorum: [],
     even: false,
+    state: 'live',
+    source: '',
+    importing: '',
+    protections: [],
+    formerNames: [],
+    allowedNodes: [],
     ...overrides,
   });
   const apps = [
@@ -126,7 +132,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     imagesFrom: '',
     movedTo: '',
   });
-  const responses: Record<string, (request: Record<string, string>) => object> = {
+  const responses: Record<string, (request: Record<string, string>, signal?: AbortSignal) => object> = {
     WhoAmI: () => ({ name: 'alice', role: 'admin', limits: null }),
     Apps: () => ({ apps }),
     Nodes: () => ({ nodes }),
@@ -150,6 +156,19 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       kinds: [],
       notices: [],
       times: [],
+      details: [],
+      proofs: [],
+      risks: apps.map(({ name, master, slave }, at) => ({
+        app: name,
+        master,
+        slave,
+        restartOn: slave,
+        failover: slave ? 'automatic' : 'none',
+        reason: slave ? '' : 'it has no slave',
+        atRiskSeconds: slave ? 12 + ((at * 17) % 40) : -1,
+        capacity: slave && 'ok',
+        unreplicated: [],
+      })),
     }),
     Loads: () => ({
       since: Math.floor(now / 600_000) * 600_000,
@@ -190,6 +209,8 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       return {
         app: found,
         problems: [],
+        details: [],
+        outdated: [],
         releasesKnown: true,
         lock: null,
         containers: containers(found.master)
@@ -254,7 +275,7 @@ export function fakeUiSession(
       if (method === 'Steps') return yield* follow(request as { id: string }, signal);
       if (method === 'Files' && 'release' in request)
         return yield* releaseFiles(String(Object(request).path));
-      if (method === 'Logs') {
+      if (method === 'Logs' && !responses.Logs) {
         for (const line of ['ready', 'GET /cart 200', 'GET /cart/pay 200'])
           yield { service: 'web', stream: 'STDOUT', time: new Date().toISOString(), line };
         if (!('follow' in request)) return;
@@ -266,11 +287,14 @@ export function fakeUiSession(
         return yield { plan, warnings: [] };
       }
       const respond = responses[method];
-      if (!respond) throw new Error(`Nobody has said what ${method} answers`);
-      yield respond(request as Record<string, string>);
+      if (!respond) throw new Error(`The fake cluster has no response for ${method}.`);
+      const response = await respond(request as Record<string, string>, signal);
+      if (Symbol.asyncIterator in response) yield* response as AsyncIterable<object>;
+      else yield response;
     },
     // The fake operations yield only the fields that the web UI reads.
     operations: createUiOperations(run as Parameters<typeof createUiOperations>[0]),
+    connection: () => Promise.reject(new CoveyError('unavailable', 'The fake cluster accepts no uploads.')),
     terminals: createTerminals(() => {
       throw new CoveyError('unavailable', 'There is no shell here.');
     }),

@@ -27,14 +27,18 @@ export async function openUi({
   follow,
   language = 'en',
   more,
+  prepare,
 }: {
   run?: Run;
   follow?: Follow;
   language?: string;
   /** The number of nodes and apps to add to the default ones. */
   more?: Parameters<typeof fakeCluster>[0];
+  /** Changes the cluster or its responses before the page loads. */
+  prepare?: (cluster: ReturnType<typeof fakeCluster>) => void;
 } = {}) {
   const cluster = fakeCluster(more);
+  prepare?.(cluster);
   const ui = await serveUi(
     { session: fakeUiSession(cluster, run, follow), key: KEY, directory: WEB_DIRECTORY },
     0,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { buildActionCall, initialFields, type UiAction } from '../../../web/actions.ts';
+import { buildActionCall, initialFields, type UiAction } from '../../../web/operations/actions.ts';
 
 const app = {
   name: 'shop_main.11111',

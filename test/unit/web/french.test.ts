@@ -5,7 +5,7 @@ import { FRENCH } from '../../../web/french.ts';
 
 const webDirectory = new URL('../../../web/', import.meta.url);
 const files = readdirSync(webDirectory, { recursive: true, encoding: 'utf8' }).filter(
-  (name) => /\.tsx?$/.test(name) && name !== 'french.ts',
+  (name) => /\.tsx?$/.test(name) && !name.startsWith('french'),
 );
 
 /**
@@ -14,7 +14,18 @@ const files = readdirSync(webDirectory, { recursive: true, encoding: 'utf8' }).f
  */
 const TRANSLATING_FUNCTIONS = ['t', 'rich', 'formatCount'];
 /** The attributes whose values users read. */
-const VISIBLE_ATTRIBUTES = ['title', 'placeholder', 'aria-label', 'aria-valuetext', 'alt', 'label'];
+const VISIBLE_ATTRIBUTES = [
+  'title',
+  'placeholder',
+  'aria-label',
+  'aria-valuetext',
+  'alt',
+  'label',
+  'description',
+  'hint',
+  'submitLabel',
+  'detail',
+];
 /** The elements that are never translated: commands and keys. */
 const UNTRANSLATED_TAGS = ['code', 'kbd'];
 const hasWords = (text: string) => /\p{L}{2}/u.test(text) && text.trim() !== 'covey';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { StatusReason } from '../../../src/cluster/status-reasons.ts';
 import type { Problem__Output as Problem } from '../../../src/generated/covey/v1/Problem.ts';
-import { remedyOf } from '../../../web/cluster/remedies.ts';
-import { listProblems } from '../../../web/problems.ts';
+import { listProblems } from '../../../web/problems/listed.ts';
+import { remedyOf } from '../../../web/problems/remedies.ts';
 
 const app = (name: string, master: string, slave: string) => ({ name, master, slave });
 const cluster = {

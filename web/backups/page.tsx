@@ -1,0 +1,3 @@
+import type { PageProps } from '../context.ts';
+
+export const BackupsPage = (_: PageProps) => null;

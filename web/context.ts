@@ -1,0 +1,45 @@
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+import type { WhoAmIReply__Output as WhoAmI } from '../src/generated/covey/v1/WhoAmIReply.ts';
+import type { UiAction } from './operations/actions.ts';
+import type { ClusterState } from './state.ts';
+
+/** The signed-in user's permissions. They only hide controls: the peer checks every call. */
+interface Permissions {
+  /** False for a read-only user. */
+  canAct: boolean;
+  isAdmin: boolean;
+  isTenant: boolean;
+}
+
+/** The state that all pages share. */
+export interface UiContext extends Permissions {
+  /** Undefined if the peer is too old to identify users. */
+  me: WhoAmI | undefined;
+  cluster: ClusterState;
+  /** Opens the dialog of a common action. */
+  openAction: (action: UiAction) => void;
+}
+
+/**
+ * Returns the permissions of a role. `peer` is a node's own certificate, which has full access. So
+ * has every caller of a peer that is too old to report a role.
+ */
+export const permissionsOf = (role: string | undefined): Permissions => ({
+  canAct: role !== 'viewer' && role !== 'monitor',
+  isAdmin: role === 'admin' || role === 'peer',
+  isTenant: role === 'tenant',
+});
+
+export const Ui = createContext<UiContext | undefined>(undefined);
+
+export function useUi(): UiContext {
+  const context = useContext(Ui);
+  if (!context) throw new Error('useUi was called outside of a page.');
+  return context;
+}
+
+export interface PageProps {
+  /** The segments of the URL after the name of the page. */
+  path: readonly string[];
+}

@@ -1,0 +1,1 @@
+export const FRENCH_CHARTS: Readonly<Record<string, string>> = {};

@@ -1,0 +1,1 @@
+export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {};

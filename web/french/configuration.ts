@@ -1,0 +1,1 @@
+export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {};

@@ -1,0 +1,1 @@
+export const FRENCH_DATA: Readonly<Record<string, string>> = {};

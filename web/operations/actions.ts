@@ -1,0 +1,197 @@
+import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import type { HeldSnapshot__Output as HeldSnapshot } from '../../src/generated/covey/v1/HeldSnapshot.ts';
+import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
+
+/** The actions that need nothing but an app. `again` deploys its newest commit. */
+export type SimpleAppAction =
+  | 'again'
+  | 'redeploy'
+  | 'restart'
+  | 'stop'
+  | 'start'
+  | 'snapshot'
+  | 'back-up'
+  | 'maintenance'
+  | 'follow'
+  | 'drill'
+  | 'migrate'
+  | 'destroy';
+
+/** An action that the user has selected and not yet confirmed. */
+export type UiAction =
+  | { kind: 'drain'; node: string }
+  | { kind: 'uncordon'; node: string }
+  | { kind: SimpleAppAction; app: App }
+  /** Adds a replica. `on` is the suggested node. */
+  | { kind: 'replica'; app: App; on: string }
+  /** With `isLost`, the master is down and the move is a failover. */
+  | { kind: 'move'; app: App; to?: string; isLost?: boolean }
+  | { kind: 'rollback'; app: App; release: PastRelease }
+  | { kind: 'restore'; app: App; snapshots: readonly HeldSnapshot[] }
+  /** `at` is the time of the backup, in unix milliseconds. */
+  | { kind: 'backup'; app: App; at: number };
+
+/** The API call for an action, and the equivalent CLI command. */
+export interface ActionCall {
+  method:
+    | 'Deploy'
+    | 'Destroy'
+    | 'Snapshot'
+    | 'Backup'
+    | 'Restore'
+    | 'Rollback'
+    | 'Migrate'
+    | 'Stop'
+    | 'Start'
+    | 'Restart'
+    | 'Maintenance'
+    | 'Follow'
+    | 'Drain'
+    | 'Cordon'
+    | 'Drill';
+  request: Record<string, unknown>;
+  command: readonly string[];
+}
+
+export interface ActionFields {
+  master: string;
+  slave: string;
+  /** The app whose data is copied by a migration. */
+  source: string;
+  data: 'all' | 'code' | 'data';
+  /** Whether a drain also moves the replicas off the node. */
+  replicas: boolean;
+}
+
+export function initialFields(action: UiAction): ActionFields {
+  const fields: ActionFields = {
+    master: '',
+    slave: '',
+    source: '',
+    data: 'all',
+    replicas: false,
+  };
+  if (action.kind === 'replica') return { ...fields, master: action.app.master, slave: action.on };
+  if (action.kind !== 'move') return fields;
+  const { app, isLost } = action;
+  const master = action.to ?? (isLost ? app.slave : '');
+  if (isLost) return { ...fields, master };
+  // A move to the slave swaps the roles, so the old master stores the replica.
+  return { ...fields, master, slave: master !== '' && master === app.slave ? app.master : app.slave };
+}
+
+/** Returns the call for an action, or undefined if a field is missing or invalid. */
+export function buildActionCall(action: UiAction, fields: ActionFields): ActionCall | undefined {
+  const { master, slave, source, data, replicas } = fields;
+  const nodes = ['--master', master, ...(slave ? ['--slave', slave] : [])];
+  if (action.kind === 'drain') {
+    const { node } = action;
+    const command = ['drain', node, '--same-commit', ...(replicas ? ['--replicas'] : [])];
+    return { method: 'Drain', request: { node, replicas }, command };
+  }
+  if (action.kind === 'uncordon')
+    return {
+      method: 'Cordon',
+      request: { node: action.node, cordon: 'none' },
+      command: ['uncordon', action.node],
+    };
+  const { app } = action;
+  const origin = { repo: app.repo, branch: app.branch };
+  switch (action.kind) {
+    case 'again':
+      return { method: 'Deploy', request: origin, command: ['deploy', app.repo, app.branch] };
+    case 'restart':
+      return { method: 'Restart', request: { app: app.name }, command: ['restart', app.name] };
+    case 'replica':
+      return buildActionCall({ kind: 'move', app }, fields);
+    case 'redeploy':
+      return {
+        method: 'Deploy',
+        request: { ...origin, sameCommit: true },
+        command: ['deploy', app.repo, app.branch, '--same-commit'],
+      };
+    case 'move':
+      if (!master || master === slave) return undefined;
+      if (master === app.master && (action.isLost || slave === app.slave)) return undefined;
+      if (action.isLost)
+        return {
+          method: 'Deploy',
+          request: { ...origin, master, slave, fromReplica: true },
+          command: ['deploy', app.repo, app.branch, ...nodes, '--from-replica'],
+        };
+      return {
+        method: 'Deploy',
+        request: {
+          ...origin,
+          master,
+          slave,
+          sameCommit: true,
+          ...(app.slave && !slave && { noSlave: true }),
+        },
+        command: [
+          ...['move', app.name, '--to', master, '--same-commit'],
+          ...(slave ? ['--slave', slave] : []),
+          ...(app.slave && !slave ? ['--no-slave'] : []),
+        ],
+      };
+    case 'migrate':
+      if (!source) return undefined;
+      return {
+        method: 'Migrate',
+        request: { source: { name: source }, target: { name: app.name } },
+        command: ['migrate', source, app.name],
+      };
+    case 'drill':
+      return { method: 'Drill', request: { app: app.name }, command: ['drill', app.name] };
+    case 'stop':
+      return { method: 'Stop', request: { app: app.name }, command: ['stop', app.name] };
+    case 'start':
+      return { method: 'Start', request: { app: app.name }, command: ['start', app.name] };
+    case 'snapshot':
+      return { method: 'Snapshot', request: { app: app.name }, command: ['snapshot', app.name] };
+    case 'back-up':
+      return { method: 'Backup', request: { app: app.name }, command: ['backup', app.name] };
+    case 'maintenance':
+      return {
+        method: 'Maintenance',
+        request: { app: app.name, on: !app.maintenance },
+        command: ['maintenance', app.maintenance ? 'off' : 'on', app.name],
+      };
+    case 'follow': {
+      const off = Boolean(app.following);
+      return {
+        method: 'Follow',
+        request: { app: app.name, off },
+        command: ['follow', app.name, ...(off ? ['--off'] : [])],
+      };
+    }
+    case 'destroy':
+      return { method: 'Destroy', request: origin, command: ['destroy', app.name] };
+    case 'rollback': {
+      const to = action.release.deployId;
+      const only = { all: {}, code: { codeOnly: true }, data: { dataOnly: true } }[data];
+      const options = { all: [], code: ['--code-only'], data: ['--data-only'] }[data];
+      return {
+        method: 'Rollback',
+        request: { app: app.name, to, ...only },
+        command: ['rollback', app.name, '--to', to, ...options],
+      };
+    }
+    case 'backup': {
+      const at = new Date(action.at).toISOString();
+      return {
+        method: 'Restore',
+        request: { app: app.name, fromBackup: true, at },
+        command: ['restore', app.name, '--from-backup', '--at', at],
+      };
+    }
+    case 'restore': {
+      const names = action.snapshots.map(({ name }) => name);
+      return {
+        method: 'Restore',
+        request: { app: app.name, snapshots: names },
+        command: ['restore', app.name, ...names.flatMap((name) => ['--snapshot', name])],
+      };
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import type { Problem } from '../../src/lib/problem.ts';
+import { InlineCode } from '../ui/inline-code.tsx';
+
+type Warning = Pick<Problem, 'reason' | 'message' | 'fix'>;
+
+/** Returns the warnings of a reply. An older peer sends only strings. */
+export function warningsIn(reply?: { warnings: string[]; warningDetails?: Warning[] } | null): Warning[] {
+  const { warnings = [], warningDetails = [] } = reply ?? {};
+  return warningDetails.length > 0 ? warningDetails : warnings.map((message) => ({ reason: '', message }));
+}
+
+/** Shows each message once. Warnings with the same reason and fix are followed by that fix. */
+export function Warnings({ warnings }: { warnings: readonly Warning[] }) {
+  const groups = new Map<string, { messages: Set<string>; fix: string }>();
+  for (const { reason, message, fix = '' } of warnings) {
+    const key = `${reason} ${fix}`;
+    groups.set(key, { messages: (groups.get(key)?.messages ?? new Set<string>()).add(message), fix });
+  }
+  return (
+    <>
+      {[...groups].map(([key, { messages, fix }]) => (
+        <div key={key}>
+          {[...messages].map((message) => (
+            <p key={message} class="warning">
+              <InlineCode text={message} />
+            </p>
+          ))}
+          {fix && (
+            <p class="soft">
+              <InlineCode text={fix} />
+            </p>
+          )}
+        </div>
+      ))}
+    </>
+  );
+}

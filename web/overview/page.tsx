@@ -1,0 +1,2 @@
+export const OverviewPage = () => null;
+export const AppsPage = () => null;

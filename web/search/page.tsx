@@ -1,0 +1,3 @@
+import type { PageProps } from '../context.ts';
+
+export const SearchPage = (_: PageProps) => null;

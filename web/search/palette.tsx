@@ -1,0 +1,2 @@
+export const Palette = (_: { onClose: () => void }) => null;
+export const usePaletteShortcut = (_: object) => null;

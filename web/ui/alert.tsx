@@ -1,0 +1,53 @@
+import type { ComponentChildren } from 'preact';
+import { type ApiError, CONNECTION_LOST } from '../api.ts';
+import { t } from '../i18n.ts';
+import { CodeBlock } from './code.tsx';
+import { Icon } from './icon.tsx';
+import { InlineCode } from './inline-code.tsx';
+import { TONE_ICONS, type Tone } from './tone.ts';
+
+interface AlertProps {
+  tone: Tone;
+  title: ComponentChildren;
+  actions?: ComponentChildren;
+  /** Makes screen readers announce the alert when it appears. */
+  role?: 'alert' | 'status';
+  children?: ComponentChildren;
+}
+
+/** Shows a message in a colored box, with optional details and buttons. */
+export const Alert = ({ tone, title, actions, role, children }: AlertProps) => (
+  <div class="alert" data-tone={tone} role={role}>
+    <Icon icon={TONE_ICONS[tone]} isSpinning={tone === 'busy'} />
+    <div class="alert-text">
+      <p class="alert-title">{title}</p>
+      {children}
+    </div>
+    {actions && <div class="row">{actions}</div>}
+  </div>
+);
+
+/**
+ * Shows the first line of an error, followed by its other lines and its hint.
+ * @param isNested hides a lost connection, which is shown only once, at the top of the page
+ */
+export function ErrorAlert({
+  error,
+  isNested = false,
+}: {
+  error: Pick<ApiError, 'code' | 'message' | 'hint'> | undefined;
+  isNested?: boolean;
+}) {
+  if (!error || (isNested && error.code === CONNECTION_LOST)) return null;
+  const [cause = '', ...details] = error.message.split('\n');
+  return (
+    <Alert tone="bad" role="alert" title={<InlineCode text={cause} />}>
+      {details.length > 0 && <CodeBlock label={t('Error details')}>{details.join('\n')}</CodeBlock>}
+      {error.hint && (
+        <p class="muted multiline">
+          <InlineCode text={error.hint} />
+        </p>
+      )}
+    </Alert>
+  );
+}
