@@ -1,4 +1,5 @@
 import { useRef, useState } from 'preact/hooks';
+import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { TrafficReply__Output as TrafficReply } from '../../src/generated/covey/v1/TrafficReply.ts';
 import { callApi } from '../api.ts';
 import { formatCount, formatNumber, formatSize, formatTimeSpan } from '../format.ts';
@@ -6,6 +7,7 @@ import { t } from '../i18n.ts';
 import { type Fetched, useFetched } from '../state.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
+import { Section } from '../ui/layout.tsx';
 import { Charts } from './chart.tsx';
 import { computeCpuPercent, createTimeLabels, toRequestRates } from './series.ts';
 
@@ -98,4 +100,17 @@ export function RequestCharts({ traffic: { data, error } }: { traffic: AppTraffi
       ))}
     </>
   );
+}
+
+export const AppCharts = ({ app }: { app: App }) => (
+  <Section title={t('Requests')}>
+    <RequestCharts traffic={useTraffic(app.name)} />
+  </Section>
+);
+
+/** Returns a function that looks up the current resource usage of one of the app's services. */
+export function useServiceUsage(app: string) {
+  const { data } = useTraffic(app);
+  return (node: string, service: string): { cpuPercent?: number; memoryBytes: number } | undefined =>
+    data?.services.find((each) => each.node === node && each.service === service);
 }
