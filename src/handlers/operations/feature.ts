@@ -5,6 +5,7 @@ import { recoverAbandonedOperations } from '../../engine/operations/recover.ts';
 import type { Action } from '../../engine/plan.ts';
 import type { Core, Feature } from '../feature.ts';
 import { historyHandler } from './history.ts';
+import { openProgressFiles } from './progress-files.ts';
 import { createProgressLog, nodeStepsHandler, type ProgressLog, stepsHandler } from './progress-log.ts';
 import { OPERATION_ACCESS_RULES } from './rules.ts';
 import { runStepHandler, type StepDeps, undoStepHandler } from './run-step.ts';
@@ -14,8 +15,8 @@ export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'> &
 /**
  * Runs the steps of operations on this node, reports their progress and history, and recovers them.
  */
-export function operationsFeature({ consul, guards, engine, assembled }: Core): OperationsFeature {
-  const progressLog = createProgressLog();
+export function operationsFeature({ config, consul, guards, engine, assembled }: Core): OperationsFeature {
+  const progressLog = createProgressLog(openProgressFiles(config.state, engine.logger));
   function withStepHooks<T>(
     action: Action,
     { mandate: { app, operation } }: ActionOptions,

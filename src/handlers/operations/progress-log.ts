@@ -8,19 +8,47 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers, StreamHandler } from '../../rpc/handler.ts';
+import type { ProgressFiles } from './progress-files.ts';
 
-/** How many of this peer's latest operations are retained. Each takes a few KB. */
-const MAX_OPERATIONS = 100;
+/** Only the end of an operation's output is retained, because it explains why a build failed. */
+const [MAX_OUTPUT_LINES, MAX_LINE_CHARACTERS] = [1_000, 500];
 
-/** Messages within this interval are sent together, and only the newest one of each step. */
+/** Messages within this interval are sent together. */
 const BATCH_INTERVAL_MS = 150;
+
+interface NumberedMessage {
+  number: number;
+  progress: Progress;
+}
 
 /** The progress of one operation so far. */
 interface LoggedProgress {
-  /** The newest message of each kind and of each step. `count` is its sequence number. */
-  messages: ReadonlyMap<string, { count: number; progress: Progress }>;
-  end?: { error?: CoveyError };
+  /** The newest message of each kind and of each step. */
+  newest: Map<string, NumberedMessage>;
+  /** The last messages that contain a line of output. */
+  output: NumberedMessage[];
+  count: number;
+  end?: { error?: CoveyError | undefined };
 }
+
+function addMessage(log: LoggedProgress, progress: Progress): void {
+  log.count += 1;
+  const { step, warning } = progress;
+  const kind = step?.id ?? (warning ? `warning ${log.count}` : Object.keys(progress).join());
+  // The detail of a failed step is its error, which is retained completely.
+  const line = step?.state === 'FAILED' ? undefined : step?.detail?.slice(0, MAX_LINE_CHARACTERS);
+  const message = { number: log.count, progress: line ? { step: { ...step, detail: line } } : progress };
+  log.newest.set(kind, message);
+  if (step?.detail) log.output.push(message);
+  if (log.output.length > MAX_OUTPUT_LINES) log.output.shift();
+}
+
+/** Returns the retained messages that follow the first `skipped` messages, in order. */
+const messagesAfter = ({ newest, output }: LoggedProgress, skipped: number): Progress[] =>
+  [...new Set([...newest.values(), ...output])]
+    .filter(({ number }) => number > skipped)
+    .sort((a, b) => a.number - b.number)
+    .map(({ progress }) => progress);
 
 /** Retains the progress of operations for clients other than the one that started them. */
 export interface ProgressLog {
@@ -35,18 +63,15 @@ export interface ProgressLog {
   follow(app: string, id: string, signal: AbortSignal): AsyncGenerator<Progress, void>;
 }
 
-export function createProgressLog(): ProgressLog {
-  const operations = new Map<string, { app: string; log: Watched<LoggedProgress> }>();
+const keyOf = (app: string, id: string) => `${app} ${id}`;
 
-  /**
-   * Called only for a plan. A repeated request has none, so it does not replace the progress of the
-   * original request.
-   */
-  function retain(id: string, app: string, log: Watched<LoggedProgress>): void {
-    operations.delete(id);
-    operations.set(id, { app, log });
-    const [oldest] = operations.keys();
-    if (operations.size > MAX_OPERATIONS && oldest !== undefined) operations.delete(oldest);
+export function createProgressLog(files: ProgressFiles): ProgressLog {
+  const running = new Map<string, Watched<LoggedProgress>>();
+
+  async function moveToDisk(key: string, watched: Watched<LoggedProgress>): Promise<void> {
+    const log = watched.get();
+    await files.save(key, { messages: messagesAfter(log, 0), ...log.end });
+    if (running.get(key) === watched) running.delete(key);
   }
 
   return {
@@ -54,46 +79,57 @@ export function createProgressLog(): ProgressLog {
       async function* (request, call) {
         if (request.planOnly) return yield* operation(request, call);
         const requestId = requestIdOf(request.requestId);
-        const log = createWatched<LoggedProgress>({ messages: new Map() });
-        const end = (error?: CoveyError) => {
-          if (!log.get().end) log.set({ ...log.get(), end: error ? { error } : {} });
-        };
-        let count = 0;
+        const log: LoggedProgress = { newest: new Map(), output: [], count: 0 };
+        const watched = createWatched(log);
+        let key: string | undefined;
+        let error: CoveyError | undefined;
         try {
           for await (const progress of operation({ ...request, requestId }, call)) {
-            count += 1;
-            const { step, warning, plan } = progress;
-            const kind = step?.id ?? (warning ? `warning ${count}` : Object.keys(progress).join());
-            const messages = new Map(log.get().messages).set(kind, { count, progress });
-            log.set({ messages });
-            if (plan?.app) retain(requestId, plan.app, log);
+            addMessage(log, progress);
+            watched.set(log);
+            // A repeated request has no plan, so it does not replace the original's progress.
+            if (progress.plan?.app && key === undefined) {
+              key = keyOf(progress.plan.app, requestId);
+              running.set(key, watched);
+            }
             yield progress;
           }
         } catch (thrown) {
-          end(asCoveyError(thrown));
+          error = asCoveyError(thrown);
           throw thrown;
         } finally {
-          end();
+          watched.set({ ...log, end: { error } });
+          if (key !== undefined) await moveToDisk(key, watched);
         }
       },
     follow: async function* (app, id, signal) {
-      const found = operations.get(id);
-      if (found?.app !== app) {
+      const watched = running.get(keyOf(app, id));
+      if (watched) return yield* followRunning(watched, signal);
+      const finished = await files.load(keyOf(app, id));
+      if (!finished) {
         throw new CoveyError('not-found', `This peer has no step details for operation ${id}.`, {
           hint: `Run \`covey history ${app}\` to see its outcome.`,
         });
       }
-      let sentCount = 0;
-      for await (const { messages, end } of found.log.changes(signal)) {
-        const fresh = [...messages.values()].filter(({ count }) => count > sentCount);
-        for (const { progress } of fresh.toSorted((a, b) => a.count - b.count)) yield progress;
-        sentCount = Math.max(sentCount, ...fresh.map(({ count }) => count));
-        if (end?.error) throw end.error;
-        if (end) return;
-        await sleep(BATCH_INTERVAL_MS, signal);
-      }
+      yield* finished.messages;
+      if (finished.error) throw finished.error;
     },
   };
+}
+
+async function* followRunning(
+  watched: Watched<LoggedProgress>,
+  signal: AbortSignal,
+): AsyncGenerator<Progress, void> {
+  let sentCount = 0;
+  for await (const log of watched.changes(signal)) {
+    const fresh = messagesAfter(log, sentCount);
+    sentCount = log.count;
+    yield* fresh;
+    if (log.end?.error) throw log.end.error;
+    if (log.end) return;
+    await sleep(BATCH_INTERVAL_MS, signal);
+  }
 }
 
 /** Streams the progress of an operation that this peer coordinates. */
