@@ -44,6 +44,9 @@ export function filterStatusForTenant(reply: StatusReply, view: TenantView): Sta
     details,
     ...statusTexts(details),
     balanced: ownItems(reply.balanced, view),
+    backedUpAt:
+      reply.backedUpAt &&
+      Object.fromEntries(Object.entries(reply.backedUpAt).filter(([app]) => view.owns(app))),
     risks: reply.risks && ownItems(reply.risks, view),
     ...(ifLost && {
       ifLost: { node: ifLost.node, keepsMajority: ifLost.keepsMajority, apps: ownItems(ifLost.apps, view) },

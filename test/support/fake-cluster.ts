@@ -158,6 +158,9 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       times: [],
       details: [],
       proofs: [],
+      backedUpAt: Object.fromEntries(
+        apps.slice(0, 4).map(({ name }, at) => [name, now - (2 + at) * HOUR_MS]),
+      ),
       risks: apps.map(({ name, master, slave }, at) => ({
         app: name,
         master,

@@ -39,6 +39,7 @@ export function statusFrom(
     problemTimes,
     sources,
     verifications,
+    backedUpAt: (app) => backups()?.last.get(app)?.good?.at,
     allowedNodes: () => tenantNodes,
     trafficSources: () => [],
   })({ ifLost }, { signal, caller: { name: node, role: 'peer' } });

@@ -10,6 +10,7 @@ import type { PushFeature } from '../push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import type { TenantsFeature } from '../tenants/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
+import { commitsHandler, releaseChangesHandler } from './release-changes.ts';
 import { startReleaseTransfers } from './release-transfers.ts';
 import { releasesHandler } from './releases.ts';
 import { RELEASE_ACCESS_RULES } from './rules.ts';
@@ -52,8 +53,8 @@ export function releasesFeature(
     compose,
     rules: RELEASE_ACCESS_RULES,
     handlers: {
-      Cluster: { Releases: releasesHandler(cluster) },
-      Peer: { Release: releaseHandler(releases) },
+      Cluster: { Releases: releasesHandler(cluster), ReleaseChanges: releaseChangesHandler(cluster) },
+      Peer: { Release: releaseHandler(releases), Commits: commitsHandler(releases) },
     },
     steps: [
       checkoutSteps.bind({

@@ -1,5 +1,5 @@
 import { filterReleasesForTenant } from '../../access/response-filters.ts';
-import { type AccessRules, byNameOrAll, READERS } from '../../access/rules.ts';
+import { type AccessRules, byNameOrAll, ownApp, READERS, WRITERS } from '../../access/rules.ts';
 
 export const RELEASE_ACCESS_RULES: AccessRules = {
   Releases: {
@@ -7,4 +7,6 @@ export const RELEASE_ACCESS_RULES: AccessRules = {
     staff: READERS,
     tenant: { targetApps: byNameOrAll, filterResponse: filterReleasesForTenant },
   },
+  // Viewers may not read an app's source code.
+  ReleaseChanges: { does: 'compare releases', staff: WRITERS, tenant: ownApp },
 };

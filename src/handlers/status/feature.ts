@@ -28,6 +28,7 @@ export function statusFeature(
     allowedNodes,
     trafficSources: () => assembled().features.flatMap(({ trafficIfLost }) => trafficIfLost ?? []),
     verifications: () => verificationRows(backupState()),
+    backedUpAt: (app: string) => backupState()?.last.get(app)?.good?.at,
   };
   return {
     problemTimes: deps.problemTimes,

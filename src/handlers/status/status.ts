@@ -38,6 +38,8 @@ interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps {
   sources: () => readonly ProblemSource[];
   /** Returns the result of each app's last backup verification. */
   verifications: () => BackupProof[];
+  /** Returns the time of an app's newest backup, if it has one. */
+  backedUpAt: (app: string) => number | undefined;
 }
 
 export function statusHandler(deps: StatusDeps): RpcHandlers['Cluster']['Status'] {
@@ -96,6 +98,9 @@ function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
     ...(lostNode && { ifLost: simulateNodeLoss(lostNode, assessed, health, deps.trafficSources()) }),
     balanced: apps.flatMap((app) => balancedRows(app, nodes)),
     proofs: verifications().filter(({ app }) => view.apps.some(({ name }) => name === app)),
+    backedUpAt: Object.fromEntries(
+      apps.map(({ name }) => [name, deps.backedUpAt(name)]).filter(([, at]) => at),
+    ),
     owners: Object.fromEntries(apps.flatMap(({ name, record: { owner } }) => (owner ? [[name, owner]] : []))),
   };
 }

@@ -74,7 +74,7 @@ const tenantAppCalls = [
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
   ...['Traffic', 'Steps', 'Outdated', 'SiteCertificates'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover'],
-  ...['ChangeSource', 'RestoreInto'],
+  ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
