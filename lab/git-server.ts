@@ -76,6 +76,7 @@ export async function publishDirectory(
   directory: string,
   name: string,
   branch = 'master',
+  message = '',
 ): Promise<Published> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.endsWith('.git')) {
     throw new CoveyError('invalid', `${name} is not a valid repository name.`, {
@@ -93,7 +94,7 @@ export async function publishDirectory(
   }
   const commit = await pipe(
     ['tar', '-C', path, '--exclude=./.git', '-cf', '-', '.'],
-    ['docker', 'exec', '-i', '--user', 'git', names.git, 'git-publish', name, branch],
+    ['docker', 'exec', '-i', '--user', 'git', names.git, 'git-publish', name, branch, message],
   );
   return { http: `http://git/${name}.git`, ssh: `ssh://git@git/${name}.git`, commit: commit.trim() };
 }

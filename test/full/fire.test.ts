@@ -1,13 +1,13 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { aptInstall } from '../../lab/host/apt.ts';
 import * as lab from '../../lab/lab.ts';
-import { pipe, run } from '../../lab/run.ts';
+import { pipe } from '../../lab/run.ts';
 import { names } from '../../lab/settings.ts';
 import { identify } from '../../src/app/identity.ts';
+import { startSftpStore } from '../e2e/sftp-store.ts';
 import {
   deploy,
   destroy,
@@ -20,7 +20,6 @@ import {
 } from '../e2e/support.ts';
 import { copyExampleWithCaddyfile } from '../support/caddyfile-examples.ts';
 import { startS3 } from '../support/s3.ts';
-import { startSshd } from '../support/sshd.ts';
 
 // Disaster recovery: all machines are lost with their disks and Consul's data, and only the backup
 // store remains.
@@ -105,26 +104,9 @@ const BACKUP_TARGETS: Record<string, () => Promise<BackupTarget>> = {
     };
   },
   'an SFTP server': async () => {
-    await aptInstall(['openssh-server']);
-    const sshd = await startSshd(outside, address);
-    if (!sshd) throw new Error('There is no sshd.');
-    stack.defer(sshd.stop);
-    const nodeKeyFile = join(outside, 'node-key');
-    await writeFile(nodeKeyFile, await must('node1', 'cat', '/etc/covey/ssh/id'), { mode: 0o600 });
-    const publicKey = await run(['ssh-keygen', '-y', '-f', nodeKeyFile]);
-    await writeFile(join(outside, 'authorized'), `${publicKey}\n`);
-    const [type, key] = (await readFile(`${sshd.key}.pub`, 'utf8')).split(' ');
-    const knownHostsLine = `[${address}]:${sshd.port} ${type} ${key}\n`;
-    return {
-      url: `sftp://root@${address}:${sshd.port}/${outside}/by-sftp`,
-      credentials: {},
-      admit: async (node) => {
-        const { exitCode } = await runOn(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], {
-          input: knownHostsLine,
-        });
-        expect(exitCode).toBe(0);
-      },
-    };
+    const { stop, ...store } = await startSftpStore(outside);
+    stack.defer(stop);
+    return { ...store, credentials: {} };
   },
 };
 
