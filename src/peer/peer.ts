@@ -105,7 +105,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     plansFeature(apps, up, volumes, backups, lifecycle),
     renameFeature(core, operations, secrets, volumes, releases),
     sourceFeature(core, operations, secrets),
-    filesFeature(core, backups),
+    filesFeature(core, backups, releases),
     copyFeature(core, operations, releases, tenants, volumes),
     certificates,
     tenants,

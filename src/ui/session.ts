@@ -93,10 +93,16 @@ const CALLS = [
   ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'SetDns', 'FloatingIp', 'TestNotification'],
 ];
 
-/**
- * The timeout of a unary call, in milliseconds. A plan fetches the repository, which may be large.
- */
-const deadlineOf = (name: string) => (name === 'Plan' ? 15 * 60_000 : 60_000);
+/** A plan fetches the repository, which may be large. The backup store is remote, and may be slow. */
+const SLOW_CALL_MINUTES: Record<string, number> = {
+  Plan: 15,
+  SetBackupStore: 5,
+  Backups: 3,
+  BackupCluster: 3,
+};
+
+/** The timeout of a unary call, in milliseconds. */
+const deadlineOf = (name: string) => (SLOW_CALL_MINUTES[name] ?? 1) * 60_000;
 
 function operationMethod(name: string): RpcMethod<object, Progress> {
   const method = OPERATIONS.includes(name) ? methods[name] : undefined;

@@ -1,14 +1,18 @@
+import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
 import { type ClusterView, liveMemberNames, recordOf } from '../../cluster/view.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { readVolumePath, VolumeEntry } from '../../volumes/read-path.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { type BackupDeps, readBackupFiles } from '../backups/catalog.ts';
+import { mountsOfComposeModel } from '../copy/mounts.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
+import { findContainerPath } from './container-path.ts';
 
 /**
  * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.
@@ -17,7 +21,7 @@ export function filesHandler(
   deps: Pick<BackupDeps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
 ): RpcHandlers['Cluster']['Files'] {
   return async function* (request, { signal, caller }) {
-    const { app, path, release } = request;
+    const { app, path, release, locate } = request;
     if (request.fromBackup) {
       if (release || request.snapshot)
         throw new CoveyError('invalid', 'Cannot read a snapshot or a release directory from a backup.', {
@@ -47,7 +51,7 @@ export function filesHandler(
       { ...location, caller: caller.name },
       `Reading files from a ${release ? 'release' : 'volume'}`,
     );
-    yield* deps.peer(existing.record.master).VolumeFiles(location, { signal });
+    yield* deps.peer(existing.record.master).VolumeFiles({ ...location, locate }, { signal });
   };
 }
 
@@ -62,18 +66,25 @@ export function volumeFilesHandler({
   readPath,
   view,
   deployRoot,
+  compose,
 }: {
   store: Pick<VolumeStore, 'volumePath' | 'snapshotPath'>;
   readPath: typeof readVolumePath;
   view: () => ClusterView | undefined;
   deployRoot: string;
+  compose: Pick<Compose, 'config'>;
 }): RpcHandlers['Peer']['VolumeFiles'] {
   const releaseRoot = (app: string) => {
     const record = recordOf(view(), app);
     if (record === undefined) throw appNotFoundError(app);
     return deployDirectory(deployRoot, app, record);
   };
-  return async function* ({ app, volume, snapshot, path, release }, { signal }) {
+  return async function* ({ app, volume, snapshot, path, release, locate }, { signal }) {
+    if (locate) {
+      const model = await compose.config(releaseRoot(app), projectOf(app), { signal });
+      yield { containerPath: findContainerPath(mountsOfComposeModel(model), volume, path) };
+      return;
+    }
     const volumeRoot = () => (snapshot === '' ? store.volumePath(volume) : store.snapshotPath(snapshot));
     const root = release ? releaseRoot(app) : volumeRoot();
     for await (const item of readPath(root, path)) {

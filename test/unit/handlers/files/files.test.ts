@@ -43,6 +43,7 @@ function cluster(state = 'alive') {
     readPath: readVolumePath,
     view: () => viewOfRecords(new Map([[APP, record]])),
     deployRoot: root,
+    compose: { config: async () => ({ services: {} }) },
     store: {
       volumePath: (name) => join(root, name),
       snapshotPath: (name) => join(root, name),
