@@ -48,6 +48,10 @@ export function formatTimeSpan(ms: number): string {
   return hours < 48 ? `${hours} h` : formatCount(Math.round(hours / 24), 'day');
 }
 
+/** Like `formatTimeSpan`, but a short duration has tenths of a second. */
+export const formatDuration = (ms: number): string =>
+  ms < 10_000 ? `${formatNumber(Math.max(ms, 100) / 1_000)} s` : formatTimeSpan(ms);
+
 const dateTimeFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
 
 const dateFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'full' });
@@ -74,6 +78,9 @@ export function parseDeployDate(date: string): number {
 
 /** Returns the display name of an app, which is its name without the hash. */
 export const appTitleOf = ({ name }: { name: string }): string => name.replace(/\.[0-9a-f]{5}$/, '');
+
+/** Returns the cause of an error without the program output that follows it. */
+export const firstLineOf = (message: string): string => message.split('\n', 1).join();
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 

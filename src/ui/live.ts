@@ -10,6 +10,9 @@ const WATCH_RETRY_MS = 1_000;
 /** Changes within this interval are sent together, because a build produces many. */
 const BATCH_INTERVAL_MS = 150;
 
+/** The page of one operation shows as much output as peers retain. */
+const FOLLOWED_OUTPUT_LINES = 1_000;
+
 /**
  * Yields the session's operations and a counter of cluster changes. The web UI reloads its data
  * when the counter increases. A slow browser receives only the latest state.
@@ -53,9 +56,19 @@ export async function* followUiOperation(
   { app, id }: { app: string; id: string },
   signal: AbortSignal,
 ): AsyncGenerator<UiOperation> {
-  let current: UiOperation = { id, method: '', request: {}, begun: 0, steps: {}, output: [], warnings: [] };
-  for await (const progress of call('Steps', { app, id }, signal)) {
-    current = applyUiProgress(current, progress as Progress);
-    yield current;
+  const initial: UiOperation = { id, app, method: '', begun: 0, steps: {}, output: [], warnings: [] };
+  const state = createWatched(initial);
+  const finished = new AbortController();
+  const read = async () => {
+    for await (const progress of call('Steps', { app, id }, signal))
+      state.set(applyUiProgress(state.get(), progress as Progress, FOLLOWED_OUTPUT_LINES));
+  };
+  const reading = read().finally(() => finished.abort());
+  reading.catch(() => undefined); // It is rethrown below, after the last state.
+  for await (const current of state.changes(finished.signal)) {
+    if (current !== initial) yield current;
+    await sleep(BATCH_INTERVAL_MS, finished.signal);
   }
+  if (state.get() !== initial) yield state.get();
+  await reading;
 }

@@ -15,7 +15,8 @@ import type { DrillLoadSeries } from '../workflows/drill.ts';
 export interface UiOperation {
   id: string;
   method: string;
-  request: object;
+  /** The app that the request names, if any. The rest of the request may contain secrets. */
+  app: string;
   /** The start time, in Unix milliseconds. */
   begun: number;
   ended?: number;
@@ -83,7 +84,8 @@ export function createUiOperations(
       const identified = { ...request, requestId: id };
       const finished = all.get().filter(({ ended }) => ended !== undefined);
       const others = all.get().filter((each) => !finished.slice(0, -MAX_FINISHED_OPERATIONS).includes(each));
-      const fresh = { id, method, request, begun: Date.now(), steps: {}, output: [], warnings: [] };
+      const app = 'app' in request && typeof request.app === 'string' ? request.app : '';
+      const fresh = { id, method, app, begun: Date.now(), steps: {}, output: [], warnings: [] };
       all.set([...others, fresh]);
       const controller = new AbortController();
       // A call may fail immediately, but `finally` still runs only after the entry is added.
@@ -105,14 +107,18 @@ export function createUiOperations(
 }
 
 /** Returns the operation with one more progress message applied. */
-export function applyUiProgress(operation: UiOperation, progress: UiProgress): UiOperation {
+export function applyUiProgress(
+  operation: UiOperation,
+  progress: UiProgress,
+  maxLines = MAX_OUTPUT_LINES,
+): UiOperation {
   const { plan, step, outcome, load } = progress;
   const warning = readProgressWarning(progress);
   return {
     ...operation,
     ...(plan && { plan }),
     ...(step && { steps: { ...operation.steps, [step.id]: step } }),
-    ...(step?.detail && { output: [...operation.output, step.detail].slice(-MAX_OUTPUT_LINES) }),
+    ...(step?.detail && { output: [...operation.output, step.detail].slice(-maxLines) }),
     ...(warning && { warnings: [...operation.warnings, warning] }),
     ...(outcome && { outcome }),
     ...(load && { load }),

@@ -19,7 +19,7 @@ const IMMEDIATE_METHODS = ['Maintenance', 'Follow', 'Cordon'];
 export function ActionDialog({ action, onClose }: { action: UiAction; onClose: () => void }) {
   const [fields, setFields] = useState(() => initialFields(action));
   const call = buildActionCall(action, fields);
-  const subject = 'app' in action ? appTitleOf(action.app) : action.node;
+  const subject = subjectOf(action);
   const dialog = { title: actionTitleOf(action), subject, description: describeAction(action), onClose };
   if (call && IMMEDIATE_METHODS.includes(call.method)) {
     const submit = async () => {
@@ -44,6 +44,11 @@ export function ActionDialog({ action, onClose }: { action: UiAction; onClose: (
       <ActionForm action={action} fields={fields} set={(changes) => setFields({ ...fields, ...changes })} />
     </OperationDialog>
   );
+}
+
+function subjectOf(action: UiAction): string {
+  if ('node' in action) return action.node;
+  return 'service' in action ? `${appTitleOf(action.app)} / ${action.service}` : appTitleOf(action.app);
 }
 
 function toggleLabelOf(action: UiAction): string | undefined {

@@ -49,6 +49,7 @@ export function describeAction(action: UiAction): string | undefined {
           )
         : undefined;
     case 'stop':
+      if (action.service) return t('The service stays stopped until you start it, and keeps its data.');
       return t(
         'Clients see the maintenance page. The app stays stopped until you start it, and keeps its data.',
       );

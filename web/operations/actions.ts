@@ -21,7 +21,8 @@ export type SimpleAppAction =
 export type UiAction =
   | { kind: 'drain'; node: string }
   | { kind: 'uncordon'; node: string }
-  | { kind: SimpleAppAction; app: App }
+  /** `service` limits a stop, a start or a restart to one service. */
+  | { kind: SimpleAppAction; app: App; service?: string }
   /** Adds a replica. `on` is the suggested node. */
   | { kind: 'replica'; app: App; on: string }
   /** With `isLost`, the master is down and the move is a failover. */
@@ -100,8 +101,6 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
   switch (action.kind) {
     case 'again':
       return { method: 'Deploy', request: origin, command: ['deploy', app.repo, app.branch] };
-    case 'restart':
-      return { method: 'Restart', request: { app: app.name }, command: ['restart', app.name] };
     case 'replica':
       return buildActionCall({ kind: 'move', app }, fields);
     case 'redeploy':
@@ -144,9 +143,12 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
     case 'drill':
       return { method: 'Drill', request: { app: app.name }, command: ['drill', app.name] };
     case 'stop':
-      return { method: 'Stop', request: { app: app.name }, command: ['stop', app.name] };
     case 'start':
-      return { method: 'Start', request: { app: app.name }, command: ['start', app.name] };
+    case 'restart': {
+      const services = action.service ? [action.service] : [];
+      const method = ({ stop: 'Stop', start: 'Start', restart: 'Restart' } as const)[action.kind];
+      return { method, request: { app: app.name, services }, command: [action.kind, app.name, ...services] };
+    }
     case 'snapshot':
       return { method: 'Snapshot', request: { app: app.name }, command: ['snapshot', app.name] };
     case 'back-up':

@@ -1,153 +1,108 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { UiOperation } from '../../src/ui/operations.ts';
-import { type ApiError, callApi } from '../api.ts';
-import { DrillCharts } from '../charts/drill-charts.tsx';
-import { formatTimeSpan, operationLinkOf } from '../format.ts';
-import { rich, t, translateTerm } from '../i18n.ts';
-import { useOperations } from '../state.ts';
-import { ErrorAlert } from '../ui/alert.tsx';
-import { Warnings } from './warnings.tsx';
+import { firstLineOf, formatCount, operationLinkOf } from '../format.ts';
+import { t } from '../i18n.ts';
+import { useOperations, useRoute } from '../state.ts';
+import { Alert } from '../ui/alert.tsx';
+import { Button, LinkButton } from '../ui/button.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { InlineCode } from '../ui/inline-code.tsx';
+import { Toast } from '../ui/toast.tsx';
+import { CancelButton, controlOperation, OperationDetails, OperationProgress } from './details.tsx';
+import { currentStepOf, describeProgress, operationTitleOf, operationToneOf } from './progress.ts';
 
 /**
  * How long a successful operation stays visible. One that failed, has warnings or is a drill stays
- * until the user closes it.
+ * until the user dismisses it.
  */
 const SUCCESS_VISIBLE_MS = 20_000;
 
-const staysVisible = ({ ended, error, warnings, load }: UiOperation) =>
-  ended === undefined || error !== undefined || warnings.length > 0 || load !== undefined;
+/** Peers retain the steps of these operations, so that a link to them works for other users. */
+const SHAREABLE_METHODS = ['Deploy', 'Up', 'Destroy', 'Rollback', 'Stop', 'Start', 'Restart'];
 
-/** Shows the running and recently finished operations on every page. */
+const hideTimeOf = ({ ended, error, warnings, load }: UiOperation) =>
+  ended === undefined || error || warnings.length > 0 || load
+    ? Number.POSITIVE_INFINITY
+    : ended + SUCCESS_VISIBLE_MS;
+
+/** Shows a toast for each running or recently finished operation that the page does not show. */
 export function RunningOperations() {
   const all = useOperations();
+  const route = useRoute();
+  const [openedId, setOpenedId] = useState<string>();
   const [now, setNow] = useState(Date.now());
-  const shown = all.filter((each) => staysVisible(each) || now - (each.ended ?? 0) < SUCCESS_VISIBLE_MS);
-  const nextHideAt = Math.min(
-    ...shown.flatMap((each) => (staysVisible(each) ? [] : [(each.ended ?? 0) + SUCCESS_VISIBLE_MS])),
-  );
+  const shown = all.filter((each) => now < hideTimeOf(each));
+  const nextHideAt = Math.min(...shown.map(hideTimeOf));
   useEffect(() => {
     if (!Number.isFinite(nextHideAt)) return;
     const timer = setTimeout(() => setNow(Date.now()), Math.max(0, nextHideAt - Date.now()) + 1);
     return () => clearTimeout(timer);
   }, [nextHideAt]);
   const last = shown.findLast(({ ended }) => ended !== undefined);
+  const opened = all.find(({ id }) => id === openedId);
   return (
     <>
       {/* Screen readers announce that an operation has finished, but not each step. */}
-      <p class="unseen" role="status">
+      <p class="visually-hidden" role="status">
         {last && `${operationTitleOf(last)}: ${describeProgress(last)}`}
       </p>
-      {shown.length > 0 && (
-        <section class="under-way" aria-label={t('Running operations')}>
-          {shown.map((operation) => (
-            <OperationPanel key={operation.id} operation={operation} />
-          ))}
-        </section>
-      )}
+      {shown
+        .filter(({ id }) => !route.includes(id))
+        .map((operation) => (
+          <OperationToast key={operation.id} operation={operation} onOpen={() => setOpenedId(operation.id)} />
+        ))}
+      {opened && <DetailsDialog operation={opened} onClose={() => setOpenedId(undefined)} />}
     </>
   );
 }
 
-/**
- * Peers store these operations under the same ID as the UI, so that a link to them works for other
- * users.
- */
-const SHAREABLE_METHODS = ['Deploy', 'Destroy', 'Rollback'];
-
-const FINAL_STATES = ['DONE', 'FAILED', 'UNDONE'];
-const currentStepOf = ({ steps }: UiOperation) =>
-  Object.values(steps).findLast(({ state }) => !FINAL_STATES.includes(String(state)));
-
-export const operationTitleOf = ({ plan, method }: UiOperation) =>
-  `${translateTerm(plan?.operation ?? method.toLowerCase())} ${plan?.app ?? ''}`.trim();
-
-export function describeProgress(operation: UiOperation): string {
-  const { ended, error, begun, plan } = operation;
-  if (error) return error.code === 'cancelled' ? t('cancelled') : t('failed');
-  if (ended !== undefined) return t('done in {}', formatTimeSpan(ended - begun));
-  const step = currentStepOf(operation);
-  if (step) return t('{} on {}', step.title, step.node);
-  return plan ? '' : t('computing the plan');
-}
-
-function OperationPanel({ operation }: { operation: UiOperation }) {
-  const { id, method, plan, steps, ended, error, warnings, output } = operation;
-  const [callError, setCallError] = useState<ApiError>();
-  const send = (command: 'cancel' | 'forget') => void callApi(command, { id }).catch(setCallError);
-  const done = Object.values(steps).filter(({ state }) => state === 'DONE').length;
-  const total = plan?.steps.length ?? 0;
-  const title = operationTitleOf(operation);
+function OperationToast({ operation, onOpen }: { operation: UiOperation; onOpen: () => void }) {
+  const { id, ended, error, warnings } = operation;
+  const isRunning = ended === undefined;
+  const summary = [
+    describeProgress(operation),
+    ...(warnings.length > 0 ? [formatCount(warnings.length, 'warning')] : []),
+  ];
   return (
-    <details
-      class={error ? 'one failed' : 'one'}
-      open={error !== undefined || warnings.length > 0 || operation.load !== undefined}
+    <Toast
+      tone={operationToneOf(operation)}
+      title={operationTitleOf(operation)}
+      actions={
+        <Button isSmall onClick={onOpen}>
+          {t('Details')}
+        </Button>
+      }
+      onClose={isRunning ? undefined : () => controlOperation('forget', id)}
     >
-      <summary>
-        <b>{title}</b>
-        {ended === undefined && (
-          <progress max={Math.max(1, total)} value={total === 0 ? undefined : done} aria-label={title} />
-        )}
-        <span>{describeProgress(operation)}</span>
-        {ended === undefined && <span class="soft detail">{currentStepOf(operation)?.detail}</span>}
-      </summary>
-      <ErrorAlert error={error} />
-      {error?.code === 'unavailable' && plan && (
-        <p>
-          {rich(
-            'The operation may have continued after the connection was lost. See the {} for its outcome.',
-            <a href="#/history">{t('history')}</a>,
-          )}
-        </p>
-      )}
-      <ErrorAlert error={callError} />
-      {ended === undefined ? (
-        <button type="button" onClick={() => send('cancel')}>
-          {t('Cancel and undo')}
-        </button>
-      ) : (
-        <button type="button" onClick={() => send('forget')}>
-          {t('Close')}
-        </button>
-      )}
-      <Warnings warnings={warnings} />
-      {error && output.length > 0 && <OperationOutput operation={operation} />}
-      {operation.load && <DrillCharts load={operation.load} />}
-      <OperationSteps operation={operation} />
-      {plan && SHAREABLE_METHODS.includes(method) && (
-        <p>
-          <a href={operationLinkOf(plan.app, id)}>{t('Shareable link')}</a>
-        </p>
-      )}
-    </details>
+      {isRunning && <OperationProgress operation={operation} />}
+      <small class={isRunning ? 'truncate' : undefined}>
+        {error ? <InlineCode text={firstLineOf(error.message)} /> : summary.join(' · ')}
+        {isRunning && <br />}
+        {isRunning && (currentStepOf(operation)?.detail || '\u00a0')}
+      </small>
+    </Toast>
   );
 }
 
-/** Lists the steps of an operation's plan with their states. */
-export const OperationSteps = ({ operation: { plan, steps, ended } }: { operation: UiOperation }) => (
-  <ol class="steps">
-    {(plan?.steps ?? []).map((step) => {
-      const last = String(steps[step.id]?.state ?? '').toLowerCase();
-      // An aborted operation sends no final state for the steps that were running.
-      const state = ended !== undefined && last === 'running' ? '' : last;
-      return (
-        <li key={step.id} class={state}>
-          <span>{step.node}</span> {step.title} <span class="soft">{translateTerm(state)}</span>
-        </li>
-      );
-    })}
-  </ol>
-);
-
-/**
- * Shows the recent output of the steps, scrolled to the bottom, where the cause of a failure is.
- */
-export function OperationOutput({ operation: { output } }: { operation: UiOperation }) {
-  const box = useRef<HTMLElement>(null);
-  useEffect(() => box.current?.scrollTo(0, box.current.scrollHeight), [output.length]);
+function DetailsDialog({ operation, onClose }: { operation: UiOperation; onClose: () => void }) {
+  const { id, method, plan, ended, error } = operation;
+  const link = plan && SHAREABLE_METHODS.includes(method) && (
+    <LinkButton href={operationLinkOf(plan.app, id)}>{t('Shareable link')}</LinkButton>
+  );
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need the focus to scroll
-    <section class="log" ref={box} tabIndex={0} aria-label={t('Recent output')}>
-      {output.join('\n')}
-    </section>
+    <Dialog title={operationTitleOf(operation)} isWide actions={link} onClose={onClose}>
+      {error?.code === 'unavailable' && plan && (
+        <Alert
+          tone="warn"
+          title={t('The operation may have continued after the connection was lost.')}
+          actions={
+            <LinkButton isSmall href="#/activity">
+              {t('Show its outcome')}
+            </LinkButton>
+          }
+        />
+      )}
+      <OperationDetails operation={operation} actions={ended === undefined && <CancelButton id={id} />} />
+    </Dialog>
   );
 }

@@ -1,4 +1,5 @@
 import type { Problem } from '../../src/lib/problem.ts';
+import { Alert } from '../ui/alert.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
 
 type Warning = Pick<Problem, 'reason' | 'message' | 'fix'>;
@@ -19,18 +20,13 @@ export function Warnings({ warnings }: { warnings: readonly Warning[] }) {
   return (
     <>
       {[...groups].map(([key, { messages, fix }]) => (
-        <div key={key}>
-          {[...messages].map((message) => (
-            <p key={message} class="warning">
-              <InlineCode text={message} />
-            </p>
-          ))}
+        <Alert key={key} tone="warn" title={<InlineCode text={[...messages].join('\n')} />}>
           {fix && (
-            <p class="soft">
+            <p class="muted">
               <InlineCode text={fix} />
             </p>
           )}
-        </div>
+        </Alert>
       ))}
     </>
   );

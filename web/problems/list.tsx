@@ -1,124 +1,144 @@
 import type { ProblemTime__Output as ProblemTime } from '../../src/generated/covey/v1/ProblemTime.ts';
+import { useUi } from '../context.ts';
 import { appTitleOf, formatCount, formatRecentTime, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
 import { actionTitleOf } from '../operations/action-texts.ts';
 import type { UiAction } from '../operations/actions.ts';
-import type { ClusterState } from '../state.ts';
+import { Alert } from '../ui/alert.tsx';
+import { Button, LinkButton } from '../ui/button.tsx';
 import { Collapsible } from '../ui/collapsible.tsx';
+import type { Tone } from '../ui/tone.ts';
 import { type ListedProblem, listProblems } from './listed.ts';
-import { remedyOf } from './remedies.ts';
+import { pageOfProblem, remedyOf } from './remedies.ts';
 import { ProblemFix, ProblemMessage } from './text.tsx';
 
 /**
  * The number of entries that are shown before the "more" section. A lost node causes one problem
  * for each of its apps.
  */
-const VISIBLE_ENTRIES = 5;
-
-interface Props {
-  cluster: ClusterState;
-  onAction: ((action: UiAction) => void) | undefined;
-}
+const VISIBLE_ENTRIES = 4;
 
 /** A problem or notice, with its times if they are known. */
 type Entry = ListedProblem & Partial<ProblemTime>;
 
-/**
- * Shows the current problems with their remedies, or "All is well.", and then the resolved
- * problems.
- */
-export function ClusterProblems({ cluster, onAction }: Props) {
-  const { problems, details, times } = cluster.status;
+/** Shows the cluster's current problems. */
+export function ClusterProblems() {
+  const { problems, details, times } = useUi().cluster.status;
   const ongoing = new Map(times.flatMap((each) => (each.until === 0 ? [[each.text, each]] : [])));
   const current = listProblems(problems, details, 'error').map((each) => ({
     ...ongoing.get(each.text),
     ...each,
   }));
+  return <ProblemList label={t('Problems')} tone="bad" entries={current} />;
+}
+
+/** Offers the notices and the recently resolved problems, neither of which is urgent. */
+export function NoticesAndResolved() {
+  const { notices, details, times } = useUi().cluster.status;
   const resolved = times.filter(({ until }) => until > 0);
+  if (notices.length + resolved.length === 0) return null;
   return (
-    <>
-      {current.length === 0 ? (
-        <p class="well">{t('All is well.')}</p>
-      ) : (
-        <section class="needs" aria-label={t('Problems')}>
-          <TruncatedEntries entries={current} cluster={cluster} onAction={onAction} />
-        </section>
+    <div class="row notices">
+      {notices.length > 0 && (
+        <Collapsible title={formatCount(notices.length, 'notice')}>
+          {() => (
+            <ProblemList
+              label={t('Notices')}
+              tone="neutral"
+              entries={listProblems(notices, details, 'notice')}
+            />
+          )}
+        </Collapsible>
       )}
       {resolved.length > 0 && (
-        <section class="gone" aria-label={t('Resolved problems')}>
-          <TruncatedEntries entries={resolved} cluster={cluster} onAction={undefined} />
-        </section>
+        <Collapsible title={formatCount(resolved.length, 'recently resolved problem')}>
+          {() => <ProblemList label={t('Resolved problems')} tone="ok" entries={resolved} />}
+        </Collapsible>
       )}
-    </>
+    </div>
   );
 }
 
-/** Shows the notices, which are worth reading although nothing is wrong. */
-export const Notices = ({ cluster, onAction }: Props) => {
-  const { notices, details } = cluster.status;
-  return notices.length === 0 ? null : (
-    <details class="notices">
-      <summary>{formatCount(notices.length, 'notice')}</summary>
-      <Entries entries={listProblems(notices, details, 'notice')} cluster={cluster} onAction={onAction} />
-    </details>
-  );
-};
-
-const TruncatedEntries = ({ entries, ...props }: Props & { entries: readonly Entry[] }) => (
-  <>
-    <Entries entries={entries.slice(0, VISIBLE_ENTRIES)} {...props} />
-    {entries.length > VISIBLE_ENTRIES && (
-      <Collapsible title={t('{} more', entries.length - VISIBLE_ENTRIES)}>
-        {() => <Entries entries={entries.slice(VISIBLE_ENTRIES)} {...props} />}
-      </Collapsible>
-    )}
-  </>
-);
-
-function Entries({ entries, cluster, onAction }: Props & { entries: readonly Entry[] }) {
-  const names = new Set(cluster.apps.map(({ name }) => name));
-  return (
-    <ul>
-      {entries.map(({ text, problem = null, ...times }) => {
-        const remedy = onAction && problem && remedyOf(problem, cluster);
-        return (
-          <li key={`${text} ${times.until}`}>
-            <span>
-              {resolvedLabel(times)}
-              <ProblemMessage text={text} problem={problem} linksApp={names.has(problem?.app ?? '')} />{' '}
-              <span class="soft">{sinceLabel(times)}</span>
-              {!times.until && <ProblemFix problem={problem} />}
-            </span>
-            {remedy && (
-              <button type="button" onClick={() => onAction(remedy)}>
-                {remedyLabel(remedy)}
-              </button>
-            )}
-          </li>
-        );
-      })}
+/** Lists problems, each with its fix and with a button if the web UI can apply the fix. */
+export function ProblemList({
+  label,
+  tone,
+  entries,
+}: {
+  label: string;
+  tone: Tone;
+  entries: readonly Entry[];
+}) {
+  if (entries.length === 0) return null;
+  const list = (part: readonly Entry[]) => (
+    <ul class="stack tight">
+      {part.map((entry) => (
+        <li key={`${entry.text} ${entry.until}`}>
+          <ProblemAlert entry={entry} tone={tone} />
+        </li>
+      ))}
     </ul>
   );
-}
-
-/** Returns the label of a remedy's button: the action and its target. */
-function remedyLabel(action: UiAction): string {
-  const title = actionTitleOf(action);
-  return t(
-    '{}: {}',
-    title,
-    action.kind === 'drain' ? action.node : 'app' in action ? appTitleOf(action.app) : '',
+  return (
+    <section aria-label={label}>
+      {list(entries.slice(0, VISIBLE_ENTRIES))}
+      {entries.length > VISIBLE_ENTRIES && (
+        <Collapsible title={t('{} more', entries.length - VISIBLE_ENTRIES)}>
+          {() => list(entries.slice(VISIBLE_ENTRIES))}
+        </Collapsible>
+      )}
+    </section>
   );
 }
 
-/** Returns "since …" for an ongoing problem, and an empty string otherwise. */
-function sinceLabel({ since, until, orEarlier = false }: Partial<ProblemTime>): string {
-  if (since === undefined || until !== 0) return '';
+function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { entry: Entry; tone: Tone }) {
+  const { cluster, canAct, isTenant } = useUi();
+  const hasApp = cluster.apps.some(({ name }) => name === problem?.app);
+  const title = (
+    <>
+      <ProblemMessage text={text} problem={problem} linksApp={hasApp} /> <small>{describeTimes(times)}</small>
+    </>
+  );
+  if (!problem || times.until) return <Alert tone={tone} title={title} />;
+  const remedy = canAct && remedyOf(problem, cluster);
+  const page = pageOfProblem({
+    ...problem,
+    app: hasApp ? problem.app : '',
+    node: isTenant ? '' : problem.node,
+  });
+  const actions = (
+    <>
+      {page && (
+        <LinkButton isSmall href={page.href}>
+          {page.title}
+        </LinkButton>
+      )}
+      {remedy && <RemedyButton action={remedy} />}
+    </>
+  );
+  return (
+    <Alert tone={tone} title={title} actions={(page || remedy) && actions}>
+      <ProblemFix problem={problem} />
+    </Alert>
+  );
+}
+
+export function RemedyButton({ action }: { action: UiAction }) {
+  const { openAction } = useUi();
+  const title = actionTitleOf(action);
+  return (
+    <Button
+      isSmall
+      label={t('{}: {}', title, 'app' in action ? appTitleOf(action.app) : action.node)}
+      onClick={() => openAction(action)}
+    >
+      {title}
+    </Button>
+  );
+}
+
+function describeTimes({ since, until, orEarlier = false }: Partial<ProblemTime>): string {
+  if (since === undefined) return '';
+  if (until) return t('resolved at {} after {}', formatRecentTime(until), formatTimeSpan(until - since));
   return t('since {}', orEarlier ? t('{} or earlier', formatRecentTime(since)) : formatRecentTime(since));
 }
-
-/** Renders "Resolved at …" for a resolved problem. */
-const resolvedLabel = ({ since = 0, until = 0 }: Partial<ProblemTime>) =>
-  until > 0 && (
-    <b>{t('Resolved at {} after {}:', formatRecentTime(until), formatTimeSpan(until - since))} </b>
-  );

@@ -2,7 +2,9 @@ import type { StatusReason } from '../../src/cluster/status-reasons.ts';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
-import { isMasterLost } from '../facts.ts';
+import { isMasterLost, isNodeReachable } from '../facts.ts';
+import { appLinkOf, linkTo } from '../format.ts';
+import { t } from '../i18n.ts';
 import type { UiAction } from '../operations/actions.ts';
 
 /** The checks of `covey doctor` that fail if a node's disk is full. */
@@ -17,6 +19,7 @@ export function remedyOf(
   const reason = problem.reason as StatusReason;
   if (reason === 'check-failed' && DISK_CHECKS.includes(problem.subject))
     return { kind: 'drain', node: problem.node };
+  if (reason === 'node-cordoned') return { kind: 'uncordon', node: problem.node };
   const app = apps.find(({ name }) => name === problem.app);
   if (app === undefined) return undefined;
   switch (reason) {
@@ -25,6 +28,9 @@ export function remedyOf(
       const isSlaveAlive = nodes.some(({ name, state }) => name === app.slave && state === 'alive');
       return isMasterLost(app, nodes) && isSlaveAlive ? { kind: 'move', app, isLost: true } : undefined;
     }
+    case 'slave-lost':
+    case 'failover-no-slave':
+      return app.slave ? undefined : addReplicaAction(app, nodes);
     case 'app-not-running':
     case 'service-down':
     case 'container-failing':
@@ -40,4 +46,31 @@ export function remedyOf(
     default:
       return undefined;
   }
+}
+
+/** Returns the action that adds a replica on the usable node with the fewest replicas, if there is one. */
+export function addReplicaAction(app: App, nodes: readonly Node[]): UiAction | undefined {
+  const [best] = nodes
+    .filter((node) => isNodeReachable(node) && !node.witness && !node.cordon && node.name !== app.master)
+    .filter(({ name }) => app.allowedNodes.length === 0 || app.allowedNodes.includes(name))
+    .sort((a, b) => a.slaves - b.slaves);
+  return best && { kind: 'replica', app, on: best.name };
+}
+
+/** The tabs that help with the problems of an app, by the kind of problem. */
+const HELPFUL_TABS = [
+  { kinds: ['service', 'site'], tab: 'logs', title: t('Show the logs') },
+  { kinds: ['certificate', 'route'], tab: 'domains', title: t('Show the domains') },
+  { kinds: ['replica', 'volume', 'snapshot'], tab: 'data', title: t('Show the data') },
+];
+
+/** Returns the page that has more information about a problem, if there is one. */
+export function pageOfProblem({
+  kind,
+  app,
+  node,
+}: Pick<Problem, 'kind' | 'app' | 'node'>): { title: string; href: string } | undefined {
+  const helpful = HELPFUL_TABS.find(({ kinds }) => kinds.includes(kind));
+  if (app) return helpful && { title: helpful.title, href: appLinkOf(app, helpful.tab) };
+  return node ? { title: t('Show the node'), href: linkTo('nodes', node) } : undefined;
 }

@@ -21,8 +21,8 @@ export function ProblemMessage({ text, problem, linksApp = false }: ListedProble
 export function ProblemFix({ problem }: Pick<ListedProblem, 'problem'>) {
   if (!problem?.fix) return null;
   return (
-    <span class="fix">
+    <p class="muted">
       <InlineCode text={problem.fix} />
-    </span>
+    </p>
   );
 }

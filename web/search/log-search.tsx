@@ -4,7 +4,11 @@ import type { LogsEvent__Output as LogsEvent } from '../../src/generated/covey/v
 import { type ApiError, streamApi } from '../api.ts';
 import { appLinkOf, appTitleOf, formatCount, formatDateTime, formatNumber } from '../format.ts';
 import { t } from '../i18n.ts';
+import { Alert } from '../ui/alert.tsx';
+import { Button } from '../ui/button.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
+import { Section } from '../ui/layout.tsx';
+import { Table } from '../ui/table.tsx';
 
 /**
  * The number of lines to search per container, and of apps to search at once. A browser allows only
@@ -51,47 +55,47 @@ export function LogSearch({ words, apps }: { words: readonly string[]; apps: rea
     return () => controller.abort();
   }, [isStarted]);
   const isFinished = searchedApps === apps.length || lines.length === MAX_MATCHES;
+  const progress = t(
+    '{} found in the logs of {} of {}',
+    formatCount(lines.length, 'line'),
+    formatNumber(searchedApps),
+    formatCount(apps.length, 'app'),
+  );
   return (
-    <section class="sheet" aria-label={t('Logs')}>
-      <header class="title">
-        <h2>{t('Logs')}</h2>
-        {!isStarted && (
-          <button type="button" onClick={() => setIsStarted(true)}>
-            {t('Search the logs')}
-          </button>
-        )}
-      </header>
-      {isStarted && (
-        <>
-          <p role="status" class="soft">
-            {t(
-              '{} found in the logs of {} of {}',
-              formatCount(lines.length, 'line'),
-              formatNumber(searchedApps),
-              formatCount(apps.length, 'app'),
-            )}
-            {!isFinished && '…'}
-          </p>
-          <ul class="history">
-            {lines.map(({ app, at, service, text }, index) => (
-              <li key={index}>
-                <time dateTime={new Date(at).toISOString()}>{formatDateTime(at)}</time>
-                <span>
-                  <a href={appLinkOf(app.name)}>{appTitleOf(app)}</a> {service}: <code>{text}</code>
-                </span>
-              </li>
-            ))}
-          </ul>
-          {failures.map((text) => (
-            <p key={text} class="soft multiline">
-              <InlineCode text={text} />
-            </p>
-          ))}
-        </>
-      )}
-    </section>
+    <Section
+      title={t('Logs')}
+      description={<span role="status">{isStarted && `${progress}${isFinished ? '' : '…'}`}</span>}
+      actions={!isStarted && <Button onClick={() => setIsStarted(true)}>{t('Search the logs')}</Button>}
+    >
+      {lines.length > 0 && <LineTable lines={lines} />}
+      {failures.map((text) => (
+        <Alert key={text} tone="warn" title={<InlineCode text={text} />} />
+      ))}
+    </Section>
   );
 }
+
+const LineTable = ({ lines }: { lines: readonly Line[] }) => (
+  <Table
+    label={t('Logs')}
+    rows={lines}
+    keyOf={(line) => String(lines.indexOf(line))}
+    columns={[
+      {
+        title: t('App'),
+        width: '20%',
+        cell: ({ app, service }) => (
+          <>
+            <a href={appLinkOf(app.name, 'logs', service)}>{appTitleOf(app)}</a>
+            <small>{service}</small>
+          </>
+        ),
+      },
+      { title: t('Line'), cell: ({ text }) => <code class="multiline">{text}</code> },
+      { title: t('Time'), from: 'medium', kind: 'number', cell: ({ at }) => formatDateTime(at) },
+    ]}
+  />
+);
 
 /**
  * Returns the matching log lines of an app. A line must contain at least one of the words. The
@@ -99,7 +103,7 @@ export function LogSearch({ words, apps }: { words: readonly string[]; apps: rea
  */
 async function searchLogs(app: App, words: readonly string[], signal: AbortSignal): Promise<Line[]> {
   const found: Line[] = [];
-  const appText = `${app.name} ${appTitleOf(app)}`.toLowerCase();
+  const appText = `${app.name} ${app.urls.join(' ')}`.toLowerCase();
   const request = { app: app.name, tail: TAIL_LINES };
   for await (const { line, service, time } of streamApi<LogsEvent>('Logs', request, signal)) {
     const text = String(line); // The server has already decoded the bytes.

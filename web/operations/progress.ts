@@ -1,0 +1,38 @@
+import type { UiOperation } from '../../src/ui/operations.ts';
+import { appTitleOf, capitalize, formatTimeSpan } from '../format.ts';
+import { t, translateTerm } from '../i18n.ts';
+import type { Tone } from '../ui/tone.ts';
+
+/** The terms for the calls whose name is not one. They apply until the plan has arrived. */
+const METHOD_TERMS: Record<string, string> = {
+  Up: 'deploy',
+  ChangeSource: 'deploy',
+  RestoreInto: 'restore',
+  ProveBackup: 'prove',
+  SetFailover: 'configure',
+};
+
+export function operationTitleOf({ plan, method, app }: UiOperation): string {
+  const term = plan?.operation ?? METHOD_TERMS[method] ?? method.toLowerCase();
+  return `${capitalize(translateTerm(term))} ${appTitleOf({ name: plan?.app ?? app })}`.trim();
+}
+
+export const currentStepOf = ({ steps }: UiOperation) =>
+  Object.values(steps).findLast(({ state }) => state === 'RUNNING' || state === 'UNDOING');
+
+/** Returns the outcome of an operation, or its current step. */
+export function describeProgress(operation: UiOperation): string {
+  const { ended, error, begun, plan } = operation;
+  if (error) return error.code === 'cancelled' ? t('Cancelled') : t('Failed');
+  if (ended !== undefined) return t('Done in {}', formatTimeSpan(ended - begun));
+  const step = currentStepOf(operation);
+  if (!step) return plan ? t('In progress') : t('Computing the plan');
+  const title = t('{} on {}', step.title, step.node);
+  return step.state === 'UNDOING' ? t('Undoing: {}', title) : capitalize(title);
+}
+
+export function operationToneOf({ ended, error, warnings }: UiOperation): Tone {
+  if (error) return 'bad';
+  if (ended === undefined) return 'busy';
+  return warnings.length > 0 ? 'warn' : 'ok';
+}
