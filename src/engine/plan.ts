@@ -3,6 +3,7 @@ import { appChecksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { AppSummary } from '../app/settings/summary.ts';
 import type { FailoverSettings } from '../generated/covey/v1/FailoverSettings.ts';
+import type { HostDns } from '../generated/covey/v1/HostDns.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { actionSchema } from './actions/table.ts';
 
@@ -58,7 +59,8 @@ export interface Plan {
   readonly current?: string;
   readonly expected?: MoveEstimate;
   /** For a release of an app with settings. */
-  readonly summary?: AppSummary & Pick<AppRecord, 'master' | 'slave'> & { failover: FailoverSettings };
+  readonly summary?: AppSummary &
+    Pick<AppRecord, 'master' | 'slave'> & { failover: FailoverSettings; dns?: HostDns[] };
   /**
    * For a plan that commits a release: the sources of the images and snapshots in the release list.
    */

@@ -11,7 +11,7 @@ import { joinSentences } from '../lib/output-block.ts';
 import { createReleaseDir } from '../lib/release-dirs.ts';
 import { repositoryDeniedError } from './allowed.ts';
 import { createCallGit, type GitSettings, unreadableRepositoryError } from './call.ts';
-import { assertBranch, assertCommit, assertRepo, redactUrl } from './names.ts';
+import { assertBranch, assertCommit, assertRepo, parseDefaultBranch, redactUrl } from './names.ts';
 import { fetchTree } from './tree.ts';
 
 interface GitOptions {
@@ -32,6 +32,8 @@ interface CheckoutOptions extends GitOptions {
 }
 
 export interface Git {
+  /** Returns the name of a repository's default branch. Errors: as `resolve`. */
+  defaultBranch(repo: string, options?: GitOptions): Promise<string>;
   /** Returns the commit of a branch or tag. Errors: `invalid`, `unavailable`, `not-found`. */
   resolve(repo: string, branch: string, options?: GitOptions): Promise<string>;
   /**
@@ -72,16 +74,30 @@ export function createGit(settings: GitSettings = {}): Git {
   const git = createCallGit(settings);
   const localOnlyGit = createCallGit({ ...settings, protocols: ['file'] });
 
-  async function resolve(repo: string, branch: string, { signal }: GitOptions = {}): Promise<string> {
+  async function listRemote(repo: string, args: string[], { signal }: GitOptions): Promise<string> {
     assertRepo(repo, { allowFile });
-    assertBranch(branch);
     assertNotUploadAddress(repo);
+    const { stdout } = await git(['ls-remote', ...args], { signal, timeoutMs: resolveTimeoutMs }).catch(
+      (error) => {
+        throw unreadableRepositoryError(`the repository ${redactUrl(repo)}`, error);
+      },
+    );
+    return stdout;
+  }
+
+  async function defaultBranch(repo: string, options: GitOptions = {}): Promise<string> {
+    const branch = parseDefaultBranch(await listRemote(repo, ['--symref', '--', repo, 'HEAD'], options));
+    if (branch !== undefined) return branch;
+    throw new CoveyError('not-found', `${redactUrl(repo)} has no default branch.`, {
+      hint: 'Specify the name of a branch or a tag.',
+    });
+  }
+
+  async function resolve(repo: string, branch: string, options: GitOptions = {}): Promise<string> {
+    assertBranch(branch);
     // Use full ref names, so that `refs/remotes/x/refs/heads/master` does not match.
     const [head, tag, peeled] = [`refs/heads/${branch}`, `refs/tags/${branch}`, `refs/tags/${branch}^{}`];
-    const args = ['ls-remote', '--', repo, head, tag, peeled];
-    const { stdout } = await git(args, { signal, timeoutMs: resolveTimeoutMs }).catch((error) => {
-      throw unreadableRepositoryError(`the repository ${redactUrl(repo)}`, error);
-    });
+    const stdout = await listRemote(repo, ['--', repo, head, tag, peeled], options);
     const refs = new Map(stdout.split('\n').map((line) => line.split('\t').reverse() as [string, string]));
     const commit = refs.get(head) ?? refs.get(peeled) ?? refs.get(tag);
     if (commit !== undefined && COMMIT_HASH.test(commit)) return commit;
@@ -91,6 +107,7 @@ export function createGit(settings: GitSettings = {}): Git {
   }
 
   return {
+    defaultBranch,
     resolve,
     commitOf,
     async checkout(repo, branch, requested, dir, options = {}) {

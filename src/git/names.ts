@@ -73,6 +73,10 @@ function branchProblem(branch: string): string | null {
   return null;
 }
 
+/** Returns the branch in the output of `git ls-remote --symref URL HEAD`, if there is one. */
+export const parseDefaultBranch = (output: string): string | undefined =>
+  /^ref: refs\/heads\/(\S+)\tHEAD$/m.exec(output)?.[1];
+
 /** Accepts only a full commit hash. Errors: `invalid`. */
 export function assertCommit(commit: string): void {
   if (/^[0-9a-f]{40}([0-9a-f]{24})?$/.test(commit)) return;

@@ -5,7 +5,9 @@ import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
 import { planDrillOperation, runDrillOperation } from '../workflows/drill.ts';
+import { loadComposeSource, withUploadedCompose } from './compose-upload.ts';
 import { createUiOperations, type UiOperations } from './operations.ts';
+import { runPreviewOperation } from './preview.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
 
 /** The server-side state of one user's web UI. */
@@ -51,6 +53,9 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
       isDrilling = false;
     }
   }
+  async function* runUp(request: object, signal: AbortSignal) {
+    yield* stream('Up', await withUploadedCompose(peers, request, signal), signal);
+  }
   return {
     call: async function* (method, request, signal) {
       // Drains and drills are composed of other operations, so no peer can plan them.
@@ -58,12 +63,24 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
         yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'drill' in request)
         yield { plan: (await planDrillOperation(calls, Object(request.drill), signal)).plan, warnings: [] };
+      else if (method === 'Plan' && 'up' in request)
+        yield* callByName(
+          peers,
+          method,
+          { up: await withUploadedCompose(peers, Object(request.up), signal) },
+          signal,
+        );
+      else if (method === 'InspectSource') yield (await loadComposeSource()).inspectAppSource(request);
+      else if (method === 'ComposeCommit')
+        yield { commit: (await loadComposeSource()).commitOfComposeFile(request).commit };
       else yield* callByName(peers, method, request, signal);
     },
     operations: createUiOperations((method, request, signal) => {
       assertOpen();
       if (method === 'Drain') return runDrainOperation(calls, request, signal);
       if (method === 'Drill') return runExclusiveDrill(request, signal);
+      if (method === 'Up') return runUp(request, signal);
+      if (method === 'Preview') return runPreviewOperation({ ...calls, stream }, request, signal);
       return stream(method, request, signal);
     }),
     connection: () => peers.connection(),

@@ -66,6 +66,8 @@ export const appSummarySchema = z.object({
   /** Everything that a node must provide, such as `the network front`. */
   needs: listOf(z.string()),
   questions: listOf(questionSchema),
+  /** The variables that have no value and no default. */
+  missingVariables: listOf(z.string()),
   /** Complete sentences about faults that prevent a deploy, including one for each question. */
   problems: listOf(z.string()),
   warnings: warningDetailsSchema,

@@ -4,13 +4,13 @@ import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { callPush, type PushResult } from '../../rpc/push-call.ts';
 import { runOperationCommand } from '../operate.ts';
 import { WAIT_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { inspectLocalCheckout, type LocalCheckout } from './checkout.ts';
 import { ignoredFilesWarning } from './ignored-files.ts';
-import { callPush, type PushResult } from './push-call.ts';
 
 interface Options {
   master?: string;

@@ -5,7 +5,7 @@ import { changeSettings, settingsOfReply } from '../../app/settings/change.ts';
 import { appNameFrom } from '../../app/settings/name.ts';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { assertRepo, redactUrl } from '../../git/names.ts';
+import { assertRepo, parseDefaultBranch, redactUrl } from '../../git/names.ts';
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
@@ -122,7 +122,7 @@ async function findDefaultBranch(repo: string, signal: AbortSignal): Promise<str
       throw cause.code === 'cancelled' ? cause : new CoveyError('invalid', message, { cause, hint });
     },
   );
-  const [, branch] = /^ref: refs\/heads\/(\S+)\tHEAD$/m.exec(stdout) ?? [];
+  const branch = parseDefaultBranch(stdout);
   if (branch === undefined) throw new CoveyError('invalid', message, { hint });
   return branch;
 }

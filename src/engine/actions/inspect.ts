@@ -47,6 +47,8 @@ export const inspectStep = defineNodeStep({
      * they were accepted. Defaults to true, because an older coordinator knows only those rules.
      */
     isOld: z.boolean().optional(),
+    /** Problems with the settings stay in the summary, and do not fail the step. */
+    listsProblems: z.boolean().optional(),
     /** The addresses of the cluster's nodes. */
     nodes: z.array(z.string()).optional(),
     /**
@@ -80,7 +82,7 @@ export const inspectStep = defineNodeStep({
       nodes,
       isOld,
     });
-    warnings.push(...checkSettingsProblems(release.summary?.problems ?? [], isOld));
+    if (!step.listsProblems) warnings.push(...checkSettingsProblems(release.summary?.problems ?? [], isOld));
     const allProfiles = () => compose.config(folder, project, { signal, allProfiles: true });
     warnings.push(...(await checkPreview({ folder, config: allProfiles, release, nodes })));
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));

@@ -30,6 +30,14 @@ export const emitPlan = (emit: EmitProgress, plan: Plan): void =>
           master: plan.summary.master,
           slave: plan.summary.slave ?? '',
           failover: plan.summary.failover,
+          problems: plan.summary.problems,
+          missingVariables: plan.summary.missingVariables,
+          upstreamChoices: plan.summary.questions.flatMap((question) =>
+            question.kind === 'upstream'
+              ? question.candidates.map((upstream) => ({ url: `https://${question.domain}`, ...upstream }))
+              : [],
+          ),
+          dns: plan.summary.dns ?? [],
         },
       }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),

@@ -1,8 +1,12 @@
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { reportedPeers } from '../../cluster/node-support.ts';
+import type { Member } from '../../consul/members.ts';
+import type { HostDns__Output as HostDns } from '../../generated/covey/v1/HostDns.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { probeHostOf } from '../../render/wildcards.ts';
+import type { DeployDeps } from '../apps/deploy/stages.ts';
 
 /**
  * Returns the addresses of a host: none if DNS has no record, or undefined if DNS did not respond.
@@ -33,23 +37,43 @@ export function createHostResolver(servers?: readonly string[]): ResolveHost {
 }
 
 /**
- * Returns a warning for each host whose DNS records lead to no node.
+ * Returns the DNS state of each host that public DNS can resolve.
  * @param hosts as `HOST[:PORT]`
  */
-export async function domainDnsWarnings(
+export async function checkHostDns(
   resolve: ResolveHost,
   hosts: readonly string[],
   nodeAddresses: readonly string[],
-): Promise<Problem[]> {
+): Promise<HostDns[]> {
   const names = new Set(hosts.map((host) => host.replace(/:\d+$/, '')));
   const checked = [...names].filter((host) => host.includes('.') && !isIP(host) && !LOCAL_HOST.test(host));
-  const warnings = checked.map(async (host) => {
+  const states = checked.map(async (host) => {
     const addresses = await resolve(probeHostOf(host));
-    if (addresses === undefined || addresses.some((address) => nodeAddresses.includes(address))) return [];
-    return [addresses.length === 0 ? noRecordWarning(host) : otherAddressWarning(host, addresses)];
+    if (!addresses?.length) return { host, state: addresses ? 'missing' : 'unknown', addresses: [] };
+    const isPointed = addresses.some((address) => nodeAddresses.includes(address));
+    return { host, state: isPointed ? 'cluster' : 'elsewhere', addresses };
   });
-  return (await Promise.all(warnings)).flat();
+  return await Promise.all(states);
 }
+
+/** Returns a warning for each host whose DNS records lead to no node. */
+export const domainDnsWarnings = (states: readonly HostDns[]): Problem[] =>
+  states.flatMap(({ host, state, addresses }) => {
+    if (state === 'missing') return noRecordWarning(host);
+    return state === 'elsewhere' ? otherAddressWarning(host, addresses) : [];
+  });
+
+export interface DomainDnsDeps extends Pick<DeployDeps, 'gossip'> {
+  resolveHost: ResolveHost;
+  /** Returns the floating IPs and the nodes' public addresses. */
+  publicAddresses(): string[];
+}
+
+/** Returns the addresses at which the cluster serves sites. */
+export const siteAddressesOf = (deps: DomainDnsDeps, members: readonly Member[]): string[] => [
+  ...deps.publicAddresses(),
+  ...reportedPeers(deps.gossip, members).flatMap(({ member, peer }) => (peer?.witness ? [] : member.address)),
+];
 
 const noRecordWarning = (host: string): Problem =>
   createWarning('domain-not-pointed', {

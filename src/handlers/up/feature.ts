@@ -16,7 +16,7 @@ export interface UpFeature extends Feature {
 
 /** `covey up`: the settings of apps, and the choice of their nodes. */
 export function upFeature(
-  { cluster, engine }: Core,
+  { engine }: Core,
   { withProgressLog }: OperationsFeature,
   { vault, variables }: SecretsFeature,
   { git }: PushFeature,
@@ -33,7 +33,7 @@ export function upFeature(
     handlers: {
       Cluster: {
         Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost, publicAddresses })),
-        Settings: settingsHandler(cluster),
+        Settings: settingsHandler({ ...engine, resolveHost, publicAddresses }),
       },
     },
   };

@@ -33,11 +33,16 @@ export function requestedRelease(
   return { settings, commit: '' };
 }
 
-function assertChangeable({ app, source }: UpRequest, existing: ExistingRecord | undefined): void {
+function assertChangeable(
+  { app, source, createOnly }: UpRequest,
+  existing: ExistingRecord | undefined,
+): void {
   if (!existing) {
     if (!source) throw appNotFoundError(app);
     return;
   }
+  if (createOnly)
+    throw new CoveyError('conflict', `The app ${app} already exists.`, { hint: 'Choose another name.' });
   const { settings, trial } = existing.record;
   if (!settings || settings.data_only)
     throw new CoveyError('refused', `${app} has no settings, because \`covey up\` did not create it.`, {

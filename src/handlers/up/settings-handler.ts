@@ -7,18 +7,33 @@ import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { Source } from '../../generated/covey/v1/Source.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { checkHostDns, type DomainDnsDeps, siteAddressesOf } from './domain-dns.ts';
+import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
 
 /**
  * Handles `Settings`. It reads from Consul's leader, because `covey up` decides by the reply which
  * data directories it leaves out of an upload.
  */
-export function settingsHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['Settings'] {
-  return async ({ app }, { signal }) => {
+export function settingsHandler(
+  deps: DomainDnsDeps & Pick<ClusterContext, 'kv' | 'members'>,
+): RpcHandlers['Cluster']['Settings'] {
+  return async ({ app, withRoutes }, { signal }) => {
     if (app === '')
       throw new CoveyError('invalid', 'No app was specified.', {
         hint: 'Run `covey apps` to list the apps.',
       });
-    return settingsReplyOf(findApp(await loadRecords(kv, signal), app));
+    const found = findApp(await loadRecords(deps.kv, signal), app);
+    if (!withRoutes) return settingsReplyOf(found);
+    const { record } = found;
+    const dns = await checkHostDns(
+      deps.resolveHost,
+      record.domains,
+      siteAddressesOf(deps, await deps.members()),
+    );
+    return {
+      ...settingsReplyOf(found),
+      routes: { sites: servedSitesOf(record), ports: forwardedPortsOf(record), dns },
+    };
   };
 }
 

@@ -1,6 +1,7 @@
 import type { Tenant } from '../../access/people.ts';
-import { type Identity, namedAppSource } from '../../app/identity.ts';
+import { type Identity, namedAppSource, normaliseRepo } from '../../app/identity.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
+import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
@@ -28,17 +29,14 @@ import type { SecretsFeature } from '../secrets/feature.ts';
 import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { defaultHostFor } from './base-domain.ts';
-import { domainDnsWarnings, type ResolveHost } from './domain-dns.ts';
+import { checkHostDns, type DomainDnsDeps, domainDnsWarnings, siteAddressesOf } from './domain-dns.ts';
 import { changesProtection, requestedGoal } from './requested-goal.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import { requestedRelease } from './requested-settings.ts';
 
-export interface UpDeps extends DeployDeps {
+export interface UpDeps extends DeployDeps, DomainDnsDeps {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
-  git: Pick<Git, 'resolve'>;
-  resolveHost: ResolveHost;
-  /** Returns the floating IPs and the nodes' public addresses. */
-  publicAddresses(): string[];
+  git: Pick<Git, 'resolve' | 'defaultBranch'>;
 }
 
 /** A valid request, with the release that it results in. Its variables are not stored yet. */
@@ -51,8 +49,9 @@ interface ResolvedUp {
 
 /** Handles `Up`, which changes an app's source and settings, and deploys the result. */
 export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
-  return (request, call) =>
+  return (received, call) =>
     streamMessages(async (emit) => {
+      const request = await withDefaultBranch(deps, received, call.signal);
       const { app } = request;
       const baseRequest = commonRequestFields(call, request, emit);
       const records = await loadRecords(deps.kv, call.signal);
@@ -75,6 +74,17 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
         deployWithSettings(deps, request, operation, baseRequest.by),
       );
     });
+}
+
+async function withDefaultBranch(
+  { git }: UpDeps,
+  request: UpRequest,
+  signal: AbortSignal,
+): Promise<UpRequest> {
+  const { source } = request;
+  if (!source?.repo || source.upload || source.branch || isPushedRepo(source.repo)) return request;
+  const branch = await git.defaultBranch(normaliseRepo(source.repo), { signal });
+  return { ...request, source: { ...source, branch } };
 }
 
 /** Whether the request changes the slave or the protection goal, and nothing that the app runs. */
@@ -114,15 +124,12 @@ async function deployWithSettings(
     const { members = [], warnings = [] } = resolved ?? {};
     const hosts = recordUpdateOf(change)?.record.domains ?? [];
     const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
-    const nodeAddresses = reportedPeers(deps.gossip, members).flatMap(({ member, peer }) =>
-      peer?.witness ? [] : member.address,
-    );
-    const addresses = [...new Set([...deps.publicAddresses(), ...nodeAddresses])];
-    const dnsWarnings = await domainDnsWarnings(deps.resolveHost, newHosts, addresses);
-    const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
+    const dns = await checkHostDns(deps.resolveHost, newHosts, siteAddressesOf(deps, members));
+    const summary = plan.summary && { summary: { ...plan.summary, dns } };
+    const allWarnings = [...plan.warnings, ...warnings, ...domainDnsWarnings(dns)];
     const { tenant, dryRun, signal } = operation;
     if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, request.app, tenant, signal);
-    await operation.execute({ ...plan, warnings: allWarnings }, existing, change, deployId);
+    await operation.execute({ ...plan, ...summary, warnings: allWarnings }, existing, change, deployId);
   };
   await deployRelease(deps, { ...operation, execute }, async ({ records }) => {
     resolved = await resolveUp(deps, request, records, operation);
@@ -174,6 +181,7 @@ async function resolveUp(
       goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
       acceptDefaults: request.acceptDefaults,
+      listsProblems: request.listProblems,
       update: request.update,
       images: null,
       data: { from: 'volumes' },

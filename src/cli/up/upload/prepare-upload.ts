@@ -1,7 +1,12 @@
 import { realpath } from 'node:fs/promises';
 import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import { commitOfLeaves, hashSourceFile, objectOf, type TreeLeaf, type UploadObject } from './git-objects.ts';
+import {
+  commitOfLeaves,
+  objectOf,
+  type TreeLeaf,
+  type UploadObject,
+} from '../../../workflows/git-objects.ts';
 import { readLocalGitState } from './git-state.ts';
 import { bytesOfEntry, UPLOAD_LIMITS, type UploadLimits } from './limits.ts';
 import { assertLinksStayInside } from './links.ts';
@@ -10,6 +15,7 @@ import { resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
 import { type SourceEntry, sourceReadError } from './read-source.ts';
 import { type SourceScan, scanSource } from './scan.ts';
 import { createUploadSelector, type LeftOutPaths } from './selection.ts';
+import { hashSourceFile } from './source-blob.ts';
 import { uploadWarnings } from './upload-warnings.ts';
 
 /** The number of files that are read at the same time. */

@@ -1,7 +1,7 @@
 import { namedAppSource } from '../../../app/identity.ts';
-import { callPush } from '../../apps/push-call.ts';
+import { callPush } from '../../../rpc/push-call.ts';
+import { packMissingObjects } from '../../../workflows/git-objects.ts';
 import type { CliSession } from '../../session.ts';
-import { packObjects } from './git-objects.ts';
 import type { PreparedUpload } from './prepare-upload.ts';
 
 /**
@@ -9,15 +9,13 @@ import type { PreparedUpload } from './prepare-upload.ts';
  * @param target `master` and `slave` are empty if they are not chosen yet
  */
 export async function sendUpload(
-  { root, commit, objects }: PreparedUpload,
+  { commit, objects }: PreparedUpload,
   { app, master = '', slave = '' }: { app: string; master?: string | undefined; slave?: string | undefined },
   session: Pick<CliSession, 'connection' | 'signal'>,
 ): Promise<{ commit: string; sentBytes: number }> {
   const start = { ...namedAppSource(app), commit, master, slave, force: true };
-  const { bytes } = await callPush(session, start, async function* (_there, stored) {
-    if (stored.has(commit)) return;
-    const missing = objects.filter(({ id }) => !stored.has(id));
-    yield* packObjects(root, missing);
-  });
+  const { bytes } = await callPush(session, start, (_there, stored) =>
+    packMissingObjects({ commit, objects }, stored),
+  );
   return { commit, sentBytes: bytes };
 }

@@ -248,8 +248,9 @@ function envFileFindings(
 function withFindings(model: ProjectModel, findings: readonly LoadFindings[]): ProjectModel {
   const summary = appSummarySchema.parse(model[SUMMARY_KEY]);
   const escaped = (key: keyof LoadFindings) =>
-    findings.flatMap((each): unknown[] => each[key]).map((each) => mapModelStrings(each, escapeText));
+    findings.flatMap((each): unknown[] => each[key] ?? []).map((each) => mapModelStrings(each, escapeText));
   const problems = [...escaped('problems'), ...summary.problems];
   const warnings = [...escaped('warnings'), ...(summary.warnings ?? [])];
-  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings } };
+  const missingVariables = escaped('missingVariables');
+  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, missingVariables } };
 }

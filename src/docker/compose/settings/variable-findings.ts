@@ -10,6 +10,7 @@ import type { LocatedVariableUse } from './scan.ts';
 export interface LoadFindings {
   problems: string[];
   warnings: Problem[];
+  missingVariables?: string[];
 }
 
 /** Values with which compose loads a setting that must not be empty, by the keys that lead to it. */
@@ -98,6 +99,7 @@ export function variableFindings(
     ...variables.filter(({ name }) => RECORDED_VARIABLES.includes(name)),
   ];
   return {
+    missingVariables: namesOf(missing),
     problems: [
       ...missingVariableProblems(namesOf(missing), exampleFile),
       ...namesOf(inCommands).map(

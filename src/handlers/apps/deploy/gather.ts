@@ -101,6 +101,7 @@ export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): P
       (old !== undefined &&
         (old.commit ?? commit) === commit &&
         isSameSettings(old.settings, deploy.settings)),
+    ...(spec.listsProblems && operation.dryRun && { listsProblems: true }),
     nodes: members.map(({ address }) => address),
     ...(old?.master === spec.master && { before: deployDirectory(deps.deployRoot, app, old) }),
     ...(checksPolicy && {

@@ -1,7 +1,11 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { createHostResolver, domainDnsWarnings } from '../../../../src/handlers/up/domain-dns.ts';
+import {
+  checkHostDns,
+  createHostResolver,
+  domainDnsWarnings,
+} from '../../../../src/handlers/up/domain-dns.ts';
 
 const dns: Record<string, string[]> = {
   'shop.example.com': ['192.0.2.9', '10.0.0.1'],
@@ -19,7 +23,7 @@ test.each([
   ['old.example.com', ['resolves to 192.0.2.9']],
   ['new.example.com', ['has no DNS record']],
 ])('the host %s gets the DNS warnings %j', async (host, texts) => {
-  const warnings = await domainDnsWarnings(async (name) => dns[name], [host], ['10.0.0.1']);
+  const warnings = domainDnsWarnings(await checkHostDns(async (name) => dns[name], [host], ['10.0.0.1']));
   expect(warnings).toMatchObject(
     texts.map((text) => ({ reason: 'domain-not-pointed', message: expect.stringContaining(text) })),
   );

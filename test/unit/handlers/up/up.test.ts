@@ -115,6 +115,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     ...context,
     gossip: { states: () => states, contacts: () => new Map() },
     variables: { change: async () => ({ ...variables, version: 'v2' }) },
+    git: { defaultBranch: async () => 'trunk' },
     resolveHost: async () => [],
     publicAddresses: () => [],
   } as unknown as UpDeps;
@@ -158,6 +159,7 @@ describe('Up', () => {
   test.each<[string, Partial<UpRequest>, object]>([
     ['the running commit without a source', {}, { node: 'n2', repo: git.repo, commit: RUNNING }],
     ['the newest commit of a git source', { source: git }, { repo: git.repo, branch: 'main', commit: '' }],
+    ['the default branch if the source has none', { source: { ...git, branch: '' } }, { branch: 'trunk' }],
     ['the stored variables', {}, { settings: { settings: { variables } } }],
     [
       'changed variables',
@@ -180,6 +182,7 @@ describe('Up', () => {
     [{ app: 'My App', source: upload }, 'not a valid app name'],
     [{ app: 'sh-op', source: upload }, 'too similar to shop'],
     [{ app: BLOG, source: upload }, 'has no settings'],
+    [{ source: upload, createOnly: true }, 'already exists'],
     [{ adopt: true }, 'already has settings'],
     [{ app: 'legacy', adopt: true }, 'running commit is unknown'],
     [{ app: 'preview', adopt: true }, 'it is a preview'],
@@ -193,6 +196,13 @@ describe('Up', () => {
     const cluster = createCluster({ shop, [BLOG]: blog, legacy, preview });
     await expect(cluster.up(request)).rejects.toThrow(message);
     expect(cluster.locked).toEqual([]);
+  });
+
+  test.each([true, false])('with `planOnly: %s`, honors `listProblems` accordingly', async (planOnly) => {
+    const cluster = createCluster({ shop });
+    await Promise.allSettled([cluster.up({ source: upload, listProblems: true, planOnly })]);
+    const inspection = cluster.steps.find(({ action }) => action.kind === 'inspect');
+    expect(inspection && 'listsProblems' in inspection.action).toBe(planOnly);
   });
 
   test.each([true, false])('with `update: %s`, plans update.sh accordingly', async (update) => {

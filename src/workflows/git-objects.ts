@@ -1,9 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { createDeflate, deflateSync } from 'node:zlib';
-import { formatUploadCommit } from '../../../app/settings/upload-commit.ts';
-import { type BytePath, lastSegment } from './byte-path.ts';
-import { readSourceFile, type SourceEntry, sourceChangedError } from './read-source.ts';
+import { formatUploadCommit } from '../app/settings/upload-commit.ts';
 
 /** The numbers of the object types in a pack. */
 const PACK_TYPES = { commit: 1, tree: 2, blob: 3 } as const;
@@ -16,35 +14,24 @@ const PACK_CHUNK_BYTES = 256 * 1024;
 export interface UploadObject {
   id: string;
   type: ObjectType;
-  content: Buffer | SourceEntry;
+  content: Buffer | { size: number; read(): AsyncIterable<Buffer> };
 }
 
 export interface TreeLeaf {
-  path: BytePath;
+  /** The bytes of the path, each as one Latin-1 character. */
+  path: string;
   mode: '100644' | '100755' | '120000';
   blob: UploadObject;
 }
 
-const startHash = (type: ObjectType, size: number): Hash => createHash('sha1').update(`${type} ${size}\0`);
+export const startObjectHash = (type: ObjectType, size: number): Hash =>
+  createHash('sha1').update(`${type} ${size}\0`);
 
 export const objectOf = (type: ObjectType, content: Buffer): UploadObject => ({
-  id: startHash(type, content.length).update(content).digest('hex'),
+  id: startObjectHash(type, content.length).update(content).digest('hex'),
   type,
   content,
 });
-
-export async function hashSourceFile(
-  root: string,
-  entry: SourceEntry,
-  signal: AbortSignal,
-): Promise<UploadObject> {
-  const hash = startHash('blob', entry.stats.size);
-  for await (const chunk of readSourceFile(root, entry)) {
-    signal.throwIfAborted();
-    hash.update(chunk);
-  }
-  return { id: hash.digest('hex'), type: 'blob', content: entry };
-}
 
 /** Returns the ID of the parentless commit of these files, and each of its objects once. */
 export function commitOfLeaves(leaves: readonly TreeLeaf[]): { commit: string; objects: UploadObject[] } {
@@ -65,7 +52,7 @@ export function commitOfLeaves(leaves: readonly TreeLeaf[]): { commit: string; o
         const [leaf] = group;
         const [header, id] =
           leaf && !name.endsWith('/')
-            ? [`${leaf.mode} ${lastSegment(leaf.path)}\0`, leaf.blob.id]
+            ? [`${leaf.mode} ${name}\0`, leaf.blob.id]
             : [`40000 ${name.slice(0, -1)}\0`, addTree(group, offset + name.length)];
         return [Buffer.from(header, 'latin1'), Buffer.from(id, 'hex')];
       });
@@ -75,18 +62,26 @@ export function commitOfLeaves(leaves: readonly TreeLeaf[]): { commit: string; o
   return { commit, objects: [...objects.values()] };
 }
 
+/** Streams a pack of the objects that are not `stored`, or nothing if the commit itself is. */
+export async function* packMissingObjects(
+  { commit, objects }: { commit: string; objects: readonly UploadObject[] },
+  stored: ReadonlySet<string>,
+): AsyncGenerator<Buffer> {
+  if (!stored.has(commit)) yield* packObjects(objects.filter(({ id }) => !stored.has(id)));
+}
+
 /**
  * Streams a git pack of version 2 without deltas.
  * @throws CoveyError if a file is unreadable, or has changed since it was hashed
  */
-export async function* packObjects(root: string, objects: readonly UploadObject[]): AsyncGenerator<Buffer> {
+async function* packObjects(objects: readonly UploadObject[]): AsyncGenerator<Buffer> {
   const header = Buffer.from('PACK\0\0\0\x02\0\0\0\0', 'latin1');
   header.writeUInt32BE(objects.length, 8);
   const checksum = createHash('sha1').update(header);
   let pending: Buffer[] = [header];
   let pendingBytes = header.length;
   for (const object of objects) {
-    for await (const piece of packEntry(root, object)) {
+    for await (const piece of packEntry(object)) {
       checksum.update(piece);
       pending.push(piece);
       pendingBytes += piece.length;
@@ -98,10 +93,10 @@ export async function* packObjects(root: string, objects: readonly UploadObject[
   yield Buffer.concat([...pending, checksum.digest()]);
 }
 
-async function* packEntry(root: string, { id, type, content }: UploadObject): AsyncGenerator<Buffer> {
-  const size = Buffer.isBuffer(content) ? content.length : content.stats.size;
+async function* packEntry({ type, content }: UploadObject): AsyncGenerator<Buffer> {
+  const size = Buffer.isBuffer(content) ? content.length : content.size;
   yield packEntryHeader(type, size);
-  const chunks = Buffer.isBuffer(content) ? [content] : readUnchanged(root, content, id);
+  const chunks = Buffer.isBuffer(content) ? [content] : content.read();
   if (size <= PACK_CHUNK_BYTES) {
     const all: Buffer[] = [];
     for await (const chunk of chunks) all.push(chunk);
@@ -110,15 +105,6 @@ async function* packEntry(root: string, { id, type, content }: UploadObject): As
   }
   // The pipeline destroys its last stream with any error, so the iteration throws it.
   yield* pipeline(Readable.from(chunks), createDeflate(), () => undefined);
-}
-
-async function* readUnchanged(root: string, entry: SourceEntry, id: string): AsyncGenerator<Buffer> {
-  const hash = startHash('blob', entry.stats.size);
-  for await (const chunk of readSourceFile(root, entry)) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  if (hash.digest('hex') !== id) throw sourceChangedError(entry.path);
 }
 
 /** The type and four bits of the size, then seven bits per byte. A high bit announces more. */

@@ -1,10 +1,10 @@
-import type { PushEnd__Output as PushEnd } from '../../generated/covey/v1/PushEnd.ts';
-import type { PushInput } from '../../generated/covey/v1/PushInput.ts';
-import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
-import type { PushThere__Output as PushThere } from '../../generated/covey/v1/PushThere.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
-import type { CliSession } from '../session.ts';
+import type { PushEnd__Output as PushEnd } from '../generated/covey/v1/PushEnd.ts';
+import type { PushInput } from '../generated/covey/v1/PushInput.ts';
+import type { PushStart } from '../generated/covey/v1/PushStart.ts';
+import type { PushThere__Output as PushThere } from '../generated/covey/v1/PushThere.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { PeerConnection } from './connection.ts';
+import { clusterMethods } from './proto.ts';
 
 const OBJECT_ID_BYTES = 20;
 
@@ -17,7 +17,7 @@ export type PushResult = PushEnd & { bytes: number };
  * objects that the peer already has.
  */
 export async function callPush(
-  { connection, signal }: Pick<CliSession, 'connection' | 'signal'>,
+  { connection, signal }: { connection: Pick<PeerConnection, 'exchange'>; signal: AbortSignal },
   start: PushStart,
   packFor: (there: PushThere, stored: ReadonlySet<string>) => AsyncIterable<Uint8Array>,
 ): Promise<PushResult> {
