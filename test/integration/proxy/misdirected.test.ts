@@ -42,6 +42,16 @@ async function serve(apps: readonly ReturnType<typeof site>[]): Promise<void> {
     await expect.poll(() => requestOver(name, name), { timeout: 20_000 }).toMatchObject({ status: 200 });
 }
 
+const openTls = (port: number, servername: string, tlsOptions = {}) =>
+  connectTls({
+    host: '127.0.0.1',
+    port,
+    servername,
+    ALPNProtocols: ['h2'],
+    rejectUnauthorized: false,
+    ...tlsOptions,
+  });
+
 /**
  * Requests `authority` over an HTTP/2 connection that was opened for the host `name`, as a browser
  * does when it reuses a connection.
@@ -53,15 +63,7 @@ async function requestOver(
 ): Promise<{ status: number; body: string }> {
   const port = await node.port(443);
   const session = connectHttp2(`https://${name}`, {
-    createConnection: () =>
-      connectTls({
-        host: '127.0.0.1',
-        port,
-        servername: name,
-        ALPNProtocols: ['h2'],
-        rejectUnauthorized: false,
-        ...tlsOptions,
-      }),
+    createConnection: () => openTls(port, name, tlsOptions),
   });
   try {
     await once(session, 'connect', { signal: AbortSignal.timeout(20_000) });
@@ -103,9 +105,15 @@ it('a site that requires client certificates is served only on connections opene
   await serve([...plain, guarded]);
   for (const authority of ['staff.example.com', 'STAFF.example.com:443'])
     expect(await requestOver('a.example.com', authority)).toEqual({ status: 421, body: '' });
-  expect(await requestOver('staff.example.com', 'staff.example.com', identity)).toEqual({
-    status: 200,
-    body: 'staff',
-  });
-  await expect(requestOver('staff.example.com', 'staff.example.com')).rejects.toThrow(/certificate required/);
+  // The site's certificate may still be on its way.
+  await expect
+    .poll(() => requestOver('staff.example.com', 'staff.example.com', identity), { timeout: 20_000 })
+    .toEqual({
+      status: 200,
+      body: 'staff',
+    });
+  // In TLS 1.3, the alert follows the client's handshake. Send nothing, because data that reaches the
+  // closed connection causes a reset, which can discard the alert.
+  const anonymous = openTls(await node.port(443), 'staff.example.com');
+  await expect(anonymous.toArray()).rejects.toThrow(/certificate required/);
 });

@@ -40,9 +40,11 @@ describe('volumes', () => {
     const hidden = path.join(path.dirname(visible), '.aside');
     let isOver = false;
     const swap = async () => {
-      while (!isOver) {
+      for (let round = 0; !isOver; round += 1) {
         await rename(visible, hidden);
         await rename(hidden, visible);
+        // Vary how long the volume stays, or the two loops can run in lockstep and always miss it.
+        for (let call = 0; call < round % 8; call += 1) await readdir(visible);
       }
     };
     const swapping = swap();
