@@ -83,7 +83,7 @@ remove_units() {
   done
   drop_ins=/etc/systemd/system/docker.service.d
   rm -f $drop_ins/covey.conf
-  [ ! -d $drop_ins ] || rmdir --ignore-fail-on-non-empty $drop_ins
+  remove_if_empty $drop_ins
 }
 
 # A store that the operator has mounted stays mounted, and only covey's directories in it are deleted.

@@ -20,7 +20,7 @@ export async function eventsFeature(
     rules: EVENT_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Watch: watchHandler({ node, memory, problemTimes, kv }),
+        Watch: watchHandler({ node, memory, problemTimes, kv, hasLiveRecords: proxies.hasLiveRecords }),
         TestNotification: testNotificationHandler({ node, memory, peer }, webhooks),
       },
       Peer: {
