@@ -2,17 +2,23 @@
 // root and Docker.
 // Usage: `npm run bench:counting`
 // docs/design/benchmarks.md explains the table that it prints.
-import { readFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { run } from '../lab/run.ts';
+import { readApp } from '../src/cluster/view.ts';
 import { createDockerEngine } from '../src/docker/engine.ts';
+import { openUsageHistoryFile } from '../src/handlers/usage/history-file.ts';
 import { createTrafficCounter } from '../src/handlers/usage/traffic-counter.ts';
 import { createLogger } from '../src/lib/logger.ts';
 import { markdown } from './markdown.ts';
 
 const APP = 'shop_main.11111';
+const view = { apps: [readApp(APP, JSON.stringify({ repo_url: 'r', branch: 'main', master: 'n1' }), 1)] };
 const ROUNDS = 30;
 /** The maximum number of sites that a peer tracks. */
 const SITES = 2_000;
+const SAVED_SITES = 100;
 const { signal } = new AbortController();
 const engine = createDockerEngine();
 
@@ -51,20 +57,31 @@ function retainedBytes(): number {
 }
 
 /**
- * Returns a table row with the average CPU time of one poll of the log.
- * @param generateTraffic writes the log lines before each poll
+ * Returns a table row with the average CPU time of `work`.
+ * @param prepare runs before each round, and is not measured
  */
-async function measure(label: string, generateTraffic: () => Promise<unknown>): Promise<string[]> {
+async function measure(
+  label: string,
+  work: () => Promise<unknown>,
+  prepare?: () => Promise<unknown>,
+): Promise<string[]> {
   const sums = { peer: 0, docker: 0 };
   for (let round = 0; round < ROUNDS; round += 1) {
-    await generateTraffic();
+    await prepare?.();
     const from = await cpuTimesMs();
-    await traffic.readLog(signal);
+    await work();
     const to = await cpuTimesMs();
     sums.peer += to.peer - from.peer;
     sums.docker += to.docker - from.docker;
   }
   return [label, ...[sums.peer, sums.docker].map((each) => `${(each / ROUNDS).toFixed(0)} ms`)];
+}
+
+/** Reduces the sites to `SAVED_SITES`, and gives each a random value in every bucket. */
+async function fillWeek(): Promise<void> {
+  const { entries } = traffic.sites;
+  for (const key of [...entries.keys()].slice(SAVED_SITES)) entries.delete(key);
+  for (const { values } of entries.values()) values.set(values.map(() => Math.round(Math.random() * 1_000)));
 }
 
 const name = `covey-bench-counting-${process.pid}`;
@@ -78,20 +95,32 @@ const container = await engine.container(name);
 const traffic = createTrafficCounter({
   caddy: () => container,
   engine,
-  logger: createLogger({ level: 'warn' }),
+  view: () => view,
 });
+const directory = await mkdtemp(join(tmpdir(), 'covey-bench-'));
 try {
   const lines = Array.from({ length: 2_000 }, () => line('shop.example.com'));
-  const busy = await measure('100 requests a second', () => write(lines));
-  const quiet = await measure('none', async () => undefined);
+  const readLog = () => traffic.readLog(signal);
+  const rows = [
+    await measure('Log scan, 100 requests per second', readLog, () => write(lines)),
+    await measure('Log scan, no requests', readLog),
+    await measure('Measuring one container', () => engine.usage(name, { signal })),
+  ];
   const before = retainedBytes();
   for (let at = 0; at < SITES; at += 500) {
     await write(Array.from({ length: 500 }, (_, index) => line(`s${at + index}.example.com`)));
     await traffic.readLog(signal);
   }
   const perSite = (retainedBytes() - before) / SITES / 1024;
-  process.stdout.write(`${markdown(['asked of the sites', 'peer', 'Docker'], [busy, quiet])}\n\n`);
-  process.stdout.write(`${traffic.of(APP).sites.length} sites, ${perSite.toFixed(1)} KB each\n`);
+  process.stdout.write(`${traffic.sites.entries.size} sites, ${perSite.toFixed(1)} KB each\n\n`);
+  const file = await openUsageHistoryFile(
+    directory,
+    { sites: traffic.sites },
+    createLogger({ level: 'warn' }),
+  );
+  rows.push(await measure(`Saving a full week of ${SAVED_SITES} sites`, file.save, fillWeek));
+  process.stdout.write(`${markdown(['Work', 'Peer', 'Docker'], rows)}\n`);
 } finally {
+  await rm(directory, { recursive: true });
   await run(['docker', 'rm', '--force', name]);
 }

@@ -131,7 +131,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     doctor,
     status,
     await eventsFeature(core, status),
-    usageFeature(core, certificates),
+    await usageFeature(core, certificates),
     access,
     webUi,
     metrics,

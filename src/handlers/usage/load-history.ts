@@ -1,43 +1,49 @@
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import type { LoadsReply } from '../../generated/covey/v1/LoadsReply.ts';
+import type { LoadsRequest } from '../../generated/covey/v1/LoadsRequest.ts';
 import type { NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
-import { sleep } from '../../lib/sleep.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
-import { createPeakHistory } from './peak-history.ts';
+import { parseUsageRange, timeAxisOf } from './ranges.ts';
+import { createSeriesStore, type SeriesEntries } from './series-store.ts';
 
-const SAMPLE_INTERVAL_MS = 30_000;
+const MAX_NODES = 200;
 
-/** The load of all nodes over the last day. */
-export interface LoadHistory {
-  reply(): LoadsReply;
-  run(signal: AbortSignal): Promise<void>;
+/** The load of all nodes, as they publish it through gossip. */
+interface LoadHistory {
+  store: SeriesEntries;
+  sample(): void;
+  reply(request?: LoadsRequest): LoadsReply;
 }
 
 export function createLoadHistory(
   { node, states, contacts }: { node: string } & Pick<NodeGossip, 'states' | 'contacts'>,
   now: () => number = Date.now,
 ): LoadHistory {
-  const peaks = createPeakHistory(['cpu', 'memory', 'store', 'networkKb'], now);
+  const store = createSeriesStore(['cpu', 'memory', 'store', 'networkKb'], MAX_NODES, now);
 
   function sample(): void {
     for (const [name, state] of states()) {
       const { load } = publishedFactsOf(state);
       // The last load that an unreachable node published is outdated.
-      if (load && (name === node || contacts().get(name)?.reached)) peaks.record(name, metricsOf(load));
+      if (load && (name === node || contacts().get(name)?.reached)) store.recordPeaks(name, metricsOf(load));
     }
   }
 
   return {
-    reply: () => {
+    store,
+    sample,
+    reply: ({ range: rangeName = '', node: selected } = {}) => {
+      const [range, at] = [parseUsageRange(rangeName), now()];
       sample();
-      const nodes = peaks.names().map((name) => ({ name, ...peaks.series(name) }));
-      return { since: peaks.since(), nodes };
-    },
-    run: async (signal) => {
-      while (!signal.aborted) {
-        sample();
-        await sleep(SAMPLE_INTERVAL_MS, signal);
-      }
+      const names = store.keys(range).filter((name) => !selected || name === selected);
+      const nodes = names.toSorted().map((name) => ({
+        name,
+        cpu: store.series(name, 'cpu', range, at),
+        memory: store.series(name, 'memory', range, at),
+        store: store.series(name, 'store', range, at),
+        networkKb: store.series(name, 'networkKb', range, at),
+      }));
+      return { ...timeAxisOf(rangeName, at), nodes };
     },
   };
 }

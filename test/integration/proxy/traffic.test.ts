@@ -1,12 +1,14 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readApp } from '../../../src/cluster/view.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { USAGE_RANGES } from '../../../src/handlers/usage/ranges.ts';
 import { createTrafficCounter } from '../../../src/handlers/usage/traffic-counter.ts';
-import { createLogger } from '../../../src/lib/logger.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';
 
 const APP = 'shop_main.11111';
+const view = { apps: [readApp(APP, JSON.stringify({ repo_url: 'r', branch: 'main', master: 'n1' }), 1)] };
 const HOST = 'a.example.com';
 const { signal } = new AbortController();
 let node: Node;
@@ -27,16 +29,18 @@ it("counts requests and errors from Caddy's access log, even if the site has its
   const traffic = createTrafficCounter({
     caddy: () => container,
     engine,
-    logger: createLogger({ level: 'silent' }),
+    view: () => view,
   });
   for (const path of ['/', '/', '/broken']) await node.visit(HOST, path);
   const counts = async () => {
     await traffic.readLog(signal);
-    return traffic.of(APP).sites.map(({ requests, errors }) => [requests.at(-1), errors.at(-1)]);
+    return traffic
+      .of({ app: APP, owner: '' }, USAGE_RANGES.day, Date.now())
+      .map(({ requests, errors }) => [requests.at(-1), errors.at(-1)]);
   };
   // A line appears in Docker's log a moment after Caddy writes it.
   await expect.poll(counts).toEqual([[3, 1]]);
   await node.visit(HOST);
   await expect.poll(counts).toEqual([[4, 1]]);
-  expect(traffic.of(APP).sites).toMatchObject([{ host: HOST }]);
+  expect(traffic.of({ app: APP, owner: '' }, USAGE_RANGES.day, Date.now())).toMatchObject([{ host: HOST }]);
 });

@@ -37,6 +37,7 @@ const viewerCalls = [
     'SiteCertificates',
     'WhoAmI',
     'Loads',
+    'Usage',
     'Traffic',
     'Steps',
   ],
@@ -63,7 +64,7 @@ const allowedCalls: Record<string, readonly string[]> = {
 };
 /** The calls that a tenant may make and that target no app. */
 const tenantGeneralCalls = [
-  ...['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain'],
+  ...['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain', 'Usage'],
   // The handler compares the owner, because the app may have no record.
   'PreviousLogs',
 ];

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import { createAppUsageHistory } from '../../../../src/handlers/usage/app-usage-history.ts';
+import { USAGE_RANGES } from '../../../../src/handlers/usage/ranges.ts';
 import type { Fact } from '../../../../src/observed/facts.ts';
 
 const MINUTE = 60_000;
@@ -31,7 +32,6 @@ it("stores an app's peak usage and replica age for each ten minutes", async () =
         { app: 'shop_main', replicatedTo: 'n2', replicatedAt: now - 90_000 } as Fact<'volume'>,
         { app: 'shop_main', replicatedTo: '', replicatedAt: 0 } as Fact<'volume'>,
       ],
-      logger: { warn: () => undefined } as never,
     },
     () => now,
   );
@@ -42,10 +42,10 @@ it("stores an app's peak usage and replica age for each ten minutes", async () =
   await history.sample(signal);
   now = 10 * MINUTE;
   await history.sample(signal);
-  const [own] = history.of('shop_main');
+  const [own] = history.of({ app: 'shop_main', owner: '' }, USAGE_RANGES.day, now);
   expect(own).toMatchObject({ node: 'n1' });
   expect(own?.cpu.slice(-3)).toEqual([-1, 180, 0]);
   expect(own?.memoryMb.slice(-3)).toEqual([-1, 4, 4]);
   expect(own?.lagS.slice(-2)).toEqual([90, 90]);
-  expect(history.of('blog')).toEqual([]);
+  expect(history.of({ app: 'blog', owner: '' }, USAGE_RANGES.day, now)).toEqual([]);
 });

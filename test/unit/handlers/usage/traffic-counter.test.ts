@@ -1,10 +1,14 @@
-import { pino } from 'pino';
 import { expect, test } from 'vitest';
+import { readApp } from '../../../../src/cluster/view.ts';
 import type { LogLine } from '../../../../src/docker/log-lines.ts';
+import { USAGE_RANGES } from '../../../../src/handlers/usage/ranges.ts';
 import { createTrafficCounter } from '../../../../src/handlers/usage/traffic-counter.ts';
 
 const MINUTE = 60_000;
 const APP = 'shop_main.11111';
+const viewOwnedBy = (owner?: string) => ({
+  apps: [readApp(APP, JSON.stringify({ repo_url: 'r', branch: 'main', master: 'n1', owner }), 1)],
+});
 const { signal } = new AbortController();
 
 interface LoggedRequest {
@@ -18,7 +22,7 @@ interface LoggedRequest {
 
 /** Creates a counter with a fake Caddy log, whose lines are dated by `now.time`. */
 function setUp() {
-  const now = { time: 1_000 * MINUTE };
+  const now = { time: 1_000 * MINUTE, view: viewOwnedBy() };
   const log: { time: string; text: string }[] = [];
   const timeOf = (ms: number) => new Date(ms).toISOString().replace('Z', '000000Z');
   const write = (text: string) => void log.push({ time: timeOf(now.time), text });
@@ -36,7 +40,7 @@ function setUp() {
             yield { stream: 'stderr', time, line: Buffer.from(text), partial: false } satisfies LogLine;
         },
       },
-      logger: pino({ level: 'silent' }),
+      view: () => now.view,
     },
     () => now.time,
   );
@@ -62,12 +66,14 @@ function setUp() {
         }),
       ),
     last: (count = 1) =>
-      traffic.of(APP).sites.map(({ host, requests, errors, slowMs }) => ({
-        host,
-        requests: requests.slice(-count),
-        errors: errors.slice(-count),
-        slowMs: slowMs.slice(-count),
-      })),
+      traffic
+        .of({ app: APP, owner: '' }, USAGE_RANGES.day, now.time)
+        .map(({ host, requests, errors, slowMs }) => ({
+          host,
+          requests: requests.slice(-count),
+          errors: errors.slice(-count),
+          slowMs: slowMs.slice(-count),
+        })),
   };
 }
 
@@ -91,7 +97,6 @@ test('counts each request and error once, by app and site', async () => {
   logRequest();
   await traffic.readLog(signal);
   expect(last(3)[0]).toMatchObject({ requests: [-1, 2, 1], errors: [-1, 1, 0] });
-  expect(traffic.of(APP).since).toBe(1_010 * MINUTE);
 });
 
 test('reports the 95th percentile of durations, excluding streams', async () => {
@@ -119,7 +124,7 @@ test('reads at most 1,000 lines per poll and extrapolates the count', async () =
   expect(last()[0]?.requests[0]).toBeLessThan(21_000);
 });
 
-test('drops a site after an idle day, or earlier to stay within 2,000 sites', async () => {
+test('omits a site from the day after an idle day, and drops the idlest to stay within 2,000 sites', async () => {
   const { now, traffic, logRequest, last } = setUp();
   logRequest({ host: 'old.example.com' });
   await traffic.readLog(signal);

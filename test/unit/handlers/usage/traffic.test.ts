@@ -22,9 +22,9 @@ const site = (host: string, requests: number[], slow = 5) => ({
 
 const certificate = (until: number) => ({ host: 'a.example', issuer: 'an authority', until });
 
-const past = (node: string, cpu: number[]) => ({ node, cpu, memoryMb: cpu, lagS: cpu });
+const past = (node: string, cpu: number[]) => ({ node, cpu, cpuHundredths: [], memoryMb: cpu, lagS: cpu });
 
-async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyError>, app = APP) {
+async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyError>, app = APP, range = '') {
   const record = JSON.stringify({ repo_url: 'https://h/shop', branch: 'main', master: 'n1' });
   const deps = fakeContext({
     memory: fakeMemory({
@@ -41,13 +41,13 @@ async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyErro
       Traffic: async (node: string) => {
         const reply = byNode[node];
         if (!reply || reply instanceof CoveyError) throw reply;
-        const none = { sites: [], services: [], problems: [], certificates: [], past: [] };
+        const none = { intervalMs: 0, sites: [], services: [], problems: [], certificates: [], past: [] };
         return { since: 10 * TEN_MINUTES, ...none, ...reply };
       },
     }),
     timeouts: { observe: 1_000 },
   });
-  return trafficHandler(deps)({ app }, context);
+  return trafficHandler(deps)({ app, range, owner: '' }, context);
 }
 
 test('merges the traffic of all live nodes, and aligns series that end at different intervals', async () => {
@@ -97,10 +97,10 @@ test("a node sums the usage of each service's containers, and omits a service th
       usage: async (id) =>
         id === '4' ? undefined : { cpu: 10 * Number(id), diskBytes: 0, memory: Number(id) },
     },
-    sites: () => ({ since: 3, sites: [site('a.example', [1])], past: [] }),
+    history: () => ({ since: 3, sites: [site('a.example', [1])], past: [] }),
     held: async () => [certificate(3)],
   });
-  expect(await handler({ app: APP }, context)).toMatchObject({
+  expect(await handler({ app: APP, range: '', owner: '' }, context)).toMatchObject({
     since: 3,
     sites: [{ host: 'a.example' }],
     services: [
