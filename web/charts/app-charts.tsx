@@ -1,116 +1,109 @@
-import { useRef, useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import type { HistoryReply__Output as HistoryReply } from '../../src/generated/covey/v1/HistoryReply.ts';
+import type { ServiceUse__Output as ServiceUse } from '../../src/generated/covey/v1/ServiceUse.ts';
 import type { TrafficReply__Output as TrafficReply } from '../../src/generated/covey/v1/TrafficReply.ts';
 import { callApi } from '../api.ts';
-import { formatCount, formatNumber, formatSize, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
-import { type Fetched, useFetched } from '../state.ts';
-import { ErrorAlert } from '../ui/alert.tsx';
+import { useFetched } from '../state.ts';
+import { Alert } from '../ui/alert.tsx';
+import { SelectField } from '../ui/fields.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { Section } from '../ui/layout.tsx';
-import { Charts } from './chart.tsx';
-import { computeCpuPercent, createTimeLabels, toRequestRates } from './series.ts';
+import { Loaded } from '../ui/states.tsx';
+import { appChartsOf } from './app-series.ts';
+import { createCachedCall } from './cached-call.ts';
+import { ChartGrid } from './chart.tsx';
+import { markersOf } from './markers.ts';
+import { computeCpuPercent, serviceKeyOf } from './series.ts';
+import { type TimeRange, TimeRangeSwitch, useRangedReply } from './time-range.tsx';
 
-/** The requests to an app and the resource usage of its containers. */
-export interface AppTraffic extends Fetched<TrafficReply> {
-  /** The CPU usage in percent of one core, by node and service. Empty until the second sample. */
-  cpu: ReadonlyMap<string, number>;
+/** The charts and `useServiceUsage` poll at the same moments, and share one call. */
+const callTraffic = createCachedCall<TrafficReply>('Traffic', 1_000);
+let chartedRange: TimeRange = 'day';
+
+function fetchTraffic(app: string, range = chartedRange): Promise<TrafficReply> {
+  chartedRange = range;
+  return callTraffic({ app, range });
 }
 
-export function useTraffic(app: string): AppTraffic {
-  const { data, error } = useFetched((signal) => callApi<TrafficReply>('Traffic', { app }, signal), app);
-  const latest = useRef<{ reply?: TrafficReply; cpu: ReadonlyMap<string, number> }>({ cpu: new Map() });
-  if (data && data !== latest.current.reply) {
-    const before = latest.current.reply?.services ?? [];
-    latest.current = { reply: data, cpu: computeCpuPercent(before, data.services) };
-  }
-  return { ...(data && { data }), ...(error && { error }), cpu: latest.current.cpu };
-}
+/** More than the number of operations that are stored for an app. */
+const HISTORY_LIMIT = 100;
 
-/** Charts the app's resource usage on a node and the age of its replica over the last 24 hours. */
-export function UsageCharts({ traffic: { data }, node }: { traffic: AppTraffic; node: string }) {
-  const past = data?.past.find((each) => each.node === node);
-  if (!data || !past) return null;
-  const curves = [
-    { title: t('CPU'), numbers: past.cpu, format: (value: number) => `${formatNumber(value)} %` },
-    { title: t('Memory'), numbers: past.memoryMb, format: (value: number) => formatSize(value * 1_000_000) },
-    { title: t('Replica age'), numbers: past.lagS, format: (value: number) => formatTimeSpan(value * 1_000) },
-  ];
-  const withData = curves.filter(({ numbers }) => numbers.some((each) => each >= 0));
-  return withData.length > 0 ? (
-    <Charts curves={withData} timeOf={createTimeLabels(data.since, past.cpu.length)} />
-  ) : null;
-}
-
-/** Charts the last 24 hours of one of the app's sites. The busiest site is the default. */
-export function RequestCharts({ traffic: { data, error } }: { traffic: AppTraffic }) {
-  const [selectedHost, setSelectedHost] = useState('');
-  if (!data) return <ErrorAlert error={error} isNested />;
-  const { sites, since, problems } = data;
-  const site = sites.find(({ host }) => host === selectedHost) ?? sites[0];
-  const formatRate = (value: number) =>
-    value > 0 && value < 0.1
-      ? t('{} per minute', formatNumber(value * 60))
-      : t('{} per second', formatNumber(value));
-  return (
+/** Charts the requests to an app and its resource usage, with markers for its deploys and moves. */
+export function AppCharts({ app }: { app: App }) {
+  const { name } = app;
+  const traffic = useRangedReply(name, (range) => fetchTraffic(name, range), appChartsOf);
+  // If this call fails, only the markers are missing. The Deployments tab shows the error.
+  const history = useFetched(
+    (signal) => callApi<HistoryReply>('History', { app: name, limit: HISTORY_LIMIT }, signal),
+    name,
+  );
+  const [selectedHost, setHost] = useState('');
+  const hosts = traffic.data?.sites.map((site) => site.host).toSorted() ?? [];
+  const host = hosts.includes(selectedHost) ? selectedHost : '';
+  const options = ['', ...hosts].map((each) => [each, each || t('All sites')] as const);
+  const actions = (
     <>
-      {sites.length > 1 && (
-        <label class="which">
-          <span class="unseen">{t('Site')}</span>
-          <select value={site?.host} onChange={({ currentTarget }) => setSelectedHost(currentTarget.value)}>
-            {sites.map(({ host }) => (
-              <option key={host} value={host}>
-                {host}
-              </option>
-            ))}
-          </select>
-        </label>
+      {hosts.length > 1 && (
+        <SelectField label={t('Site')} isLabelHidden options={options} value={host} onChange={setHost} />
       )}
-      {site ? (
-        <Charts
-          key={site.host}
-          curves={[
-            {
-              title: t('Requests'),
-              numbers: toRequestRates(site.requests, since, Date.now()),
-              format: formatRate,
-            },
-            {
-              title: t('Errors'),
-              numbers: site.errors,
-              isBad: site.errors.some((each) => each > 0),
-              format: (value, at) =>
-                t('{} of {}', formatNumber(value), formatCount(site.requests[at] ?? 0, 'request')),
-            },
-            {
-              title: t('95th percentile response time'),
-              numbers: site.slowMs.map((each, at) => ((site.requests[at] ?? 0) > 0 ? each : -1)),
-              format: (value) => (value < 1_000 ? `${value} ms` : formatTimeSpan(value)),
-            },
-          ]}
-          timeOf={createTimeLabels(since, site.requests.length)}
-        />
-      ) : (
-        <p class="soft">{t('No requests were recorded in the last 24 hours.')}</p>
-      )}
-      {problems.map((text) => (
-        <p key={text} class="soft">
-          <InlineCode text={text} />
-        </p>
-      ))}
+      <TimeRangeSwitch {...traffic} />
     </>
+  );
+  const hasOnlyUsage = app.urls.length > 0 && hosts.length === 0 && Boolean(traffic.data?.past.length);
+  return (
+    <Section
+      title={t('Metrics')}
+      description={hasOnlyUsage && t('No requests in this period.')}
+      actions={actions}
+    >
+      <MissingNodes problems={traffic.data?.problems ?? []} />
+      <Loaded fetched={traffic}>
+        {(reply) => (
+          <ChartGrid
+            {...appChartsOf(reply, { host, isMultiNode: app.balanced.length > 1 })}
+            markers={markersOf(history.data?.operations ?? [])}
+          />
+        )}
+      </Loaded>
+    </Section>
   );
 }
 
-export const AppCharts = ({ app }: { app: App }) => (
-  <Section title={t('Requests')}>
-    <RequestCharts traffic={useTraffic(app.name)} />
-  </Section>
-);
+const MissingNodes = ({ problems }: { problems: readonly string[] }) =>
+  problems.length > 0 ? (
+    <Alert tone="warn" title={t('The data of some nodes is missing.')}>
+      {problems.map((text) => (
+        <p key={text} class="muted">
+          <InlineCode text={text} />
+        </p>
+      ))}
+    </Alert>
+  ) : null;
 
-/** Returns a function that looks up the current resource usage of one of the app's services. */
-export function useServiceUsage(app: string) {
-  const { data } = useTraffic(app);
-  return (node: string, service: string): { cpuPercent?: number; memoryBytes: number } | undefined =>
-    data?.services.find((each) => each.node === node && each.service === service);
+interface ServiceUsage {
+  /** In percent of one core. Absent until the second poll. */
+  cpuPercent?: number;
+  memoryBytes: number;
+}
+
+/**
+ * Returns a function that looks up the current resource usage of one of the app's services.
+ * `AppCharts` shows the errors of the call.
+ */
+export function useServiceUsage(app: string): (node: string, service: string) => ServiceUsage | undefined {
+  const previous = useMemo<{ services: readonly ServiceUse[] }>(() => ({ services: [] }), [app]);
+  const { data } = useFetched(async () => {
+    const { services } = await fetchTraffic(app);
+    const cpu = computeCpuPercent(previous.services, services);
+    previous.services = services;
+    return { services, cpu };
+  }, app);
+  return (node, service) => {
+    const key = serviceKeyOf({ node, service });
+    const usage = data?.services.find((each) => serviceKeyOf(each) === key);
+    const cpuPercent = data?.cpu.get(key);
+    return usage && { memoryBytes: usage.memoryBytes, ...(cpuPercent !== undefined && { cpuPercent }) };
+  };
 }

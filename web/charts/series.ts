@@ -1,6 +1,13 @@
 import type { ServiceUse__Output as ServiceUse } from '../../src/generated/covey/v1/ServiceUse.ts';
-import { formatTime } from '../format.ts';
-import { t } from '../i18n.ts';
+
+/** One value for each interval. Null is a gap. */
+export type SeriesValues = readonly (number | null)[];
+
+/** The intervals of a reply's series. `since` is the start of the last one, in Unix milliseconds. */
+export interface SeriesTiming {
+  since: number;
+  intervalMs: number;
+}
 
 /** Returns a map key for a service on a node. */
 export const serviceKeyOf = ({ node, service }: { node: string; service: string }): string =>
@@ -26,30 +33,63 @@ export function computeCpuPercent(
   );
 }
 
-/** The time that one value of a 24-hour series covers. */
-const INTERVAL_MS = 10 * 60_000;
+/** Converts a series of the API, in which -1 is a gap, and multiplies it by `factor`. */
+export const toValues = (numbers: readonly number[], factor = 1): SeriesValues =>
+  numbers.map((each) => (each < 0 ? null : each * factor));
 
-/**
- * Returns a function that formats the start time of the value at an index. `since` is the start
- * time of the last value.
- */
-export const createTimeLabels =
-  (since: number, count: number) =>
-  (at: number): string =>
-    at >= count - 1 ? t('now') : formatTime(since - (count - 1 - at) * INTERVAL_MS);
+export const sumOf = (...values: SeriesValues): number =>
+  values.reduce<number>((sum, each) => sum + (each ?? 0), 0);
 
-/** A rate is computed over at least this time, because it would fluctuate over a shorter one. */
-const MIN_RATE_WINDOW_MS = 60_000;
-
-/**
- * Converts request counts to requests per second. The last count belongs to the current, incomplete
- * interval.
- */
-export const toRequestRates = (requests: readonly number[], since: number, now: number): number[] =>
-  requests.map((count, at) => {
-    const isLast = at === requests.length - 1;
-    const durationMs = isLast
-      ? Math.min(INTERVAL_MS, Math.max(MIN_RATE_WINDOW_MS, now - since))
-      : INTERVAL_MS;
-    return count < 0 ? count : (count / durationMs) * 1_000;
+/** Joins series of equal length. The result has a gap only if all of them have one. */
+export const combineSeries = (
+  all: readonly SeriesValues[],
+  join: (...values: number[]) => number,
+): SeriesValues =>
+  (all[0] ?? []).map((_, index) => {
+    const present = all.flatMap((values) => values[index] ?? []);
+    return present.length > 0 ? join(...present) : null;
   });
+
+/** A peer takes one sample in this time. */
+export const SAMPLE_INTERVAL_MS = 20_000;
+
+/** Fills each gap of one or two values with the previous value. */
+export const bridgeShortGaps = (values: SeriesValues): SeriesValues =>
+  values.map((value, index) => {
+    const at = (offset: number) => values[index + offset] ?? null;
+    if (value !== null) return value;
+    if (at(1) !== null) return at(-1) ?? at(-2);
+    return at(2) === null ? null : at(-1);
+  });
+
+/** Converts counts to rates per second. The last interval has only the samples taken so far. */
+export function toRates(
+  counts: SeriesValues,
+  { since, intervalMs }: SeriesTiming,
+  now: number,
+): SeriesValues {
+  const samples = Math.max(1, Math.ceil((now - since) / SAMPLE_INTERVAL_MS));
+  const lastMs = Math.min(intervalMs, samples * SAMPLE_INTERVAL_MS);
+  return counts.map(
+    (count, index) => count && (count * 1_000) / (index === counts.length - 1 ? lastMs : intervalMs),
+  );
+}
+
+/** Returns the start times of the intervals, from the first one in which a series is above zero. */
+export function fitTimes(all: readonly SeriesValues[], { since, intervalMs }: SeriesTiming): number[] {
+  const lengths = all.map((values) => {
+    const first = values.findIndex(Boolean);
+    // An axis needs two times.
+    return first < 0 ? 0 : Math.max(2, values.length - first);
+  });
+  const length = Math.max(0, ...lengths);
+  return Array.from({ length }, (_, index) => since - (length - 1 - index) * intervalMs);
+}
+
+/** An older peer reports no interval, and always uses this one. */
+const DAY_INTERVAL_MS = 10 * 60_000;
+
+export const timingOf = ({ since, intervalMs }: SeriesTiming): SeriesTiming => ({
+  since,
+  intervalMs: intervalMs || DAY_INTERVAL_MS,
+});

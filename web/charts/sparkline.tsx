@@ -1,3 +1,11 @@
+import { useMemo } from 'preact/hooks';
+import type { UsageReply__Output as UsageReply } from '../../src/generated/covey/v1/UsageReply.ts';
+import { useFetched } from '../state.ts';
+import { createCachedCall } from './cached-call.ts';
+
+const REFRESH_MS = 60_000;
+const fetchUsage = createCachedCall<UsageReply>('Usage', REFRESH_MS);
+
 const [WIDTH, HEIGHT, MARGIN] = [80, 24, 2];
 
 interface RequestSummary {
@@ -5,8 +13,14 @@ interface RequestSummary {
   series: readonly number[];
 }
 
-/** Returns the requests of the last 24 hours by app name. An app without requests has no entry. */
-export const useRequestSummaries = (): ReadonlyMap<string, RequestSummary> => new Map();
+/**
+ * Returns the requests of the last 24 hours by app name. An app without requests has no entry.
+ * Errors are not shown, because an older peer rejects the call and a list is usable without it.
+ */
+export function useRequestSummaries(): ReadonlyMap<string, RequestSummary> {
+  const { data } = useFetched(() => fetchUsage({}));
+  return useMemo(() => new Map(data?.apps.map((summary) => [summary.app, summary])), [data]);
+}
 
 /** Draws the trend of a series. It is decorative, so put a figure next to it. */
 export function Sparkline({ series }: { series: readonly number[] }) {

@@ -1,1 +1,22 @@
-export const FRENCH_CHARTS: Readonly<Record<string, string>> = {};
+export const FRENCH_CHARTS: Readonly<Record<string, string>> = {
+  '{}%': '{}\u202f%',
+  'Rolled back': 'Retour arrière',
+  'Failed over': 'Basculée',
+  Moved: 'Déplacée',
+  'no data': 'aucune donnée',
+  'Cannot load the charts. Reload the page.': 'Impossible de charger les graphiques. Rechargez la page.',
+  'Peak {}': 'Pic à {}',
+  '1 h': '1 h',
+  '24 h': '24 h',
+  '7 d': '7 j',
+  'Time range': 'Période',
+  '5xx errors': 'Erreurs 5xx',
+  'Response time, p95': 'Temps de réponse, p95',
+  'Replica lag': 'Retard de la réplique',
+  'All sites': 'Tous les sites',
+  Metrics: 'Métriques',
+  'No requests in this period.': 'Aucune requête sur cette période.',
+  'The data of some nodes is missing.': 'Les données de certains nœuds manquent.',
+  'No data in this period. Running apps and nodes are recorded every 20 seconds.':
+    'Aucune donnée sur cette période. Les applications et les nœuds actifs sont relevés toutes les 20 secondes.',
+};
