@@ -123,9 +123,7 @@ const LONG = [
   'proxy/stream-names',
   'proxy/wildcard-certificates',
   'proxy/wildcards',
-  'ui/actions',
   'ui/drill',
-  'ui/large-cluster',
   'volumes/transfer-parts',
 ].map((name) => `test/integration/${name}.test.ts`);
 

@@ -59,16 +59,16 @@ async function measure(label: string, interact: () => Promise<void>): Promise<vo
 
 for (let round = 0; round < ROUNDS; round += 1) {
   await page.mouse.move(600, 500);
-  await measure('scroll through all', async () => {
+  await measure('scroll', async () => {
     for (let turn = 0; turn < 60; turn += 1) {
       await page.mouse.wheel({ deltaY: 120 });
       await sleep(16, signal);
     }
   });
   await page.evaluate('scrollTo(0, 0)');
-  await page.keyboard.press('/');
-  await measure('type what to find', () => page.keyboard.type(TYPED, { delay: 100 }));
-  await measure('take it back', async () => {
+  await page.focus('.filter input');
+  await measure('type a filter', () => page.keyboard.type(TYPED, { delay: 100 }));
+  await measure('delete the filter', async () => {
     for (const _ of TYPED) await page.keyboard.press('Backspace', { delay: 100 });
   });
   await page.evaluate('document.activeElement.blur()');
@@ -81,7 +81,7 @@ const rows = [...results].map(([label, { frames, work }]) => [
     `${quantile(frames, 0.95).toFixed(1)} ms`,
   ],
 ]);
-const head = ['what one does', 'frames', 'work for one', 'late', '95 of 100 within'];
+const head = ['action', 'frames', 'work per frame', 'dropped frames', 'p95 frame time'];
 process.stdout.write(`${markdown(head, rows)}\n`);
 await browser.close();
 await ui.close();

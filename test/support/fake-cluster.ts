@@ -233,6 +233,17 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       problem: '',
       releases: apps.flatMap(({ name }) => [2, 1, 0].map((at) => ({ app: name, ...release(name, at) }))),
     }),
+    ReleaseChanges: ({ app: name }) => ({
+      releases: [
+        {
+          deployId: `${name}-r0`,
+          subject: 'Add gift cards',
+          previousCommit: 'c0ffee11234567890',
+          settings: [{ kind: 'variable', name: 'GIFT_KEY', change: 'added', before: '', after: '' }],
+        },
+      ],
+      patch: 'diff --git a/cart.html b/cart.html\n@@ -1 +1 @@\n-<h1>Cart</h1>\n+<h1>Gift cards</h1>\n',
+    }),
     Snapshots: ({ app: name }) => ({
       problems: [],
       snapshots: [30, 20, 10, 1].map((hours) => ({

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { useUi } from '../context.ts';
 import { t } from '../i18n.ts';
 import { useModal } from '../ui/dialog.tsx';
@@ -7,7 +7,7 @@ import { findCommands, type PaletteCommand } from './commands.ts';
 
 /** Calls `open` for Ctrl+K or Cmd+K, and for `/` outside of a form field. */
 export function usePaletteShortcut(open: () => void): void {
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       const target = event.target as HTMLElement;
       const isShortcut =

@@ -1,112 +1,113 @@
 import { expect, test } from 'vitest';
-import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createWarning, warningFields } from '../../../src/lib/warnings.ts';
+import { expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
 const APP = 'shop_main.41111';
 
-test('queries the backup store only when backups are shown, and restores an app from a backup', async () => {
+/** Opens a page, and records the operations that are started from it. */
+async function openRecording(hash: string, error?: CoveyError) {
   const calls: object[] = [];
-  const { page, navigate, waitForText, byRole, errors, responses } = await openUi({
+  const ui = await openUi({
     run: async function* (method, request) {
-      calls.push({ method, request });
+      calls.push({ method, ...request });
+      if (error) throw error;
       yield { outcome: { app: APP } };
     },
   });
-  const at = Date.UTC(2026, 2, 1, 9);
-  let backupQueries = 0;
-  responses.Backups = ({ app }) => {
-    backupQueries += 1;
-    const backup = { app, id: 'i', at, node: 'node2', bytes: 3 * 1024 ** 3, volumes: ['data'] };
-    return { backups: [backup], proofs: [{ app, at, error: 'its database is gone' }] };
+  await ui.navigate(hash);
+  const confirm = async (command: string) => {
+    await expectTexts(ui.page, 'dialog .command code').toEqual([command]);
+    await ui.page.locator('dialog details').wait();
+    await ui.page.locator('dialog [type=submit]:not([aria-disabled])').click();
+    await ui.page.waitForSelector('dialog', { hidden: true });
   };
-  await navigate(`#/app/${APP}`);
-  await waitForText('Timeline');
-  expect(backupQueries).toBe(0);
-  await byRole('checkbox', 'Show backups').click();
-  await waitForText('3 GB');
-  await waitForText('The test restore of the newest backup failed: its database is gone');
-  await waitForText('passed a test restore.');
-  expect(await findAccessibilityViolations(page)).toEqual([]);
-  await page.locator('button[aria-label^="Restore the backup of"]').click();
-  await waitForText('Restores the volumes to their state as of');
-  await waitForText(`covey restore ${APP} --from-backup --at 2026-03-01T09:00:00.000Z`);
-  await byRole('button', 'Restore data').click();
-  await expect
-    .poll(() => calls)
-    .toEqual([
-      {
-        method: 'Restore',
-        request: expect.objectContaining({ app: APP, fromBackup: true, at: '2026-03-01T09:00:00.000Z' }),
-      },
-    ]);
+  return { ...ui, calls, confirm };
+}
+
+test('restarts an app, stops one service, and destroys the app once its name is typed', async () => {
+  const { page, byRole, calls, confirm, errors } = await openRecording(`#/app/${APP}`);
+  await byRole('button', 'Actions for db').click();
+  await byRole('button', 'Stop db').click();
+  await confirm(`covey stop ${APP} db`);
+  await byRole('button', 'Restart').click();
+  await confirm(`covey restart ${APP}`);
+  await byRole('button', 'More actions').click();
+  await byRole('button', 'Destroy').click();
+  await page.waitForSelector('dialog [type=submit]:disabled');
+  await page.locator('dialog input').fill(APP);
+  await confirm(`covey destroy ${APP}`);
+  expect(calls).toMatchObject([
+    { method: 'Stop', app: APP, services: ['db'] },
+    { method: 'Restart', app: APP, services: [] },
+    { method: 'Destroy', branch: 'main' },
+  ]);
   expect(errors).toEqual([]);
 });
 
-test('the timeline shows the error and the caller of a failed deploy, and offers a rollback', async () => {
-  const { page, navigate, waitForText, errors, history } = await openUi();
-  const failed = { outcome: 'failed', errorMessage: 'The build of web fails', by: 'carol' };
-  const [last] = history;
-  if (last) history.push({ ...last, ...failed, id: 'failed', ended: Date.now(), begun: Date.now() - 9_000 });
-  await navigate(`#/app/${APP}`);
-  await waitForText('The build of web fails');
-  const first = await page.$eval(
-    '.states li',
-    (each) => (each as unknown as { textContent: string }).textContent,
-  );
-  expect(first).toContain('deploy failed after 9 sThe build of web failscarol');
-  await page.locator('.states ::-p-text(Roll back)').click();
-  await waitForText(`covey rollback ${APP} --to shop_main.41111-r1`);
-  expect(errors).toEqual([]);
-});
-
-test('shows the compose file from git next to the deployed one on request, except to a tenant', async () => {
-  const { page, navigate, waitForText, byRole, errors, responses } = await openUi();
-  await navigate(`#/app/${APP}`);
-  await page.locator('summary ::-p-text(Compare the file in git with the deployed file)').click();
-  await waitForText('In git: compose.yml');
-  await waitForText('image: nginx:1');
-  await waitForText('covey-kept/shop:0ff1ce');
-  expect(await findAccessibilityViolations(page)).toEqual([]);
-  responses.WhoAmI = () => ({ name: 'agency', role: 'tenant', limits: null });
-  await page.reload(); // A tenant may not see the files.
-  await byRole('button', 'Deploy').wait();
-  expect(await page.$('::-p-text(Compare the file in git with the deployed file)')).toBeNull();
+test('adds a missing replica, and moves an app that is dragged to a node', async () => {
+  const { page, byRole, navigate, calls, confirm, errors } = await openRecording('#/');
+  await byRole('button', 'Add a replica: mail_stable').click();
+  await confirm('covey move mail_stable.41111 --to node2 --same-commit --slave node1');
+  // This page has no node cards, so they appear during the drag.
+  await navigate('#/apps');
+  await byRole('heading', 'All apps').wait();
+  await page.locator('tr[draggable] th').hover();
+  await page.mouse.down();
+  await page.mouse.move(600, 300, { steps: 5 });
+  const target = await (await byRole('article', 'node3').waitHandle()).clickablePoint();
+  await page.mouse.move(target.x, target.y, { steps: 20 });
+  await page.waitForSelector('.drop-target');
+  await page.mouse.up();
+  await confirm(`covey move ${APP} --to node3 --same-commit --slave node2`);
+  expect(calls).toMatchObject([
+    { master: 'node2', slave: 'node1' },
+    { master: 'node3', slave: 'node2' },
+  ]);
+  expect(await page.$('.drop-targets')).toBeNull();
   expect(errors).toEqual([]);
 });
 
 test('copies the data of the selected source app', async () => {
-  const calls: object[] = [];
-  const { page, navigate, waitForText, byRole, errors } = await openUi({
-    run: async function* (method, request) {
-      calls.push({ method, request });
-      yield { outcome: { app: APP } };
-    },
-  });
-  await navigate(`#/app/${APP}`);
+  const { page, byRole, calls, confirm } = await openRecording(`#/app/${APP}/data`);
   await byRole('button', 'Copy data from another app').click();
-  await page.select('dialog select', 'blog_main.41111');
-  await waitForText(`covey migrate blog_main.41111 ${APP}`);
-  await page.locator('dialog details').wait(); // The plan loads automatically.
-  expect(await findAccessibilityViolations(page)).toEqual([]);
-  await page.locator('dialog button[type="submit"]::-p-text(Copy data from another app)').click();
-  const request = { source: { name: 'blog_main.41111' }, target: { name: APP } };
-  await expect.poll(() => calls).toEqual([{ method: 'Migrate', request: expect.objectContaining(request) }]);
-  expect(errors).toEqual([]);
+  await page.locator('dialog select').fill('blog_main.41111');
+  await confirm(`covey migrate blog_main.41111 ${APP}`);
+  expect(calls).toMatchObject([
+    { method: 'Migrate', source: { name: 'blog_main.41111' }, target: { name: APP } },
+  ]);
 });
 
-test('enables automatic deploys for an app', async () => {
-  const { page, navigate, waitForText, byRole, errors, responses } = await openUi();
-  const requests: object[] = [];
-  responses.Follow = (request) => {
-    requests.push(request);
-    return {};
-  };
-  await navigate(`#/app/${APP}`);
-  await byRole('button', 'Enable automatic deploys').click();
-  await waitForText('Commits pushed to main will be deployed automatically.');
+test('a plan shows each warning once, and a failure shows its cause above the output', async () => {
+  const local = (volume: string) =>
+    createWarning('data-not-replicated', { volume, message: `${volume} stays.`, fix: 'Replicate it.' });
+  const error = new CoveyError('failed', 'web exited with 3.\n    no such table');
+  const { page, byRole, responses, calls, confirm, errors } = await openRecording(
+    `#/app/${APP}/deployments`,
+    error,
+  );
+  responses.Plan = () => ({
+    ...warningFields([local('a')]),
+    plan: {
+      app: APP,
+      operation: 'rollback',
+      from: 'r0',
+      steps: [],
+      ...warningFields([local('a'), local('b')]),
+    },
+  });
+  await page.locator('table ::-p-text(Roll back)').click();
+  await expectTexts(page, 'dialog .alert p').toEqual(['a stays.\nb stays.', 'Replicate it.']);
   expect(await findAccessibilityViolations(page)).toEqual([]);
-  await byRole('button', 'Enable').click();
-  await expect.poll(() => requests).toEqual([{ app: APP, off: false }]);
+  await confirm(`covey rollback ${APP} --to ${APP}-r1`);
+  expect(calls).toMatchObject([{ method: 'Rollback', to: `${APP}-r1`, from: 'r0' }]);
+  await expectTexts(page, '.toast small').toEqual(['web exited with 3.']);
+  await page.locator('.toast ::-p-text(Details)').click();
+  await expectTexts(page, 'dialog .alert-text > *').toEqual(['web exited with 3.', '    no such table']);
+  await byRole('button', 'Close').click();
+  await byRole('button', 'Dismiss').click();
+  await expectTexts(page, '.toast').toEqual([]);
   expect(errors).toEqual([]);
 });

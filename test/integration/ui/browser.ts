@@ -1,6 +1,6 @@
 import axe from 'axe-core';
 import type { Browser, Page } from 'puppeteer-core';
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { serveUi } from '../../../src/ui/server.ts';
 import { launchChromium } from '../../support/chromium.ts';
@@ -85,3 +85,13 @@ export async function findAccessibilityViolations(page: Page): Promise<string[]>
   }
   return found;
 }
+
+/** Returns an `expect.poll` for the texts of the elements that match a selector. */
+export const expectTexts = (page: Page, selector: string) =>
+  expect.poll(
+    () =>
+      page.$$eval(selector, (all) =>
+        all.map((each) => (each as unknown as { textContent: string }).textContent),
+      ),
+    { timeout: 30_000 },
+  );

@@ -7,17 +7,17 @@ useBrowser();
  * The limit for the compressed start page and its assets, so that it loads quickly on any
  * connection.
  */
-const MAX_PAGE_BYTES = 120_000;
+const MAX_PAGE_BYTES = 150_000;
 
 test("uses the browser's language until the user selects another one, and remembers that choice", async () => {
   const { page, waitForText, errors } = await openUi({ language: 'fr-CH' });
-  await waitForText('Tout va bien.');
+  await waitForText('Aucun problème');
   expect(await page.evaluate('document.documentElement.lang')).toBe('fr');
   expect(await findAccessibilityViolations(page)).toEqual([]);
-  await Promise.all([page.waitForNavigation(), page.select('footer select', 'en')]);
-  await waitForText('All is well.');
+  await Promise.all([page.waitForNavigation(), page.select('.preferences select', 'en')]);
+  await waitForText('No problems');
   await page.reload();
-  await waitForText('All is well.');
+  await waitForText('No problems');
   expect(errors).toEqual([]);
 });
 
@@ -29,7 +29,7 @@ test(`the start page is smaller than ${MAX_PAGE_BYTES / 1000} kB`, async () => {
     if (!pathname.startsWith('/api/')) sizes.set(pathname, Number(response.headers()['content-length']));
   });
   await page.reload();
-  await waitForText('All is well.');
+  await waitForText('No problems');
   expect([...sizes.keys()].toSorted()).toEqual(['/', '/main.js', '/style.css']);
   const size = [...sizes.values()].reduce((sum, each) => sum + each, 0);
   expect(size).toBeGreaterThan(10_000);

@@ -1,55 +1,66 @@
 import { expect, test } from 'vitest';
 import { fakeOperation } from '../../support/fake-cluster.ts';
-import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
 const APP = 'shop_main.41111';
-const steps = '.whole .steps li';
+const STEP_STATES = '.steps .visually-hidden';
 
-test('the URL of a deploy shows its steps while it runs and after it has finished', async () => {
+test('the URL of a deploy shows its steps and output while it runs and after it has finished', async () => {
   const resume = Promise.withResolvers<void>();
   const until = (title: string) => (title === 'stop' ? resume.promise : Promise.resolve());
   const { page, navigate, waitForText, errors, history } = await openUi({
     follow: () => fakeOperation('Deploy', { app: APP }, until),
   });
   await navigate(`#/operation/${APP}/id-1`);
-  await waitForText('stop on node1');
-  const states = () =>
-    page.$$eval(steps, (all) => all.map((each) => (each as unknown as { className: string }).className));
-  expect(await states()).toEqual(['done', 'done', 'done', 'running', '', '']);
+  await waitForText('Stop on node1');
+  await expectTexts(page, STEP_STATES).toEqual(['done', 'done', 'done', 'running', '', '']);
+  await expectTexts(page, '.code-block').toEqual(['fetch…\nbuild…\nlet requests wait…\nstop…']);
   expect(await findAccessibilityViolations(page)).toEqual([]);
   const [last] = history;
   if (last) history.push({ ...last, id: 'id-1', ended: Date.now(), begun: Date.now() - 42_000 });
   resume.resolve();
-  await expect.poll(states).toEqual(Array(6).fill('done'));
+  await waitForText('Done in 42 s');
   await page.reload();
-  await waitForText('deploy done after 42 s');
-  await expect.poll(states).toEqual(Array(6).fill('done'));
+  await expectTexts(page, STEP_STATES).toEqual(Array(6).fill('done'));
   expect(errors).toEqual([]);
 });
 
-test('shows the outcome from the history if the steps are no longer available', async () => {
-  const { page, navigate, waitForText } = await openUi();
-  await navigate('#/history');
-  await page.locator('.history .sick span a ::-p-text(deploy)').click();
-  await waitForText('The steps of this operation are no longer available.');
-  await waitForText('The healthcheck of web fails since 60 s');
+test('a failed deploy shows its cause even if its steps are no longer available', async () => {
+  const { page, navigate, waitForText, byRole } = await openUi();
+  await navigate('#/app/mail_stable.41111/deployments');
+  await expectTexts(page, 'table .badge').toEqual(['Current', 'Failed', 'Replaced', 'Replaced']);
+  await byRole('link', 'Details').click();
+  await waitForText('The steps of this operation are not available');
+  await expectTexts(page, '[role=alert]').toEqual(['The healthcheck of web fails since 60 s']);
 });
 
-test('offers a reload if covey was upgraded after the page was loaded', async () => {
-  const { page, waitForText, byRole, errors } = await openUi({
-    run: (method, request) => fakeOperation(method, request, async () => undefined),
+test('a deployment shows its changed settings, and its changed code as text', async () => {
+  const { page, navigate, byRole, errors } = await openUi();
+  await navigate(`#/app/${APP}/deployments`);
+  await byRole('link', 'Add gift cards').click();
+  await expectTexts(page, '.file-patch summary').toEqual(['cart.html +1 −1']);
+  await expectTexts(page, '.file-patch div[data-tone=ok]').toEqual(['+<h1>Gift cards</h1>']);
+  await expectTexts(page, 'tbody tr').toEqual(['Variable GIFT_KEYAdded ']);
+  expect(errors).toEqual([]);
+});
+
+test('a deploy can be cancelled on its page, and an upgrade of covey offers a reload', async () => {
+  const cancelled = (signal: AbortSignal) =>
+    new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  const { page, navigate, waitForText, byRole, errors } = await openUi({
+    run: (method, request, signal) => fakeOperation(method, request, () => cancelled(signal)),
   });
-  await waitForText('All is well.');
-  expect(await page.$('.notices')).toBeNull();
+  await navigate(`#/app/${APP}`);
+  await byRole('button', 'Deploy').click();
+  await page.locator('dialog details').wait();
+  await page.locator('dialog [type=submit]:not([aria-disabled])').click();
+  await waitForText('Deploy in progress');
   await page.evaluate("document.querySelector('meta[name=version]').content = 'of last week'");
-  await byRole('button', 'Drain node2').click(); // Start an operation to trigger a live update.
-  await page.locator('dialog .steps li').wait();
-  await page.locator('dialog button[type=submit]').click();
+  await byRole('button', 'Cancel and undo').click();
   await waitForText('covey was upgraded after this page was loaded.');
   await Promise.all([page.waitForNavigation(), byRole('button', 'Reload').click()]);
-  await waitForText('All is well.');
-  expect(await page.$('.notices')).toBeNull();
+  await expectTexts(page, '.alert-title').toEqual(['The operation was cancelled.']);
   expect(errors).toEqual([]);
 });

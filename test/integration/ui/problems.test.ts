@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { problemText } from '../../../src/lib/problem.ts';
-import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -42,15 +42,14 @@ test('the start page shows when a problem started and when it was resolved', asy
   });
   await page.reload();
   await waitForText('since 00:01 or earlier');
-  const texts = (selector: string) =>
-    page.$$eval(`${selector} li`, (all) => all.map((each) => (each as unknown as Node).textContent));
-  expect(await texts('.needs')).toEqual([
+  await expectTexts(page, '[aria-label=Problems] li').toEqual([
     `${late.message} since 00:01Run df.`,
     'node3 is down. since 00:01 or earlier',
   ]);
-  expect(await texts('.gone')).toEqual(['Resolved at 00:01 after 9 days: Consul is unreachable. ']);
-  await page.locator('.needs .fix code').wait();
-  await page.locator('.needs a').wait();
+  await page.locator('.notices summary').click();
+  await expectTexts(page, '.notices li').toEqual(['Consul is unreachable. resolved at 00:01 after 9 days']);
+  await page.locator('[aria-label=Problems] code').wait();
+  await page.locator('[aria-label=Problems] a').wait();
   expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
@@ -65,13 +64,13 @@ test('shows a button next to each problem that has a remedy', async () => {
   ];
   responses.Status = () => ({ ...status, problems: details.map(problemText), details });
   await page.reload();
-  await byRole('button', 'Restart: shop.example.com').click();
+  await byRole('button', 'Redeploy: shop_main').click();
   await waitForText('covey deploy https://git.example.com/shop.git main --same-commit');
   await byRole('button', 'Cancel').click();
-  await byRole('button', 'Back up now: mail.example.com').click();
+  await byRole('button', 'Back up now: mail_stable').click();
   await waitForText('covey backup mail_stable.41111');
   await byRole('button', 'Back up now').wait(); // A backup needs no plan.
-  expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(2);
+  expect(await page.$$eval('[aria-label=Problems] button', ({ length }) => length)).toBe(2);
   expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
@@ -88,11 +87,8 @@ test('the problems of an older peer are shown as text, without buttons', async (
   });
   await page.reload();
   await waitForText(text);
+  await page.locator('.notices summary').click();
   await waitForText('Consul was away');
-  expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(0);
+  expect(await page.$$eval('[aria-label=Problems] button', ({ length }) => length)).toBe(0);
   expect(errors).toEqual([]);
 });
-
-interface Node {
-  textContent: string;
-}

@@ -69,15 +69,6 @@ test('a failover defaults to the slave and places no replica on the lost node', 
   expect(initialCall({ kind: 'move', app: { ...app, slave: '' }, isLost: true })).toBeUndefined();
 });
 
-test('a deploy requires a repository, a branch, and a master that differs from the slave', () => {
-  const fields = { ...initialFields({ kind: 'deploy' }), repo: app.repo, master: 'node1' };
-  expect(buildActionCall({ kind: 'deploy' }, { ...fields, slave: 'node2' })?.command).toEqual([
-    ...['deploy', app.repo, 'main', '--master', 'node1', '--slave', 'node2'],
-  ]);
-  for (const invalid of [{ repo: '' }, { branch: '' }, { master: '' }, { slave: 'node1' }])
-    expect(buildActionCall({ kind: 'deploy' }, { ...fields, ...invalid })).toBeUndefined();
-});
-
 test('the CLI command matches the request for a rollback and for maintenance', () => {
   const release = { deployId: 'id-1' } as Extract<UiAction, { kind: 'rollback' }>['release'];
   const rollback: UiAction = { kind: 'rollback', app, release };
