@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CoveyError } from '../lib/errors.ts';
-import { createUiRequestHandler, readWebAssets } from './request-handler.ts';
+import { readWebAssets } from './assets.ts';
+import { createUiRequestHandler } from './request-handler.ts';
 import type { UiSession } from './session.ts';
 
 /** How long the server waits for browsers to read their final responses when it closes. */

@@ -9,13 +9,9 @@ import { connectToPeer, type PeerConnection } from '../../rpc/connection.ts';
 import type { Admission } from '../../rpc/handler.ts';
 import { createThrottledWarn } from '../../rpc/listener.ts';
 import { createUnauthenticatedTracker, UNAUTHENTICATED_LIMITS } from '../../rpc/unauthenticated.ts';
+import { readWebAssets, type WebAssets } from '../../ui/assets.ts';
 import { clientAddressOf, createLoginAttemptLimiter } from '../../ui/login-attempts.ts';
-import {
-  createUiRequestHandler,
-  type PublicUiHandlers,
-  readWebAssets,
-  type WebAssets,
-} from '../../ui/request-handler.ts';
+import { createUiRequestHandler, type PublicUiHandlers } from '../../ui/request-handler.ts';
 import { createUiSession, type UiSession } from '../../ui/session.ts';
 import { WEBHOOK_PATH_PREFIX } from '../follow/follow.ts';
 import type { HandleGitWebhook } from '../follow/git-webhooks.ts';
