@@ -94,6 +94,7 @@ const IDLE_TIMEOUT_MS = 15_000;
 /**
  * Yields the replies of a call as they arrive. Leaving the loop cancels the call. Errors:
  * `ApiError`.
+ * @param request is sent as JSON, unless it is a `Blob`
  */
 export async function* streamApi<Reply>(
   path: string,
@@ -108,13 +109,14 @@ export async function* streamApi<Reply>(
     clearTimeout(idleTimer);
     idleTimer = setTimeout(() => lost.abort(), IDLE_TIMEOUT_MS);
   };
-  resetIdleTimer();
+  // The browser reads no response while it sends a blob, which may take long on a slow link.
+  if (!(request instanceof Blob)) resetIdleTimer();
   const key = localStorage.getItem(TOKEN_STORAGE_KEY);
   try {
     const response = await fetch(`/api/${path}`, {
       method: 'POST',
       headers: { 'x-covey-key': key ?? '' },
-      body: JSON.stringify(request),
+      body: request instanceof Blob ? request : JSON.stringify(request),
       signal: combined,
     });
     if (response.status === 403) {
@@ -172,8 +174,13 @@ export async function callApi<Reply>(
 }
 
 /** Decodes a base64 field of a reply. */
-export const decodeBase64 = (text: string): Uint8Array<ArrayBuffer> =>
-  Uint8Array.from(atob(text), (each) => each.charCodeAt(0));
+export function decodeBase64(text: string): Uint8Array<ArrayBuffer> {
+  const binary = atob(text);
+  // `Uint8Array.from` iterates over the string, which is too slow for large downloads.
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < binary.length; at += 1) bytes[at] = binary.charCodeAt(at);
+  return bytes;
+}
 
 async function* readLines({ body }: Response, onChunk: () => void): AsyncGenerator<string> {
   // Not every browser supports async iteration over a stream.

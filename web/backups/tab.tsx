@@ -1,3 +1,23 @@
 import type { AppTabProps } from '../app/tab-props.ts';
+import { useUi } from '../context.ts';
+import { appLinkOf } from '../format.ts';
+import { AppBackups } from './app-backups.tsx';
+import { WithBackupStore } from './store.tsx';
+import { TenantBackups } from './tenant.tsx';
 
-export const BackupsTab = (_: AppTabProps) => null;
+/** The tab `#/app/APP/backups`. */
+export const BackupsTab = ({ app: { name }, path }: AppTabProps) =>
+  useUi().isTenant ? (
+    <TenantBackups apps={[{ name }]} />
+  ) : (
+    <WithBackupStore>
+      {(store) => (
+        <AppBackups
+          name={name}
+          store={store}
+          path={path}
+          linkOf={(...segments) => appLinkOf(name, 'backups', ...segments)}
+        />
+      )}
+    </WithBackupStore>
+  );

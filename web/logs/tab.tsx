@@ -1,105 +1,170 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { LogsEvent__Output as LogsEvent } from '../../src/generated/covey/v1/LogsEvent.ts';
-import type { ApiError } from '../api.ts';
-import { locale, t } from '../i18n.ts';
-import { followStream } from '../state.ts';
-import { ErrorAlert } from '../ui/alert.tsx';
+import { ArrowDown, Download, Pause, Play, ScrollText } from 'lucide';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import type { AppTabProps } from '../app/tab-props.ts';
+import { saveFile } from '../data/save-file.ts';
+import { appLinkOf, formatCount, formatDateTime, formatNumber } from '../format.ts';
+import { t } from '../i18n.ts';
+import { Alert, ErrorAlert } from '../ui/alert.tsx';
+import { Badge } from '../ui/badge.tsx';
+import { Button } from '../ui/button.tsx';
+import { FilterField, SelectField } from '../ui/fields.tsx';
+import { Empty, Loading } from '../ui/states.tsx';
+import { searchPatternOf } from './ansi.ts';
+import type { LogContents, LogLine } from './buffer.ts';
+import { LogLines } from './lines.tsx';
+import { type LogSelection, type LogState, useLog } from './use-log.ts';
 
-interface Line {
-  id: number;
-  service: string;
-  time: string;
-  text: string;
-  isError: boolean;
-}
+const SOURCES = [
+  ['live', t('Current containers')],
+  ['GOOD', t('Previous release')],
+  ['FAILED', t('Last failed release')],
+] as const;
 
-/** Older lines are dropped, because the page is not an archive. */
-const MAX_LINES = 1_000;
-/** Lines arrive in bursts, so they are collected for this time and rendered together. */
-const BATCH_MS = 250;
-const timeFormat = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' });
-
-/** Shows the live output of an app's containers. */
-export function LogsTab({ app: { name: app } }: { app: { name: string } }) {
-  const [lines, setLines] = useState<readonly Line[]>([]);
-  const [filter, setFilter] = useState('');
-  const [error, setError] = useState<ApiError>();
-  const box = useRef<HTMLElement>(null);
-  const isAtEnd = useRef(true);
-  useEffect(() => {
-    const controller = new AbortController();
-    let pending: Line[] = [];
-    let count = 0;
-    let isNewStream = true;
-    const flush = () => {
-      const added = pending;
-      if (added.length === 0) return;
-      const isFirst = isNewStream;
-      pending = [];
-      isNewStream = false;
-      setError(undefined);
-      setLines((current) => [...(isFirst ? [] : current), ...added].slice(-MAX_LINES));
-    };
-    void followStream<LogsEvent>(
-      { path: 'Logs', request: { app, follow: true, tail: 200 }, signal: controller.signal },
-      {
-        // A new stream repeats the last lines, so its first batch replaces the displayed ones.
-        start: () => {
-          pending = [];
-          isNewStream = true;
-        },
-        reply: ({ service, line, stream, time: at }) => {
-          if (pending.length === 0) setTimeout(flush, BATCH_MS);
-          count += 1;
-          pending.push({
-            id: count,
-            service,
-            isError: stream === 'STDERR',
-            time: timeFormat.format(Date.parse(at)),
-            text: String(line), // The server has already decoded the bytes.
-          });
-        },
-        end: setError,
-      },
-    );
-    return () => controller.abort();
-  }, [app]);
-  useEffect(() => {
-    if (isAtEnd.current && box.current) box.current.scrollTop = box.current.scrollHeight;
-  }, [lines, filter]);
-  const needle = filter.toLowerCase();
-  const shown = lines.filter(({ text, service }) => `${service} ${text}`.toLowerCase().includes(needle));
+/** The tab `#/app/APP/logs[/SERVICE]`. */
+export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
+  const [source, setSource] = useState<LogSelection['source']>('live');
+  const [node, setNode] = useState('');
+  const [query, setQuery] = useState('');
+  const selection = { app: app.name, service, node, source };
+  const log = useLog(selection);
+  const { shown, reason, freeze } = useFrozenLog(log, JSON.stringify(selection));
+  const search = useMemo(() => searchPatternOf(query), [query]);
+  const lines = useMemo(
+    () => (search ? shown.lines.filter(({ text }) => text.search(search) >= 0) : shown.lines),
+    [shown.lines, search],
+  );
+  const services = optionsOf([...app.services, ...details.containers.map((each) => each.service), service]);
+  const otherNodes = optionsOf([...app.balanced.slice(1).map((each) => each.node), node]);
+  const [isLive, isPaused] = [source === 'live', reason === 'paused'];
+  // A stopped app has no containers, and a new one has no saved logs. Neither is a failure.
+  const missing = log.error?.code === 'not-found' ? log.error : undefined;
   return (
     <>
-      <label class="filter">
-        <span class="unseen">{t('Filter lines')}</span>
-        <input
-          type="search"
-          placeholder={t('Filter lines')}
-          value={filter}
-          onInput={({ currentTarget }) => setFilter(currentTarget.value)}
+      <div class="row log-toolbar">
+        <FilterField label={t('Search the logs')} value={query} onChange={setQuery} />
+        <SelectField
+          isLabelHidden
+          label={t('Service')}
+          value={service}
+          options={[['', t('All services')], ...services]}
+          onChange={(name) => location.assign(appLinkOf(app.name, 'logs', name))}
         />
-      </label>
-      <ErrorAlert error={error} isNested />
-      <section
-        class="log"
-        ref={box}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need the focus to scroll
-        tabIndex={0}
-        aria-label={t('Logs')}
-        onScroll={({ currentTarget: { scrollTop, scrollHeight, clientHeight } }) => {
-          isAtEnd.current = scrollHeight - scrollTop - clientHeight < 20;
-        }}
-      >
-        {shown.map(({ id, service, time: at, text, isError }) => (
-          <p key={id} class={isError ? 'error' : ''}>
-            <span>
-              {at} {service}
-            </span>{' '}
-            {text}
-          </p>
-        ))}
-      </section>
+        <SelectField
+          isLabelHidden
+          label={t('Containers')}
+          value={source}
+          options={SOURCES}
+          onChange={setSource}
+        />
+        {isLive && otherNodes.length > 0 && (
+          <SelectField
+            isLabelHidden
+            label={t('Node')}
+            value={node}
+            options={[['', app.master], ...otherNodes]}
+            onChange={setNode}
+          />
+        )}
+        {isLive && (
+          <Button icon={isPaused ? Play : Pause} onClick={() => freeze(isPaused ? undefined : 'paused')}>
+            {isPaused ? t('Resume') : t('Pause')}
+          </Button>
+        )}
+        <Button
+          icon={Download}
+          label={t('Download the logs')}
+          isDisabled={lines.length === 0}
+          onClick={() => downloadLog(selection, lines)}
+        />
+      </div>
+      {!missing && <ErrorAlert error={log.error} isNested />}
+      {log.warnings.map((warning) => (
+        <Alert key={warning} tone="warn" title={warning} />
+      ))}
+      <div class="card log-panel full-height">
+        <LogLines
+          lines={lines}
+          search={search}
+          serviceWidth={Math.max(0, ...services.map(([name]) => name.length))}
+          isFollowing={!reason}
+          onScrolled={(isAtEnd) => isPaused || freeze(isAtEnd ? undefined : 'scrolled')}
+        >
+          {log.isLoading ? (
+            <Loading />
+          ) : (
+            <Empty
+              icon={ScrollText}
+              title={shown.lines.length > 0 ? t('No lines match the search') : t('No log lines')}
+              description={missing?.message}
+            />
+          )}
+        </LogLines>
+        <div class="row log-status">
+          {isLive ? <LiveBadge log={log} isFrozen={Boolean(reason)} /> : <SavedRelease log={log} />}
+          <LineCount log={shown} matches={search && lines.length} />
+          {reason && (
+            <Button isSmall icon={ArrowDown} onClick={() => freeze(undefined)}>
+              {log.received > shown.received
+                ? formatCount(log.received - shown.received, 'new line')
+                : t('Go to the end')}
+            </Button>
+          )}
+        </div>
+      </div>
     </>
+  );
+}
+
+const optionsOf = (names: readonly string[]) =>
+  [...new Set(names)]
+    .filter(Boolean)
+    .sort()
+    .map((name) => [name, name] as const);
+
+type FreezeReason = 'paused' | 'scrolled';
+
+/** Stops updating the displayed lines while the user reads them. New lines are still collected. */
+function useFrozenLog(log: LogContents, key: string) {
+  const [state, setState] = useState<{ log: LogContents; reason: FreezeReason }>();
+  useLayoutEffect(() => setState(undefined), [key]);
+  const shown = state?.log ?? log;
+  const freeze = (reason: FreezeReason | undefined) => {
+    if (reason !== state?.reason) setState(reason && { log: shown, reason });
+  };
+  return { shown, reason: state?.reason, freeze };
+}
+
+function LiveBadge({ log, isFrozen }: { log: LogState; isFrozen: boolean }) {
+  if (log.error || log.isLoading) return <Badge tone="busy">{t('Connecting')}</Badge>;
+  return isFrozen ? <Badge tone="warn">{t('Paused')}</Badge> : <Badge tone="ok">{t('Streaming')}</Badge>;
+}
+
+const SavedRelease = ({ log: { part } }: { log: LogState }) =>
+  part && (
+    <Badge tone={part.failed ? 'bad' : 'neutral'}>
+      {t(
+        '{} on {}, until {}',
+        (part.commit || part.release).slice(0, 7),
+        part.node,
+        formatDateTime(part.savedAt),
+      )}
+    </Badge>
+  );
+
+function LineCount({ log: { lines, received }, matches }: { log: LogContents; matches: number | undefined }) {
+  const total = formatCount(lines.length, 'line');
+  return (
+    <small>
+      {matches === undefined ? total : t('{} of {}', formatNumber(matches), total)}
+      {received > lines.length && ` · ${t('older lines were dropped')}`}
+    </small>
+  );
+}
+
+function downloadLog({ app, service }: LogSelection, lines: readonly LogLine[]): void {
+  const contents = lines.map((line) => `${line.time} ${line.service} ${line.text}\n`).join('');
+  saveFile(
+    `${app}${service && `-${service}`}.log`,
+    new Blob([contents], { type: 'application/octet-stream' }),
   );
 }

@@ -1,6 +1,7 @@
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
 import xtermCss from '@xterm/xterm/css/xterm.css';
+import { onThemeChange } from '../ui/theme.ts';
 
 /** The size of a terminal, in characters. */
 export interface TerminalSize {
@@ -42,11 +43,9 @@ export function createScreen(
     scrollback: 5_000,
     minimumContrastRatio: 4.5,
   });
-  const isDark = matchMedia('(prefers-color-scheme: dark)');
-  const onTheme = () => {
+  const stopFollowingTheme = onThemeChange(() => {
     terminal.options.theme = currentTheme();
-  };
-  isDark.addEventListener('change', onTheme);
+  });
   const fit = new FitAddon();
   terminal.loadAddon(fit);
   terminal.open(element);
@@ -69,7 +68,7 @@ export function createScreen(
     focus: () => terminal.focus(),
     close: () => {
       resized.disconnect();
-      isDark.removeEventListener('change', onTheme);
+      stopFollowingTheme();
       element.removeEventListener('copy', onCopy);
       terminal.dispose();
       forbidStyles();

@@ -1,0 +1,110 @@
+import { ArchiveRestore, Camera, FolderOpen } from 'lucide';
+import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import type { SnapshotsReply__Output as SnapshotsReply } from '../../src/generated/covey/v1/SnapshotsReply.ts';
+import { useUi } from '../context.ts';
+import { appLinkOf, formatDateTime } from '../format.ts';
+import { t } from '../i18n.ts';
+import type { Fetched } from '../state.ts';
+import { Alert } from '../ui/alert.tsx';
+import { Button } from '../ui/button.tsx';
+import { Section } from '../ui/layout.tsx';
+import { Menu } from '../ui/menu.tsx';
+import { Empty, Loaded } from '../ui/states.tsx';
+import { type Column, Table } from '../ui/table.tsx';
+import { RelativeTime } from '../ui/time.tsx';
+import { groupSnapshots, type SnapshotSet } from './snapshot-sets.ts';
+import { shortVolumeName } from './volume-name.ts';
+
+const COLUMNS: readonly Column<SnapshotSet>[] = [
+  {
+    title: t('Time'),
+    cell: ({ at, mark }) => (
+      <>
+        {formatDateTime(at)}
+        {mark && <small>{t('Safety snapshot: {}', mark)}</small>}
+      </>
+    ),
+  },
+  { title: t('Age'), from: 'medium', cell: ({ at }) => <RelativeTime at={at} /> },
+  {
+    title: t('Volumes'),
+    from: 'medium',
+    cell: ({ snapshots }) =>
+      snapshots
+        .map(({ volume }) => shortVolumeName(volume))
+        .sort()
+        .join(', '),
+  },
+];
+
+/** Lists the snapshots on an app's master. */
+export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<SnapshotsReply> }) {
+  const { canAct, openAction } = useUi();
+  return (
+    <Section
+      title={t('Snapshots')}
+      description={t('Earlier states of the volumes, stored on {}.', app.master)}
+      actions={
+        canAct && (
+          <Button icon={Camera} onClick={() => openAction({ kind: 'snapshot', app })}>
+            {t('Take a snapshot')}
+          </Button>
+        )
+      }
+    >
+      {fetched.data?.problems.map((problem) => (
+        <Alert key={problem} tone="warn" title={problem} />
+      ))}
+      <Loaded fetched={fetched}>
+        {({ snapshots }) => (
+          <Table
+            label={t('Snapshots')}
+            rows={groupSnapshots(snapshots, app)}
+            keyOf={(set) => set.snapshots[0].name}
+            rowHeightRem={3}
+            empty={<Empty icon={Camera} title={t('No snapshots')} />}
+            columns={[
+              ...COLUMNS,
+              canAct && {
+                title: t('Actions'),
+                kind: 'actions',
+                width: '9rem',
+                cell: (set) => <SnapshotActions app={app} set={set} />,
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+function SnapshotActions({ app, set: { at, snapshots } }: { app: App; set: SnapshotSet }) {
+  const { openAction } = useUi();
+  const browse = snapshots.map(({ volume, name }) => ({
+    title: t('Browse {}', shortVolumeName(volume)),
+    icon: FolderOpen,
+    onSelect: () => location.assign(appLinkOf(app.name, 'data', name)),
+  }));
+  const restoreOne = snapshots.map((snapshot) => ({
+    title: t('Restore only {}', shortVolumeName(snapshot.volume)),
+    icon: ArchiveRestore,
+    onSelect: () => openAction({ kind: 'restore', app, snapshots: [snapshot] }),
+  }));
+  return (
+    <div class="row">
+      <Button
+        isSmall
+        label={t('Restore the snapshot of {}', formatDateTime(at))}
+        onClick={() => openAction({ kind: 'restore', app, snapshots })}
+      >
+        {t('Restore')}
+      </Button>
+      <Menu
+        isSmall
+        label={t('More actions for {}', formatDateTime(at))}
+        items={snapshots.length > 1 ? [...browse, ...restoreOne] : browse}
+      />
+    </div>
+  );
+}
