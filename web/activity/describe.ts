@@ -32,5 +32,5 @@ export function describeOutcome({
 }: Pick<PastOperation, 'outcome' | 'pending'>): StatusLabel {
   if (pending) return { word: outcome === 'done' ? t('Cleanup pending') : t('Undo pending'), tone: 'warn' };
   if (outcome === 'done') return { word: t('Succeeded'), tone: 'ok' };
-  return { word: capitalize(translateTerm(outcome)), tone: outcome === 'failed' ? 'bad' : 'neutral' };
+  return { word: capitalize(translateTerm(outcome)), tone: outcome === 'failed' ? 'bad' : 'warn' };
 }

@@ -1,68 +1,106 @@
+import { Activity, Download, SearchX } from 'lucide';
+import { useState } from 'preact/hooks';
 import type { HistoryReply__Output as HistoryReply } from '../../src/generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import { callApi } from '../api.ts';
-import { appLinkOf, formatDateTime, formatTimeSpan, operationLinkOf } from '../format.ts';
-import { t, translateTerm } from '../i18n.ts';
+import type { PageProps } from '../context.ts';
+import { saveFile } from '../data/save-file.ts';
+import { formatCount, formatDateTime, formatNumber } from '../format.ts';
+import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
-import { ErrorAlert } from '../ui/alert.tsx';
+import { Alert } from '../ui/alert.tsx';
+import { Button } from '../ui/button.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
+import { PageHeader } from '../ui/layout.tsx';
+import { Empty, Loaded } from '../ui/states.tsx';
+import { formatActivityCsv } from './csv.ts';
+import { filterActivity, NO_ACTIVITY_FILTER } from './filter.ts';
+import { ActivityFilterBar } from './filter-bar.tsx';
+import { OperationTable } from './table.tsx';
 
-/** Shows the recent operations on all apps, newest first. */
-export function ActivityPage() {
-  const { data, error } = useFetched((signal) => callApi<HistoryReply>('History', { limit: 200 }, signal));
+/** The largest limit that the `History` call accepts. */
+const MAX_OPERATIONS = 1_000;
+
+/** The page `#/activity[/APP]`: the audit log of all apps or of one app. */
+export function ActivityPage({ path: [app = ''] }: PageProps) {
+  const history = useFetched(
+    (signal) => callApi<HistoryReply>('History', { app, limit: MAX_OPERATIONS }, signal),
+    app,
+  );
+  const [filter, setFilter] = useState(NO_ACTIVITY_FILTER);
+  const operations = history.data?.operations ?? [];
+  const matches = filterActivity(operations, filter);
+  const exportCsv = () => saveFile('covey-activity.csv', new Blob([formatActivityCsv(matches)]));
   return (
     <>
-      <h1>{t('History')}</h1>
-      <ErrorAlert error={error} isNested />
-      {data && (
-        <section class="sheet">
-          {data.operations.length === 0 && <p class="soft">{t('No operations yet.')}</p>}
-          <OperationList operations={data.operations} />
-        </section>
-      )}
+      <PageHeader
+        title={t('Activity')}
+        description={t('Deploys, moves and other operations on apps, with their users and outcomes.')}
+        actions={
+          <Button icon={Download} isDisabled={matches.length === 0} onClick={exportCsv}>
+            {t('Export CSV')}
+          </Button>
+        }
+      />
+      <ActivityFilterBar app={app} operations={operations} filter={filter} onChange={setFilter} />
+      <Loaded fetched={history}>
+        {({ problems }) => (
+          <>
+            {problems.map((text) => (
+              <Alert key={text} tone="warn" title={<InlineCode text={text} />} />
+            ))}
+            <Results
+              operations={operations}
+              matches={matches}
+              onClear={() => setFilter(NO_ACTIVITY_FILTER)}
+            />
+          </>
+        )}
+      </Loaded>
     </>
   );
 }
 
-/** Lists operations, newest first. */
-export const OperationList = ({ operations }: { operations: readonly PastOperation[] }) => (
-  <ol class="history">
-    {operations.toReversed().map((operation) => (
-      <li
-        key={`${operation.app} ${operation.id} ${operation.ended}`}
-        class={operation.outcome === 'done' ? '' : 'sick'}
-      >
-        <time dateTime={new Date(operation.ended).toISOString()}>{formatDateTime(operation.ended)}</time>
-        <span>
-          <a href={appLinkOf(operation.app)}>{operation.app}</a>: <OperationLink operation={operation} />
-          {operation.errorMessage && (
-            <span class="why">
-              <InlineCode text={operation.errorMessage} />
-            </span>
+interface ResultsProps {
+  operations: readonly PastOperation[];
+  matches: readonly PastOperation[];
+  onClear: () => void;
+}
+
+function Results({ operations, matches, onClear }: ResultsProps) {
+  const [oldest] = operations;
+  if (!oldest) return <Empty icon={Activity} title={t('No operations yet.')} />;
+  return (
+    <>
+      <small>
+        <b role="status">
+          {t(
+            '{} of {} since {}.',
+            formatNumber(matches.length),
+            formatCount(operations.length, 'operation'),
+            formatDateTime(oldest.ended),
           )}
-        </span>
-        <span class="soft">{operation.by}</span>
-      </li>
-    ))}
-  </ol>
-);
-
-/** Shows an operation and its outcome as a link to its steps. */
-export const OperationLink = ({ operation }: { operation: PastOperation }) => (
-  <a href={operationLinkOf(operation.app, operation.id)}>{describeOperation(operation)}</a>
-);
-
-function describeOperation({
-  operation,
-  outcome,
-  fromMaster,
-  toMaster,
-  begun,
-  ended,
-}: PastOperation): string {
-  const isMoved = fromMaster && toMaster && fromMaster !== toMaster;
-  const title = isMoved
-    ? t('{} from {} to {}', translateTerm(operation), fromMaster, toMaster)
-    : translateTerm(operation);
-  return t('{} {} after {}', title, translateTerm(outcome), formatTimeSpan(ended - begun));
+        </b>{' '}
+        {t(
+          'covey retains about 20 operations per app. Changes to users, nodes and cluster settings are not listed.',
+        )}
+      </small>
+      {operations.length >= MAX_OPERATIONS && (
+        <Alert
+          tone="neutral"
+          title={t(
+            'Only the newest {} operations are loaded. Select an app to see its older ones.',
+            formatNumber(MAX_OPERATIONS),
+          )}
+        />
+      )}
+      {matches.length > 0 ? (
+        <OperationTable operations={matches} />
+      ) : (
+        <Empty icon={SearchX} title={t('No operation matches these filters.')}>
+          <Button onClick={onClear}>{t('Clear the filters')}</Button>
+        </Empty>
+      )}
+    </>
+  );
 }

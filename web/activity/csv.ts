@@ -1,0 +1,24 @@
+import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
+
+const CSV_COLUMNS: Readonly<Record<string, (operation: PastOperation) => string>> = {
+  finished: ({ ended }) => new Date(ended).toISOString(),
+  app: ({ app }) => app,
+  operation: ({ operation, takeover }) => (takeover ? 'takeover' : operation),
+  outcome: ({ outcome }) => outcome,
+  user: ({ by }) => by,
+  duration_ms: ({ begun, ended }) => String(ended - begun),
+  from: ({ fromMaster }) => fromMaster,
+  to: ({ toMaster }) => toMaster,
+  commit: ({ commit }) => commit,
+  id: ({ id }) => id,
+  error: ({ errorMessage }) => errorMessage,
+};
+
+/** The apostrophe prevents a spreadsheet from running an app's output as a formula. */
+const quoteCell = (text: string): string => `"${text.replace(/^(?=\s*[=+@-])/, "'").replaceAll('"', '""')}"`;
+
+/** Formats operations as CSV (RFC 4180), with times in UTC. */
+export function formatActivityCsv(operations: readonly PastOperation[]): string {
+  const rows = operations.map((each) => Object.values(CSV_COLUMNS).map((read) => quoteCell(read(each))));
+  return [Object.keys(CSV_COLUMNS), ...rows].map((cells) => `${cells.join(',')}\r\n`).join('');
+}

@@ -1,0 +1,42 @@
+import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
+import { describeOutcome, initiatorOf, operationTitleOf, operationTypeOf } from './describe.ts';
+
+/** The criteria of the activity page. An empty value matches every operation. */
+export interface ActivityFilter {
+  text: string;
+  type: string;
+  user: string;
+  outcome: string;
+  /** The maximum age. */
+  hours: string;
+}
+
+export const NO_ACTIVITY_FILTER: ActivityFilter = { text: '', type: '', user: '', outcome: '', hours: '' };
+
+const HOUR_MS = 3_600_000;
+
+function containsWords(operation: PastOperation, text: string): boolean {
+  const { app, id, by, commit, errorMessage, output, fromMaster, toMaster, source } = operation;
+  const labels = [operationTitleOf(operation), describeOutcome(operation).word];
+  const content = [...labels, app, id, by, commit, errorMessage, output, fromMaster, toMaster, source]
+    .join(' ')
+    .toLowerCase();
+  return text
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => content.includes(word));
+}
+
+export const filterActivity = (
+  operations: readonly PastOperation[],
+  { text, type, user, outcome, hours }: ActivityFilter,
+  now = Date.now(),
+): PastOperation[] =>
+  operations.filter(
+    (each) =>
+      (!type || operationTypeOf(each) === type) &&
+      (!user || initiatorOf(each) === user) &&
+      (!outcome || each.outcome === outcome) &&
+      (!hours || now - each.ended <= Number(hours) * HOUR_MS) &&
+      (!text || containsWords(each, text)),
+  );
