@@ -1,8 +1,14 @@
+import { LogIn } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type ApiError, callApi, signIn, signOutReason, waitForToken } from '../api.ts';
 import { rich, t } from '../i18n.ts';
-import { ErrorAlert } from '../ui/alert.tsx';
+import { Alert, ErrorAlert } from '../ui/alert.tsx';
+import { Button, LinkButton } from '../ui/button.tsx';
+import { Field } from '../ui/fields.tsx';
+import { Card } from '../ui/layout.tsx';
+import { Brand } from './brand.tsx';
+import { Preferences } from './preferences.tsx';
 
 /** The single sign-on provider, if one is configured, and the origins on which it can be used. */
 interface SignInMethods {
@@ -23,62 +29,94 @@ async function startSingleSignOn(): Promise<void> {
 }
 
 const Frame = ({ children }: { children: ComponentChildren }) => (
-  <main class="sign-in">
-    <h1>covey</h1>
+  <main class="sign-in stack">
+    <h1>
+      <Brand />
+    </h1>
     {children}
   </main>
 );
 
-/** The sign-in page. A token is sufficient, and the browser can store it like a password. */
+type Failure = Pick<ApiError, 'code' | 'message' | 'hint'>;
+
+/** The page that is shown during a redirect. `children` offer the next step after an error. */
+export const SigningIn = ({
+  error,
+  children,
+}: {
+  error: Failure | undefined;
+  children?: ComponentChildren;
+}) => (
+  <Frame>
+    <ErrorAlert error={error} />
+    {error ? children : <Alert tone="busy" role="status" title={t('Signing in…')} />}
+  </Frame>
+);
+
 export function SignIn() {
-  const reason = signOutReason();
-  const [methods, setMethods] = useState<SignInMethods>({ sites: [] });
-  const [error, setError] = useState<ApiError>();
+  const [message, ...hint] = signOutReason()?.split('\n') ?? [];
+  const [{ provider, sites }, setMethods] = useState<SignInMethods>({ sites: [] });
   useEffect(() => {
     // Ignore the error: an unreachable node is reported when the user signs in.
     callApi<SignInMethods>('sign-in/ways').then(setMethods, () => undefined);
   }, []);
-  const { provider, sites } = methods;
+  return (
+    <Frame>
+      {message && <ErrorAlert error={{ code: '', message, hint: hint.join('\n') }} />}
+      {provider && <SingleSignOn provider={provider} sites={sites} />}
+      <TokenForm isPrimary={!provider} />
+      <Preferences />
+    </Frame>
+  );
+}
+
+function SingleSignOn({ provider, sites }: Required<SignInMethods>) {
+  const [error, setError] = useState<ApiError>();
+  return (
+    <Card title={t('Single sign-on')}>
+      <ErrorAlert error={error} />
+      {sites.includes(location.origin) ? (
+        <Button variant="primary" icon={LogIn} onClick={() => startSingleSignOn().catch(setError)}>
+          <span class="truncate">{t('Sign in with {}', provider)}</span>
+        </Button>
+      ) : (
+        <p class="stack tight">
+          {t('To sign in with {}, go to', provider)}
+          {sites.map((site) => (
+            <a key={site} href={site}>
+              {site}
+            </a>
+          ))}
+        </p>
+      )}
+    </Card>
+  );
+}
+
+/** A token is sufficient to sign in, and the browser can store it like a password. */
+function TokenForm({ isPrimary }: { isPrimary: boolean }) {
   const onSubmit = (event: SubmitEvent) => {
     event.preventDefault();
     const token = new FormData(event.currentTarget as HTMLFormElement).get('token');
     signIn(String(token).trim());
   };
   return (
-    <Frame>
-      {reason && <ErrorAlert error={{ code: '', message: reason, hint: '' }} />}
-      <ErrorAlert error={error} />
-      {provider && (
-        <section class="sheet" aria-label={t('Single sign-on')}>
-          {sites.includes(location.origin) ? (
-            <button type="button" class="main" onClick={() => startSingleSignOn().catch(setError)}>
-              {t('Sign in with {}', provider)}
-            </button>
-          ) : (
-            <p>
-              {t('To sign in with {}, go to', provider)}{' '}
-              {sites.map((site) => (
-                <a key={site} href={site}>
-                  {site}
-                </a>
-              ))}
-            </p>
-          )}
-        </section>
-      )}
-      <form class="sheet" onSubmit={onSubmit}>
-        <label>
-          {t('Your token')}
-          <input name="token" type="password" required autocomplete="current-password" />
-        </label>
-        <button type="submit" class={provider ? '' : 'main'}>
-          {t('Sign in')}
-        </button>
-        <p class="soft">
-          {rich('An admin of the cluster can create a token for you: {}', <code>covey token add NAME</code>)}
-        </p>
-      </form>
-    </Frame>
+    <form class="card" onSubmit={onSubmit}>
+      <Field
+        label={t('Your token')}
+        hint={rich(
+          'An admin of the cluster can create a token for you: {}',
+          <code class="nowrap">covey token add NAME</code>,
+        )}
+      >
+        {(attributes) => (
+          <input {...attributes} name="token" type="password" required autocomplete="current-password" />
+        )}
+      </Field>
+      <Button type="submit" variant={isPrimary ? 'primary' : undefined}>
+        {t('Sign in')}
+      </Button>
+    </form>
   );
 }
 
@@ -87,7 +125,7 @@ export function SignIn() {
  * the user had opened.
  */
 export function SignInCallback() {
-  const [error, setError] = useState<Pick<ApiError, 'code' | 'message' | 'hint'>>();
+  const [error, setError] = useState<Failure>();
   useEffect(() => {
     const attempt = sessionStorage.getItem(ATTEMPT_STORAGE_KEY);
     sessionStorage.removeItem(ATTEMPT_STORAGE_KEY);
@@ -118,9 +156,8 @@ export function SignInCallback() {
     finish().catch(setError);
   }, []);
   return (
-    <Frame>
-      <ErrorAlert error={error} />
-      {error ? <a href="/">{t('Sign in')}</a> : <p class="soft">{t('Signing in…')}</p>}
-    </Frame>
+    <SigningIn error={error}>
+      <LinkButton href="/">{t('Sign in')}</LinkButton>
+    </SigningIn>
   );
 }
