@@ -29,9 +29,8 @@ export async function openUsageHistoryFile(
     schema: z.object(Object.fromEntries(named.map(([name, store]) => [name, entriesSchema(store)]))),
     loss: logStateLoss(logger, 'the charts of the web UI lose the history that this node has recorded.'),
   });
-  // `splice` releases the entries, so that they can be freed once a store drops them.
   for (const [name, store] of named)
-    for (const { key, ...entry } of saved?.[name]?.splice(0) ?? []) store.add(key, entry);
+    for (const { key, ...entry } of saved?.[name] ?? []) store.add(key, entry);
 
   async function write(): Promise<void> {
     const content: Record<string, object[]> = {};

@@ -83,12 +83,15 @@ test('the web UI charts the requests of a drill', async () => {
     },
   });
   await navigate('#/app/shop_main.41111');
+  await byRole('button', 'More actions').click();
   await byRole('button', 'Drill').click();
   await waitForText('covey drill shop_main.41111');
-  await page.locator('dialog .steps li').wait();
+  await page.locator('dialog li').wait();
   await page.locator('dialog button[type=submit]').click();
+  await byRole('button', 'Details').click();
   await waitForText('150 requests, 2 failed');
-  await waitForText('Requests: 50 per second');
+  await waitForText('Peak 900 ms');
+  await page.locator('dialog .chart canvas').wait();
   expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

@@ -49,3 +49,37 @@ it("stores an app's peak usage and replica age for each ten minutes", async () =
   expect(own?.lagS.slice(-2)).toEqual([90, 90]);
   expect(history.of({ app: 'blog', owner: '' }, USAGE_RANGES.day, now)).toEqual([]);
 });
+
+it('measures idle apps every five minutes, and active ones in turns of eight containers', async () => {
+  let now = 0;
+  const names = Array.from({ length: 12 }, (_, index) => `app${index}`);
+  const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1' });
+  const measured: string[] = [];
+  const history = createAppUsageHistory(
+    {
+      node: 'n1',
+      engine: { usage: async (id) => ({ cpu: measured.push(id), diskBytes: 0, memory: 2e6 }) },
+      containers: () => names.map((name) => container(name, { project: name })),
+      view: () => ({
+        apps: names.map((name) => readApp(name, record, 1)),
+        maintenance: new Set(),
+        members: [],
+      }),
+      volumes: () => [],
+    },
+    () => now,
+  );
+  const sampleUntil = async (end: number) => {
+    for (; now < end; now += 20_000) await history.sample(signal);
+    return measured.splice(0);
+  };
+  await sampleUntil(5 * MINUTE);
+  expect(await sampleUntil(11 * MINUTE)).toHaveLength(2 * 12);
+  for (const name of names) history.markActive(name);
+  const active = await sampleUntil(now + 40_000);
+  expect([active.length, new Set(active).size]).toEqual([16, 12]);
+  await sampleUntil(13 * MINUTE);
+  expect(await sampleUntil(15 * MINUTE)).toEqual([]);
+  const [use] = history.of({ app: 'app0', owner: '' }, USAGE_RANGES.hour, now - 1);
+  expect(use?.memoryMb.slice(-45)).toEqual(Array(45).fill(2));
+});

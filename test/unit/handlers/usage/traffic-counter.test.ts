@@ -146,3 +146,11 @@ test('omits a site from the day after an idle day, and drops the idlest to stay 
   await traffic.readLog(signal);
   expect(last()).toEqual([]);
 });
+
+test("does not count a destroyed app's last requests for the next owner of its name", async () => {
+  const { now, traffic, logRequest } = setUp();
+  logRequest();
+  now.view = viewOwnedBy('agency');
+  await traffic.readLog(signal);
+  expect(traffic.sites.entries.size).toBe(0);
+});
