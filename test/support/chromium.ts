@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import puppeteer, { type Browser } from 'puppeteer-core';
+import puppeteer, { type Browser, type Page } from 'puppeteer-core';
 import { aptInstall } from '../../lab/host/apt.ts';
 
 /**
@@ -14,3 +14,10 @@ export async function launchChromium(...args: string[]): Promise<Browser> {
     acceptInsecureCerts: true,
   });
 }
+
+/**
+ * Waits until the page contains a text. It polls, because Puppeteer's text selector misses a change
+ * within a text node.
+ */
+export const waitForPageText = (page: Page, text: string) =>
+  page.waitForFunction(`document.body?.textContent.includes(${JSON.stringify(text)})`, { polling: 50 });

@@ -112,6 +112,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       begun: now - (at * 9 + step * 3 + 1) * HOUR_MS,
       ended: now - (at * 9 + step * 3 + 1) * HOUR_MS + 42_000,
       outcome: at === 3 && step === 0 ? 'failed' : 'done',
+      errorCode: at === 3 && step === 0 ? 'failed' : '',
       errorMessage: at === 3 && step === 0 ? 'The healthcheck of web fails since 60 s' : '',
 
       fromMaster: operation === 'move' ? 'node3' : master,

@@ -72,7 +72,7 @@ export function OperationDialog({ call, onStarted, children, ...dialog }: Props)
  * Fetches the plan for a call. Only one request runs at a time, because the peer holds the app's
  * lock and fetches the repository while it plans.
  */
-function usePlan(call: OperationCall | undefined) {
+export function usePlan(call: OperationCall | undefined) {
   const request = JSON.stringify(call && { [call.method.toLowerCase()]: call.request });
   const [result, setResult] = useState<{ request?: string; plan?: PlanReply; error?: ApiError }>({});
   const { isBusy: isLoading, runExclusive } = useBusy();

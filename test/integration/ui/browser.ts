@@ -3,7 +3,7 @@ import type { Browser, Page } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { serveUi } from '../../../src/ui/server.ts';
-import { launchChromium } from '../../support/chromium.ts';
+import { launchChromium, waitForPageText } from '../../support/chromium.ts';
 import { fakeCluster, fakeUiSession } from '../../support/fake-cluster.ts';
 
 const KEY = 'k'.repeat(32);
@@ -67,7 +67,7 @@ export async function openUi({
     errors,
     base,
     navigate: (hash: string) => page.evaluate(`location.hash = ${JSON.stringify(hash)}`),
-    waitForText: (text: string) => page.locator(`::-p-text(${text})`).wait(),
+    waitForText: (text: string) => waitForPageText(page, text),
     byRole: (role: string, name: string) => page.locator(`::-p-aria([name="${name}"][role="${role}"])`),
   };
 }

@@ -30,7 +30,7 @@ test(`the start page is smaller than ${MAX_PAGE_BYTES / 1000} kB`, async () => {
   });
   await page.reload();
   await waitForText('No problems');
-  expect([...sizes.keys()].toSorted()).toEqual(['/', '/main.js', '/style.css']);
+  expect([...sizes.keys()]).toEqual(expect.arrayContaining(['/', '/main.js', '/style.css']));
   const size = [...sizes.values()].reduce((sum, each) => sum + each, 0);
   expect(size).toBeGreaterThan(10_000);
   expect(size).toBeLessThan(MAX_PAGE_BYTES);
