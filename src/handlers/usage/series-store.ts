@@ -13,7 +13,7 @@ const BUCKETS_PER_METRIC = bucketCountOf(RANGES);
 const OFFSETS = new Map(RANGES.map((range, index) => [range, bucketCountOf(RANGES.slice(0, index))]));
 
 /** The history of one node, app or site. Times are in Unix milliseconds. */
-export interface SeriesEntry {
+interface SeriesEntry {
   createdAt: number;
   updatedAt: number;
   /** For each metric, one ring buffer per range. Each ring ends with the bucket of `updatedAt`. */
