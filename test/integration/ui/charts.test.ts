@@ -58,6 +58,8 @@ test("a new app's charts show the last hour, and the keyboard reads their values
 
 test('the tooltip shows French dates and units in the selected range', async () => {
   const { page, navigate, byRole, responses } = await openUi({ language: 'fr' });
+  // The page reads its key from the URL only after it has loaded the translations.
+  await page.waitForSelector('h1');
   responses.Traffic = ({ range }) => shortTraffic(range);
   await navigate(APP);
   await byRole('button', '7 j').click();
