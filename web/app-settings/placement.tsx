@@ -1,0 +1,127 @@
+import { useState } from 'preact/hooks';
+import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import type { FailoverReply__Output as FailoverReply } from '../../src/generated/covey/v1/FailoverReply.ts';
+import type { FailoverSettings__Output as FailoverSettings } from '../../src/generated/covey/v1/FailoverSettings.ts';
+import { callApi } from '../api.ts';
+import { useUi } from '../context.ts';
+import { appTitleOf, formatTimeSpan } from '../format.ts';
+import { t } from '../i18n.ts';
+import { optionalFlag } from '../new-app/command.ts';
+import { OperationDialog } from '../operations/operation-dialog.tsx';
+import { useFetched } from '../state.ts';
+import { Alert } from '../ui/alert.tsx';
+import { Badge } from '../ui/badge.tsx';
+import { Button } from '../ui/button.tsx';
+import { Checkbox, TextField } from '../ui/fields.tsx';
+import { Card, Facts } from '../ui/layout.tsx';
+import { Loaded } from '../ui/states.tsx';
+import type { AppDialogProps } from './dialog-slot.tsx';
+import { useDialogSlot } from './dialog-slot.tsx';
+import { describeFailoverSettings, FAILOVER_COST } from './failover-text.ts';
+
+export function PlacementCard({ app }: { app: App }) {
+  const { canAct, openAction } = useUi();
+  const [dialog, open] = useDialogSlot();
+  const fetched = useFetched(
+    (signal) => callApi<FailoverReply>('Failover', { app: app.name }, signal),
+    app.name,
+  );
+  const settings = fetched.data?.settings;
+  return (
+    <Card
+      title={t('Placement')}
+      actions={
+        canAct && (
+          <>
+            <Button isSmall onClick={() => openAction({ kind: 'move', app, to: app.master })}>
+              {t('Change the nodes')}
+            </Button>
+            {settings && (
+              <Button isSmall onClick={() => open(FailoverDialog, { app, settings })}>
+                {t('Configure failover')}
+              </Button>
+            )}
+          </>
+        )
+      }
+    >
+      <Facts
+        facts={[
+          [t('Master'), app.master],
+          [t('Slave'), app.slave || t('None')],
+          [
+            t('Failover'),
+            settings && (
+              <Badge tone={settings.automatic ? 'ok' : 'neutral'}>
+                {settings.automatic ? t('Automatic') : t('Manual')}
+              </Badge>
+            ),
+          ],
+          [t('Not replicated'), settings?.unreplicated.join(', ')],
+        ]}
+      />
+      {settings && <small>{describeFailoverSettings(settings)}</small>}
+      <Loaded fetched={fetched}>
+        {({ obstacle }) =>
+          obstacle && (
+            <Alert tone="warn" title={t('A failover is not possible now')}>
+              <p>{obstacle}</p>
+            </Alert>
+          )
+        }
+      </Loaded>
+      {dialog}
+    </Card>
+  );
+}
+
+const durationError = (text: string) =>
+  /^(\d+[smhd])*$/.test(text) ? undefined : t('Use a duration such as 30s, 15m or 2h.');
+const switchOf = (isOn: boolean) => (isOn ? 'on' : 'off');
+
+function FailoverDialog({ app, settings, onClose }: AppDialogProps & { settings: FailoverSettings }) {
+  const [isOn, setIsOn] = useState(settings.automatic || settings.suspension !== '');
+  const [rebuild, setRebuild] = useState(settings.rebuild);
+  const [typed, setTyped] = useState({ after: '', maxAge: '' });
+  const { after, maxAge } = isOn ? typed : { after: '', maxAge: '' };
+  const bind = (key: keyof typeof typed, currentMs: number) => ({
+    value: typed[key],
+    example: currentMs > 0 ? t('Unchanged: {}', formatTimeSpan(currentMs)) : t('Automatic'),
+    error: durationError(typed[key]),
+    onChange: (text: string) => setTyped({ ...typed, [key]: text.trim() }),
+  });
+  const call = {
+    method: 'SetFailover',
+    request: { app: app.name, failover: switchOf(isOn), rebuild: switchOf(rebuild), after, maxAge },
+    command: [
+      'failover',
+      app.name,
+      switchOf(isOn),
+      rebuild ? '--rebuild' : '--no-rebuild',
+      ...optionalFlag('--after', after),
+      ...optionalFlag('--max-age', maxAge),
+    ],
+  };
+  return (
+    <OperationDialog
+      title={t('Configure failover')}
+      subject={appTitleOf(app)}
+      description={t('No container is restarted.')}
+      submitLabel={t('Save')}
+      call={durationError(after) || durationError(maxAge) ? undefined : call}
+      onClose={onClose}
+    >
+      <Checkbox label={t('Fail over automatically')} value={isOn} onChange={setIsOn} />
+      {isOn && (
+        <>
+          <p class="muted">{FAILOVER_COST}</p>
+          <div class="grid">
+            <TextField label={t('Delay (at least 10s)')} {...bind('after', settings.afterMs)} />
+            <TextField label={t('Maximum age of the replica')} {...bind('maxAge', settings.maxAgeMs)} />
+          </div>
+        </>
+      )}
+      <Checkbox label={t('Replace a missing replica automatically')} value={rebuild} onChange={setRebuild} />
+    </OperationDialog>
+  );
+}

@@ -1,0 +1,125 @@
+import type { IconNode } from 'lucide';
+import { Boxes, Braces, Database, Server } from 'lucide';
+import type { ComponentChildren } from 'preact';
+import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Summary.ts';
+import { describePortReach, portLabelOf } from '../domains/port-text.ts';
+import { formatCount } from '../format.ts';
+import { t } from '../i18n.ts';
+import { Collapsible } from '../ui/collapsible.tsx';
+import { Segmented, TextField } from '../ui/fields.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Facts } from '../ui/layout.tsx';
+import { Loading } from '../ui/states.tsx';
+import { parseDotenv } from '../variables/dotenv.ts';
+import { DotenvField } from '../variables/dotenv-field.tsx';
+import type { VariableEdit } from '../variables/edits.ts';
+import { mergeEdits, VALUE_SOURCES } from '../variables/edits.ts';
+import { DataFields } from './data-fields.tsx';
+import type { DraftProps } from './draft.ts';
+import { PlacementFields } from './placement-fields.tsx';
+
+/** The services, variables, data and nodes of a new app. The fields stay usable without a summary. */
+export function Detected({
+  summary,
+  isPending,
+  ...form
+}: DraftProps & { summary: Summary | undefined; isPending: boolean }) {
+  if (!summary && isPending && form.draft.env === '') return <Loading />;
+  return (
+    <>
+      {summary && (
+        <Group icon={Boxes} title={t('Services')}>
+          <Services summary={summary} />
+        </Group>
+      )}
+      <Group icon={Braces} title={t('Variables')}>
+        <Variables {...form} />
+      </Group>
+      {summary && (
+        <Group icon={Database} title={t('Data')}>
+          <DataFields {...form} summary={summary} />
+        </Group>
+      )}
+      <Group icon={Server} title={t('Placement')}>
+        <PlacementFields {...form} summary={summary} />
+      </Group>
+    </>
+  );
+}
+
+const Group = ({ icon, title, children }: { icon: IconNode; title: string; children: ComponentChildren }) => (
+  <div class="new-app-group stack tight">
+    <h3 class="row">
+      <Icon icon={icon} />
+      {title}
+    </h3>
+    {children}
+  </div>
+);
+
+const Services = ({ summary: { services, ports, needs } }: { summary: Summary }) => (
+  <>
+    <Facts
+      facts={services.map(({ name, image, built }) => [
+        name,
+        <>
+          {built ? t('Built from the source') : <code>{image}</code>}
+          {ports
+            .filter(({ service }) => service === name)
+            .map((port) => (
+              <p key={portLabelOf(port)}>
+                <small>
+                  {portLabelOf(port)} · {describePortReach(port)}
+                </small>
+              </p>
+            ))}
+        </>,
+      ])}
+    />
+    {needs.length > 0 && <small>{t('The nodes must provide {}.', needs.join(', '))}</small>}
+  </>
+);
+
+function Variables({ draft, set }: DraftProps) {
+  const pasted = parseDotenv(draft.env).edits.map(({ name }) => name);
+  const change = (edit: VariableEdit) => set({ variables: mergeEdits(draft.variables, [edit]) });
+  return (
+    <>
+      {draft.variables
+        .filter(({ name }) => !pasted.includes(name))
+        .map((edit) => (
+          <div key={edit.name} class="stack tight">
+            <div class="row spread">
+              <code class="multiline">{edit.name}</code>
+              <Segmented
+                label={edit.name}
+                options={VALUE_SOURCES}
+                value={edit.action}
+                onChange={(action) => change({ ...edit, action })}
+              />
+            </div>
+            {edit.action === 'set' && (
+              <TextField
+                label={t('Value of {}', edit.name)}
+                example={t('Required')}
+                isLabelHidden
+                isSecret
+                value={edit.value}
+                onChange={(value) => change({ ...edit, value })}
+              />
+            )}
+          </div>
+        ))}
+      {draft.variables.length > 0 && <small>{t('Values are stored encrypted and are never shown.')}</small>}
+      <Collapsible
+        title={
+          pasted.length > 0
+            ? t('From a .env file: {}', formatCount(pasted.length, 'variable'))
+            : t('Paste a .env file')
+        }
+      >
+        {() => <DotenvField value={draft.env} onChange={(env) => set({ env })} />}
+      </Collapsible>
+    </>
+  );
+}

@@ -1,0 +1,58 @@
+import { formatSize, shellQuote } from '../format.ts';
+import { t } from '../i18n.ts';
+import type { OperationCall } from '../operations/operation-dialog.tsx';
+import { encodeBytesField } from './values.ts';
+
+/** A change to one variable. Only `set` uses the value. */
+export interface VariableEdit {
+  name: string;
+  action: 'set' | 'generate' | 'unset';
+  value: string;
+}
+
+export const VALUE_SOURCES = [
+  ['set', t('Enter a value')],
+  ['generate', t('Generate')],
+] as const;
+
+const MAX_VALUE_BYTES = 64 * 1024;
+
+export const variableNameError = (name: string): string | undefined =>
+  /^[A-Za-z_][\w.-]{0,127}$/.test(name)
+    ? undefined
+    : t('A name has at most 128 letters, digits, "_", "." and "-", and starts with a letter or "_".');
+
+export const valueSizeError = (value: string, maxBytes = MAX_VALUE_BYTES): string | undefined =>
+  new Blob([value]).size > maxBytes ? t('The value is larger than {}.', formatSize(maxBytes)) : undefined;
+
+/** Returns one edit for each name, sorted by name. A later edit replaces an earlier one. */
+export const mergeEdits = (
+  earlier: readonly VariableEdit[],
+  later: readonly VariableEdit[],
+): VariableEdit[] =>
+  [...new Map([...earlier, ...later].map((edit) => [edit.name, edit])).values()].sort((a, b) =>
+    a.name.localeCompare(b.name),
+  );
+
+const namesOf = (edits: readonly VariableEdit[], action: VariableEdit['action']) =>
+  edits.filter((edit) => edit.action === action).map(({ name }) => name);
+
+/** Returns the `variables` of an `Up` request. */
+export const variableChangesOf = (edits: readonly VariableEdit[]) => ({
+  set: edits
+    .filter(({ action }) => action === 'set')
+    .map(({ name, value }) => ({ name, value: encodeBytesField(value) })),
+  generate: namesOf(edits, 'generate'),
+  unset: namesOf(edits, 'unset'),
+});
+
+/** Returns the call that applies all edits. Its command prompts for the values. */
+export function variablesCall(app: string, edits: readonly VariableEdit[]): OperationCall {
+  const variables = variableChangesOf(edits);
+  const set = [...namesOf(edits, 'set'), ...variables.generate.flatMap((name) => ['--generate', name])];
+  const command = Object.entries({ set, unset: variables.unset })
+    .filter(([, names]) => names.length > 0)
+    .map(([verb, names]) => ['covey', 'env', verb, app, ...names].map(shellQuote).join(' '))
+    .join(' && ');
+  return { method: 'Up', request: { app, variables }, command };
+}
