@@ -1,0 +1,178 @@
+import { expect, test, vi } from 'vitest';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { commitOfComposeFile } from '../../../src/workflows/compose-source.ts';
+import { fakeOperation } from '../../support/fake-cluster.ts';
+import { addConfigResponses } from '../../support/fake-responses/config.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+
+useBrowser();
+
+const app = 'shop_main.41111';
+const COMPOSE = 'services: { web: { image: photos, command: $DB_PASSWORD $TITLE } }';
+
+/** Opens a page, and records the last request of each call and operation. */
+async function openPage(hash: string, me: object = { role: 'admin' }) {
+  const sent: Record<string, object> = {};
+  const step = vi.fn(async () => undefined);
+  const ui = await openUi({
+    run: (method, request) => {
+      sent[method] = request;
+      return fakeOperation(method, request, step);
+    },
+    prepare: (cluster) => {
+      addConfigResponses(cluster);
+      cluster.responses.WhoAmI = () => ({ name: 'alice', ...me });
+      for (const [method, respond] of Object.entries(cluster.responses))
+        cluster.responses[method] = (request, signal) => {
+          sent[method] = request;
+          return respond(request, signal);
+        };
+    },
+  });
+  await ui.navigate(hash);
+  const shows = (text: string) =>
+    ui.page.waitForFunction(`document.body.innerText.includes(${JSON.stringify(text)})`);
+  return {
+    ...ui,
+    sent,
+    shows,
+    failNextOperation: () => step.mockRejectedValueOnce(new CoveyError('failed', 'web has exited.')),
+    click: (name: string) => ui.byRole('button', name).click(),
+    fill: (name: string, value: string) => ui.byRole('textbox', name).fill(value),
+    submit: async (label: string) => {
+      await ui.page.locator(`dialog [type=submit]:not([aria-disabled])::-p-text(${label})`).click();
+      await ui.page.waitForSelector('dialog', { hidden: true });
+    },
+  };
+}
+
+test('creates an app from a pasted file, and keeps the form if the deploy fails', async () => {
+  const { page, fill, click, shows, sent, navigate, failNextOperation, errors } = await openPage('#/new');
+  await fill('Compose file', 'a: [');
+  await shows('not valid YAML');
+  await fill('Domain', 'p.example.com');
+  await fill('Compose file', COMPOSE);
+  await shows('Enter or generate a value for TITLE.');
+  expect(await page.$('main .primary:enabled')).toBeNull();
+  await fill('Value of TITLE', 'été');
+  await shows('DNS points to this cluster');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  failNextOperation();
+  await click('Deploy');
+  await page.waitForFunction('location.hash.startsWith("#/operation/photos/")');
+  expect(sent.Up).toMatchObject({
+    app: 'photos',
+    createOnly: true,
+    source: { compose: COMPOSE },
+    addDomains: ['p.example.com'],
+    master: 'node3',
+    slave: 'node1',
+    variables: {
+      generate: ['DB_PASSWORD'],
+      set: [{ name: 'TITLE', value: Buffer.from('été').toString('base64') }],
+    },
+  });
+  await navigate('#/new');
+  await shows('covey up --name photos --domain p.example.com --generate DB_PASSWORD --env TITLE');
+  expect(errors).toEqual([]);
+});
+
+test('plans a git URL on request, and hides its token in the command', async () => {
+  const { fill, click, shows, sent } = await openPage('#/new/git');
+  await fill('Repository URL', 'https://tok@g.example/My_App.git');
+  await click('Analyze');
+  await shows('photos:3');
+  await shows("covey up 'https://***@g.example/My_App.git' --name my-app");
+  expect(sent.Plan).toMatchObject({ up: { source: { branch: '' }, listProblems: true } });
+});
+
+test('applies several edits of variables in one operation, and keeps them if it fails', async () => {
+  const { page, fill, click, submit, shows, sent, failNextOperation } = await openPage(
+    `#/app/${app}/variables`,
+  );
+  await click('Remove tls-key');
+  await fill('Type tls-key to confirm', 'tls-key');
+  await submit('Remove the secret');
+  expect(sent.RemoveSecret).toEqual({ app, name: 'tls-key', force: true });
+  await click('Remove LOG_LEVEL');
+  await click('Paste a .env file');
+  await fill('Content of the .env file', 'KEY=hunter2');
+  await submit('Add to the changes');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  failNextOperation();
+  await click('Apply the changes');
+  await shows(`covey env set ${app} KEY && covey env unset ${app} LOG_LEVEL`);
+  expect(await page.content()).not.toContain('hunter2');
+  await submit('Apply and deploy');
+  await shows('web has exited.');
+  await click('Apply the changes');
+  await submit('Apply and deploy');
+  expect(sent.Up).toMatchObject({
+    app,
+    variables: { set: [{ name: 'KEY', value: btoa('hunter2') }], unset: ['LOG_LEVEL'] },
+  });
+  await page.waitForSelector('main .alert', { hidden: true });
+});
+
+test('shows the state of each domain, and changes domains and their protection', async () => {
+  const { page, click, submit, shows, sent } = await openPage(`#/app/${app}/domains`);
+  for (const text of ['web:8080', 'No DNS record', 'Example CA', 'Retry the order']) await shows(text);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await click('Protect a site');
+  await submit('Protect');
+  await click('Actions for www.shop.example.com');
+  await click('Remove the domain');
+  await submit('Remove the domain');
+  expect(sent).toMatchObject({
+    Protect: { app, site: '', access: 'sign-in' },
+    Up: { app, removeDomains: ['www.shop.example.com'] },
+  });
+});
+
+test('offers to edit the compose file only if it is the whole upload', async () => {
+  const { page, fill, click, submit, shows, sent, responses, navigate } = await openPage('#/new/import');
+  const { commit } = commitOfComposeFile({
+    file: 'compose.yml',
+    compose: 'services:\n  web:\n    image: nginx:1\n',
+  });
+  responses.Settings = (request) => ({
+    hasSettings: true,
+    source: { upload: request.app === app ? commit : 'other' },
+  });
+  await navigate('#/app/blog_main.41111/settings');
+  await shows('Deployed: covey.compose.yml');
+  expect(await page.content()).not.toContain('Edit the compose file');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await navigate(`#/app/${app}/settings`);
+  await click('Edit the compose file');
+  await fill('Compose file', 'services: {}');
+  await submit('Deploy');
+  expect(sent.Up).toMatchObject({ app, source: { file: 'compose.yml', compose: 'services: {}' } });
+});
+
+test('a viewer gets no actions, and requests no secrets', async () => {
+  const { page, shows, sent, navigate } = await openPage('#/new', { role: 'viewer' });
+  await shows('Your role cannot create apps.');
+  for (const [tab, text] of Object.entries({
+    variables: 'LOG_LEVEL',
+    domains: 'Example CA',
+    settings: 'The slave starts',
+  })) {
+    await navigate(`#/app/${app}/${tab}`);
+    await shows(text);
+    const buttons = await page.$$eval('main button', (all) => all.map((each) => each.textContent));
+    expect(buttons).toEqual(tab === 'settings' ? ['Check for updates'] : []);
+  }
+  expect(sent.Secrets).toBeUndefined();
+});
+
+test('a tenant with a quota confirms the name before the upload, and sees only allowed nodes', async () => {
+  const limits = { apps: 9, nodes: ['node1', 'node3'], domains: [], repositories: [] };
+  const { page, fill, click, shows, sent } = await openPage('#/new', { role: 'tenant', limits });
+  await fill('Compose file', COMPOSE);
+  await shows('covey up --name photos');
+  expect(sent.Plan).toBeUndefined();
+  await click('Analyze');
+  await shows('photos:3');
+  expect(await page.$('option[value=node2]')).toBeNull();
+});

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { runPreviewOperation } from '../../../src/ui/preview.ts';
+
+/** Starts a private preview on a peer that gives it these protections. */
+function startPreview(protections: object[]) {
+  const apps: object[] = [
+    { name: 'shop', repo: 'r', branch: 'main', master: 'n1', slave: '', volumes: ['data'] },
+  ];
+  const operations: string[] = [];
+  const calls = {
+    call: async <Reply>() => ({ apps }) as Reply,
+    async *stream(method: string) {
+      operations.push(method);
+      apps.push({ name: 'cart', protections });
+      yield Object({ outcome: { app: 'cart' } });
+    },
+  };
+  const request = { app: 'shop', branch: 'cart', lifetime: '7d', data: true, access: 'sign-in' };
+  return {
+    operations,
+    progress: Array.fromAsync(runPreviewOperation(calls, request, new AbortController().signal)),
+  };
+}
+
+test('a preview yields the progress of its deploy and of the copy of the data', async () => {
+  const { operations, progress } = startPreview([{ site: '*' }]);
+  expect(await progress).toHaveLength(2);
+  expect(operations).toEqual(['Deploy', 'Migrate']);
+});
+
+test('copies no data into a preview that an older peer has left public', async () => {
+  const { operations, progress } = startPreview([]);
+  await expect(progress).rejects.toMatchObject({ code: 'refused' });
+  expect(operations).toEqual(['Deploy']);
+});
