@@ -58,7 +58,7 @@ export function addDataResponses({ responses, apps }: ReturnType<typeof fakeClus
     yield { line: logEvent(0, 'out of memory') };
   };
   responses.Files = async function* ({ path = '', locate }) {
-    if (locate) return yield { containerPath: { service: 'web', path: `/srv${path && `/${path}`}` } };
+    if (locate) return yield { containerPath: { service: 'web', path: `/data${path && `/${path}`}` } };
     if (path.endsWith('menu.pdf')) return yield { data: Buffer.from([0, 27, 91, 255]) };
     yield { entry: { name: 'menu.pdf', kind: 'FILE', size: 4, modifiedAt: at } };
     if (path === '') yield { entry: { name: 'uploads #1', kind: 'FOLDER', size: 0, modifiedAt: at } };

@@ -1,0 +1,115 @@
+import { expect, test } from 'vitest';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { BACKUP_TIME } from '../../support/fake-responses/data.ts';
+import { findAccessibilityViolations, useBrowser } from './browser.ts';
+import { openDataPage, SHOP } from './data-pages.ts';
+
+useBrowser();
+
+test('a snapshot can be restored and browsed, and its files are downloaded unchanged', async () => {
+  const { page, byRole, submit, requestsOf, download, errors } = await openDataPage(`#/app/${SHOP}/data`);
+  await page.locator('[aria-label^="Restore the snapshot"]').click();
+  await submit();
+  expect(requestsOf('Restore')).toMatchObject([{ app: SHOP, snapshots: ['shop_data@1'] }]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await page.locator('table [aria-label^="More actions"]').click();
+  await byRole('button', 'Browse data').click();
+  await byRole('link', 'uploads #1').click();
+  await page.reload();
+  expect([...(await download('Download menu.pdf'))]).toEqual([0, 27, 91, 255]);
+  expect(requestsOf('Files').at(-1)).toEqual({
+    app: SHOP,
+    volume: 'shop_data',
+    snapshot: 'shop_data@1',
+    path: 'uploads #1/menu.pdf',
+  });
+  expect(await page.$('input[type=file]')).toBeNull();
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  expect(errors).toEqual([]);
+});
+
+test('the Backups page changes the schedule and restores a destroyed app with one query of the store', async () => {
+  const { page, byRole, submit, requestsOf } = await openDataPage('#/backups');
+  await byRole('button', 'Edit the schedule').click();
+  await byRole('textbox', 'Backup interval').fill('6h');
+  await submit();
+  expect(requestsOf('SetBackupStore')).toEqual([{ every: '6h' }]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await byRole('button', 'Actions for gone').click();
+  await byRole('button', 'Restore').click();
+  await submit();
+  expect(requestsOf('Restore')).toMatchObject([
+    { app: 'gone', fromBackup: true, at: BACKUP_TIME, master: 'node1' },
+  ]);
+  expect(requestsOf('Backups')).toHaveLength(1);
+});
+
+test('a backup is restored into a new app only under an unused name', async () => {
+  const { page, byRole, waitForText, submit, requestsOf } = await openDataPage('#/backups/gone');
+  await page.locator('table [aria-label^="More actions"]').click();
+  await byRole('button', 'Restore into a new app').click();
+  await byRole('textbox', 'Name of the new app').fill(SHOP);
+  await waitForText('This name is already in use.');
+  await byRole('textbox', 'Name of the new app').fill('copy');
+  await submit();
+  expect(requestsOf('RestoreInto')).toMatchObject([
+    { app: 'copy', source: 'gone', fromBackup: true, at: BACKUP_TIME },
+  ]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+});
+
+test("the store's dialog shows errors, and sends secrets without showing them in the command", async () => {
+  const { page, byRole, waitForText, textsOf, requestsOf } = await openDataPage('#/backups', {
+    BackupStore: () => ({ url: '' }),
+    SetBackupStore: () => Promise.reject(new CoveyError('denied', 'The bucket denied access.')),
+  });
+  await byRole('button', 'Set up backups').click();
+  await byRole('textbox', 'Location').fill('rest:https://a:pw@h');
+  expect(await textsOf('.command')).toEqual(['covey backup-store URL --every 1d']);
+  await byRole('textbox', 'Location').fill('s3:https://h/b');
+  await byRole('textbox', 'Secret key').fill('key');
+  for (const name of ['Encryption password', 'Repeat the password'])
+    await byRole('textbox', name).fill('12345678');
+  await byRole('button', 'Test and save').click();
+  await waitForText('The bucket denied access.');
+  expect(requestsOf('SetBackupStore')).toEqual([
+    {
+      url: 's3:https://h/b',
+      password: '12345678',
+      credentials: { AWS_SECRET_ACCESS_KEY: 'key' },
+      adopt: false,
+      every: '1d',
+    },
+  ]);
+  expect(await textsOf('.command')).toEqual(['covey backup-store s3:https://h/b --every 1d']);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+});
+
+test('a viewer gets no actions, files or terminal', async () => {
+  const { navigate, waitForText, textsOf, requestsOf } = await openDataPage('#/', {
+    WhoAmI: () => ({ name: 'bob', role: 'viewer' }),
+  });
+  for (const [hash, text] of Object.entries({
+    '#/backups': 'No longer exists',
+    [`#/app/${SHOP}/data`]: '10 hours ago',
+    [`#/app/${SHOP}/backups`]: '4.8 MB',
+    [`#/app/${SHOP}/data/shop_data`]: 'Your role cannot read files',
+    [`#/app/${SHOP}/terminal`]: 'Your role cannot open a terminal',
+  })) {
+    await navigate(hash);
+    await waitForText(text);
+    expect((await textsOf('main section .button')).filter(Boolean)).toEqual([]);
+  }
+  expect(requestsOf('Files')).toEqual([]);
+});
+
+test("a tenant's pages do not query the backup store", async () => {
+  const { navigate, waitForText, byRole, requestsOf } = await openDataPage('#/backups', {
+    WhoAmI: () => ({ name: 'agency', role: 'tenant' }),
+  });
+  await waitForText('Ask an operator');
+  await navigate(`#/app/${SHOP}/backups`);
+  await byRole('link', 'Terminal').wait();
+  await waitForText('Ask an operator');
+  expect([...requestsOf('Backups'), ...requestsOf('BackupStore')]).toEqual([]);
+});
