@@ -1,4 +1,11 @@
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../src/generated/covey/v1/HeldSnapshot.ts';
+import { locale } from '../i18n.ts';
+
+/** Includes the seconds, because replication may take several snapshots per minute. */
+export const formatSnapshotTime = new Intl.DateTimeFormat(locale, {
+  dateStyle: 'medium',
+  timeStyle: 'medium',
+}).format;
 
 /** Snapshots of several volumes that were taken together. */
 export interface SnapshotSet {

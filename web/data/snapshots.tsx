@@ -2,7 +2,7 @@ import { ArchiveRestore, Camera, FolderOpen } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../src/generated/covey/v1/SnapshotsReply.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf, formatDateTime } from '../format.ts';
+import { appLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { Fetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';
@@ -12,7 +12,7 @@ import { Menu } from '../ui/menu.tsx';
 import { Empty, Loaded } from '../ui/states.tsx';
 import { type Column, Table } from '../ui/table.tsx';
 import { RelativeTime } from '../ui/time.tsx';
-import { groupSnapshots, type SnapshotSet } from './snapshot-sets.ts';
+import { formatSnapshotTime, groupSnapshots, type SnapshotSet } from './snapshot-sets.ts';
 import { shortVolumeName } from './volume-name.ts';
 
 const COLUMNS: readonly Column<SnapshotSet>[] = [
@@ -20,7 +20,7 @@ const COLUMNS: readonly Column<SnapshotSet>[] = [
     title: t('Time'),
     cell: ({ at, mark }) => (
       <>
-        {formatDateTime(at)}
+        {formatSnapshotTime(at)}
         {mark && <small>{t('Safety snapshot: {}', mark)}</small>}
       </>
     ),
@@ -95,14 +95,14 @@ function SnapshotActions({ app, set: { at, snapshots } }: { app: App; set: Snaps
     <div class="row">
       <Button
         isSmall
-        label={t('Restore the snapshot of {}', formatDateTime(at))}
+        label={t('Restore the snapshot of {}', formatSnapshotTime(at))}
         onClick={() => openAction({ kind: 'restore', app, snapshots })}
       >
         {t('Restore')}
       </Button>
       <Menu
         isSmall
-        label={t('More actions for {}', formatDateTime(at))}
+        label={t('More actions for {}', formatSnapshotTime(at))}
         items={snapshots.length > 1 ? [...browse, ...restoreOne] : browse}
       />
     </div>

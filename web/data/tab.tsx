@@ -3,11 +3,12 @@ import type { HeldSnapshot__Output as HeldSnapshot } from '../../src/generated/c
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../src/generated/covey/v1/SnapshotsReply.ts';
 import { callApi } from '../api.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
-import { appLinkOf, formatDateTime } from '../format.ts';
+import { appLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { SelectField } from '../ui/fields.tsx';
 import { FileBrowser } from './file-browser.tsx';
+import { formatSnapshotTime } from './snapshot-sets.ts';
 import { SnapshotList } from './snapshots.tsx';
 import { VolumeList } from './volumes.tsx';
 
@@ -40,7 +41,8 @@ function VolumeFiles({ app, root, path, snapshots }: VolumeFilesProps) {
   const linkOf = (...segments: string[]) => appLinkOf(app.name, 'data', ...segments);
   const options = new Map([[volume, t('Current data')]]);
   for (const { name, at, mark = '', kind } of snapshots.filter((each) => each.volume === volume).reverse())
-    if (!['unfinished', 'part'].includes(kind)) options.set(name, `${formatDateTime(at)} ${mark}`);
+    if (!['unfinished', 'part'].includes(kind))
+      options.set(name, at > 0 ? `${formatSnapshotTime(at)} ${mark}` : name);
   if (!options.has(root)) options.set(root, root);
   return (
     <FileBrowser
