@@ -28,6 +28,8 @@ export function useUserActions() {
         onSelect: () => setDialog(<UserDialog user={user} onClose={onClose} />),
       },
       !user.error && {
+        // The button keeps the focus when its title changes.
+        key: 'block',
         title: user.blocked ? t('Unblock') : t('Block'),
         icon: user.blocked ? CircleCheck : Ban,
         onSelect: () => setDialog(<BlockDialog user={user} onClose={onClose} />),

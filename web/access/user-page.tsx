@@ -33,8 +33,8 @@ export function UserPage({ name, users, tokens }: Props) {
         <Empty icon={UserX} title={t('This user does not exist.')} />
       </>
     );
-  const buttons = actionsOf(user).map(({ title, icon, isDanger, onSelect }) => (
-    <Button key={title} icon={icon} variant={isDanger ? 'danger' : undefined} onClick={onSelect}>
+  const buttons = actionsOf(user).map(({ title, key = title, icon, isDanger, onSelect }) => (
+    <Button key={key} icon={icon} variant={isDanger ? 'danger' : undefined} onClick={onSelect}>
       {title}
     </Button>
   ));

@@ -39,8 +39,14 @@ const COLUMNS: readonly Column<User>[] = [
     sortBy: ({ blocked }) => Number(blocked),
     cell: (user) => <UserStateBadge user={user} />,
   },
-  { title: t('Apps'), from: 'medium', sortBy: ({ apps }) => apps.length, cell: describeApps },
-  { title: t('Tokens'), from: 'medium', sortBy: ({ tokens }) => tokens, cell: ({ tokens }) => tokens },
+  { title: t('Apps'), width: '12rem', from: 'medium', sortBy: ({ apps }) => apps.length, cell: describeApps },
+  {
+    title: t('Tokens'),
+    width: '6rem',
+    from: 'medium',
+    sortBy: ({ tokens }) => tokens,
+    cell: ({ tokens }) => tokens,
+  },
   {
     title: t('Created'),
     from: 'wide',

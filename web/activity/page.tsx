@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { HistoryReply__Output as HistoryReply } from '../../src/generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import { callApi } from '../api.ts';
-import type { PageProps } from '../context.ts';
+import { type PageProps, useUi } from '../context.ts';
 import { saveFile } from '../data/save-file.ts';
 import { formatCount, formatDateTime, formatNumber } from '../format.ts';
 import { t } from '../i18n.ts';
@@ -23,6 +23,7 @@ const MAX_OPERATIONS = 1_000;
 
 /** The page `#/activity[/APP]`: the audit log of all apps or of one app. */
 export function ActivityPage({ path: [app = ''] }: PageProps) {
+  const { isTenant } = useUi();
   const history = useFetched(
     (signal) => callApi<HistoryReply>('History', { app, limit: MAX_OPERATIONS }, signal),
     app,
@@ -57,6 +58,10 @@ export function ActivityPage({ path: [app = ''] }: PageProps) {
           </>
         )}
       </Loaded>
+      {/* The peer applies the limit before it removes the operations of other tenants. */}
+      {isTenant && !app && (
+        <small>{t('On a busy cluster, select an app to see its older operations.')}</small>
+      )}
     </>
   );
 }

@@ -56,14 +56,14 @@ const COLUMNS: readonly Column<PastOperation>[] = [
   },
   {
     title: t('Outcome'),
-    width: '8.5rem',
+    width: '9.25rem',
     sortBy: ({ outcome }) => outcome,
     cell: (operation) => <OutcomeCell operation={operation} />,
   },
   {
     title: t('User'),
     from: 'medium',
-    width: '8rem',
+    width: '9.5rem',
     sortBy: initiatorOf,
     cell: (operation) => <span title={operation.by}>{initiatorOf(operation)}</span>,
   },

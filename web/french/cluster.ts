@@ -117,6 +117,8 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'Deploys, moves and other operations on apps, with their users and outcomes.':
     'Les déploiements, déplacements et autres opérations sur les applications, avec leur auteur et leur résultat.',
   'Export CSV': 'Exporter en CSV',
+  'On a busy cluster, select an app to see its older operations.':
+    'Sur un cluster très actif, choisissez une application pour voir ses opérations plus anciennes.',
   '{} of {} since {}.': '{} sur {} depuis le {}.',
   'covey retains about 20 operations per app. Changes to users, nodes and cluster settings are not listed.':
     'covey conserve environ 20 opérations par application. Les modifications des utilisateurs, des nœuds et des paramètres du cluster ne figurent pas ici.',
@@ -257,8 +259,8 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'Maps groups to roles, for people who have no covey user. The group "*" matches everyone.':
     'Attribue des rôles aux groupes, pour les personnes sans utilisateur covey. Le groupe « * » désigne tout le monde.',
   'Session lifetime': 'Durée des sessions',
-  'The time after which a user has to sign in again.':
-    'Le délai après lequel un utilisateur doit se reconnecter.',
+  'The time after which a user has to sign in again, in minutes. At most 1440m.':
+    'Le délai après lequel un utilisateur doit se reconnecter, en minutes. Au plus 1440m.',
   Scopes: 'Portées (scopes)',
   'The scopes to request, separated by spaces.': 'Les portées à demander, séparées par des espaces.',
   'User claim': 'Attribut de l’utilisateur',

@@ -115,12 +115,11 @@ const Forecast = ({ loss }: { loss: NodeLoss }) => (
             : t('Consul loses its majority. Deploys, moves and failovers are not possible.')
         }
       >
-        <p class="muted">
-          <InlineCode
-            text={[t('Voters left: {} of {}.', loss.votersLeft, loss.voters), ...loss.traffic].join(' ')}
-          />
-        </p>
+        <p class="muted">{t('Voters left: {} of {}.', loss.votersLeft, loss.voters)}</p>
       </Alert>
+      {loss.traffic.map((text) => (
+        <Alert key={text} tone="neutral" title={<InlineCode text={text} />} />
+      ))}
       <Table
         label={t('Affected apps')}
         columns={APP_COLUMNS}

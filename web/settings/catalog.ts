@@ -99,7 +99,7 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
   },
   'login.session': {
     title: t('Session lifetime'),
-    description: t('The time after which a user has to sign in again.'),
+    description: t('The time after which a user has to sign in again, in minutes. At most 1440m.'),
     defaultValue: '720m',
   },
   'login.scopes': {
@@ -125,7 +125,7 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
   'login.allowUnverifiedEmail': {
     title: t('Unverified email addresses'),
     description: t('If "true", accepts addresses that the provider has not verified.'),
-    defaultValue: 'false',
+    example: 'true',
   },
   'login.ca': {
     title: t('Provider CA'),
