@@ -4,6 +4,7 @@ import { removeTokenHandler, tokensHandler } from '../../../../src/handlers/acce
 import { launchChromium } from '../../../support/chromium.ts';
 import { kv } from '../../../support/consul-fixture.ts';
 import { logger } from '../../peer/support.ts';
+import { findAccessibilityViolations } from '../../ui/browser.ts';
 import { SITE, startNode, useIdentityProvider } from './login-node.ts';
 
 useIdentityProvider();
@@ -17,6 +18,8 @@ test('a user signs in through the identity provider, returns to the requested pa
     {
       Apps: async () => ({ apps: [] }),
       Nodes: async () => ({ nodes: [] }),
+      Status: async () => ({}),
+      History: async () => ({}),
       Users: async () => ({ users: [] }),
       Tokens: tokensHandler({ kv }),
       RemoveToken: removeTokenHandler({ kv, logger }),
@@ -27,9 +30,10 @@ test('a user signs in through the identity provider, returns to the requested pa
   );
   const page = await browser.newPage();
   page.setDefaultTimeout(60_000);
+  await page.setViewport({ width: 1200, height: 900 });
   const consoleMessages: string[] = [];
   page.on('console', (message) => consoleMessages.push(message.text()));
-  await page.goto(`${SITE}/#/history`);
+  await page.goto(`${SITE}/#/activity`);
   const signIn = async () => {
     await page.locator('::-p-text(Sign in with localhost)').click();
     // The provider still has a session at the second sign-in and shows no form.
@@ -39,20 +43,24 @@ test('a user signs in through the identity provider, returns to the requested pa
       await page.locator('button[type=submit]').click();
       hasProviderSession = true;
     }
-    await page.locator('[title="Signed in as zoe"]').wait();
+    await page.locator('.account ::-p-text(zoe)').wait();
   };
   let hasProviderSession = false;
   await signIn();
-  expect(page.url()).toBe(`${SITE}/#/history`);
-  await page.locator('::-p-text(Sign out)').click();
+  expect(page.url()).toBe(`${SITE}/#/activity`);
+  await page.locator('::-p-aria(Sign out)').click();
   await page.locator('::-p-text(Sign in with localhost)').wait();
   expect(await kv.list('covey/tokens/')).toEqual([]);
   // An admin sees the sessions and can revoke one immediately, in this case their own.
   await signIn();
-  await page.locator('::-p-text(Users)').click();
-  await page.locator('::-p-text(zoe, signed in as admin)').wait();
+  await page.locator('a[href="#/access"]').click();
+  await page.locator('a[href="#/access/tokens"]').click();
+  await page.locator('::-p-text(signed in as admin)').wait();
   await page.locator('::-p-text(Revoke)').click();
+  await page.locator('::-p-text(you will be signed out)').wait();
+  await page.locator('dialog button[type=submit]').click();
   await page.locator('::-p-text(is not valid)').wait();
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   // A callback without a sign-in started in this tab is rejected.
   await page.goto(`${SITE}/signed-in?code=x&state=y`);
   await page.locator('::-p-text(No sign-in was started in this tab.)').wait();
