@@ -17,6 +17,29 @@ export interface ClusterState {
   facts: AppFacts;
 }
 
+const EMPTY_STATUS: Status = {
+  nodes: [],
+  problems: [],
+  notices: [],
+  balanced: [],
+  owners: {},
+  times: [],
+  kinds: [],
+  proofs: [],
+  details: [],
+  risks: [],
+  ifLost: null,
+  backedUpAt: {},
+};
+
+/** Replaces the state of the cluster if it has never been fetched successfully. */
+export const UNKNOWN_CLUSTER: ClusterState = {
+  apps: [],
+  nodes: [],
+  status: EMPTY_STATUS,
+  facts: indexAppFacts(EMPTY_STATUS),
+};
+
 /**
  * The minimum time between two fetches, the delay after an error, and the interval while nothing
  * changes.

@@ -107,7 +107,7 @@ const CALLS = [
   ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
   ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
   ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges'],
-  ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'SetDns', 'FloatingIp', 'TestNotification'],
+  ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification'],
 ];
 
 /** A plan fetches the repository, which may be large. The backup store is remote, and may be slow. */

@@ -19,7 +19,7 @@ import { AppsPage, OverviewPage } from '../overview/page.tsx';
 import { SearchPage } from '../search/page.tsx';
 import { Palette, usePaletteShortcut } from '../search/palette.tsx';
 import { SettingsPage } from '../settings/page.tsx';
-import { useCluster, useFetched, useIsOutdated, useRoute } from '../state.ts';
+import { UNKNOWN_CLUSTER, useCluster, useFetched, useIsOutdated, useRoute } from '../state.ts';
 import { Alert, ErrorAlert } from '../ui/alert.tsx';
 import { Button, LinkButton } from '../ui/button.tsx';
 import { PageHeader } from '../ui/layout.tsx';
@@ -46,10 +46,15 @@ const PAGES = new Map<string, ComponentType<PageProps>>([
   ['users', AccessPage],
 ]);
 
+/** These pages work without the cluster's state, so that an admin can always revoke a token. */
+const INDEPENDENT_PAGES = ['access', 'users', 'activity', 'history', 'operation', 'settings'];
+
 /** The frame around every page: the sidebar, the command palette, the toasts and the action dialog. */
 export function Shell() {
   const route = useRoute();
-  const { data: cluster, error } = useCluster();
+  const { data: loaded, error } = useCluster();
+  const cluster = loaded ?? (error && UNKNOWN_CLUSTER);
+  const hasData = loaded !== undefined || INDEPENDENT_PAGES.includes(route[0] ?? '');
   const { data: me, error: identityError } = useFetched<WhoAmI>((signal) => callApi('WhoAmI', {}, signal));
   const [action, openAction] = useState<UiAction>();
   const [isSearching, setIsSearching] = useState(false);
@@ -69,7 +74,7 @@ export function Shell() {
         <main ref={main} class="stack" tabIndex={-1}>
           <UpgradeNotice />
           <ErrorAlert error={error} />
-          {ui ? page : !error && <Loading />}
+          {ui && hasData ? page : !error && <Loading />}
         </main>
       </div>
       <Toasts>

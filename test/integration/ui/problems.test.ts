@@ -92,3 +92,15 @@ test('the problems of an older peer are shown as text, without buttons', async (
   expect(await page.$$eval('[aria-label=Problems] button', ({ length }) => length)).toBe(0);
   expect(errors).toEqual([]);
 });
+
+test('if the status cannot be fetched, the overview shows only the error, and Activity still works', async () => {
+  const { page, byRole, waitForText } = await openUi({
+    prepare: ({ responses }) => {
+      responses.Status = () => Promise.reject(new Error('Consul is starting.'));
+    },
+  });
+  await byRole('link', 'Activity').wait();
+  await expectTexts(page, 'main > *').toEqual([expect.stringContaining('Consul is starting.')]);
+  await byRole('link', 'Activity').click();
+  await waitForText('The healthcheck of web fails');
+});
