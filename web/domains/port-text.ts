@@ -14,3 +14,7 @@ export const describePortReach = ({ reach }: SummaryPort): string => PORT_REACH[
 
 export const portLabelOf = ({ published, protocol, service, target }: SummaryPort): string =>
   `${published || '*'}/${protocol} → ${upstreamOf({ service, port: target })}`;
+
+/** Whether the port is open and has one fixed number, which `--unpublish` needs. */
+export const isClosablePort = ({ published, reach }: SummaryPort): boolean =>
+  Number(published) > 0 && reach !== 'site' && reach !== 'closed';

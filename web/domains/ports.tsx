@@ -16,7 +16,7 @@ import { useFetchedOnce } from '../state.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';
 import { Card } from '../ui/layout.tsx';
-import { describePortReach, portLabelOf } from './port-text.ts';
+import { describePortReach, isClosablePort, portLabelOf } from './port-text.ts';
 
 /** Lists the ports in the app's record. Only a plan has the others, and a plan locks the app. */
 export function PortsCard({ app, settings }: { app: App; settings: SettingsReply }) {
@@ -54,9 +54,7 @@ export function PortsCard({ app, settings }: { app: App; settings: SettingsReply
     >
       {ports.map((port) => (
         <PortRow key={portLabelOf(port)} title={portLabelOf(port)} state={describePortReach(port)}>
-          {Number(port.published) > 0 &&
-            !['site', 'closed'].includes(port.reach) &&
-            button('unpublish', Number(port.published))}
+          {isClosablePort(port) && button('unpublish', Number(port.published))}
         </PortRow>
       ))}
       {settings.unpublished.map((port) => (

@@ -14,7 +14,7 @@ import type { SourceKind } from './draft.ts';
 import { findingsOf } from './findings.ts';
 import type { Analysis } from './use-analysis.ts';
 
-/** Shows the errors and warnings of the analysis, and deploys the app once nothing is open. */
+/** Shows the obstacles and warnings of the analysis, and deploys the app once nothing is open. */
 export function DeployFooter({
   kind,
   analysis,
@@ -36,9 +36,9 @@ export function DeployFooter({
     location.hash = operationLinkOf(name, id);
   };
   return (
-    <div class="new-app-group stack tight">
+    <>
       <Warnings warnings={warnings} />
-      <ErrorAlert error={analysis.error ?? error} />
+      <ErrorAlert error={error} />
       {obstacles.length > 0 && (
         <Alert tone="warn" role="alert" title={t('Before you can deploy')}>
           {obstacles.map((text) => (
@@ -48,8 +48,8 @@ export function DeployFooter({
           ))}
         </Alert>
       )}
-      {call && <Command command={call.command} />}
       <div class="row new-app-buttons">
+        {call && <Command command={call.command} />}
         {(!analysis.isConfirmed || analysis.error) && (
           <Button icon={ScanSearch} onClick={analysis.analyze}>
             {analysis.error ? t('Analyze again') : t('Analyze')}
@@ -65,6 +65,6 @@ export function DeployFooter({
           {t('Deploy')}
         </Button>
       </div>
-    </div>
+    </>
   );
 }

@@ -2,11 +2,12 @@ import type { IconNode } from 'lucide';
 import { Boxes, Braces, Database, Server } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Summary.ts';
-import { describePortReach, portLabelOf } from '../domains/port-text.ts';
+import type { SummaryPort__Output as SummaryPort } from '../../src/generated/covey/v1/SummaryPort.ts';
+import { describePortReach, isClosablePort, portLabelOf } from '../domains/port-text.ts';
 import { formatCount } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Collapsible } from '../ui/collapsible.tsx';
-import { Segmented, TextField } from '../ui/fields.tsx';
+import { Checkbox, Segmented, TextField } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Facts } from '../ui/layout.tsx';
 import { Loading } from '../ui/states.tsx';
@@ -29,7 +30,7 @@ export function Detected({
     <>
       {summary && (
         <Group icon={Boxes} title={t('Services')}>
-          <Services summary={summary} />
+          <Services {...form} summary={summary} />
         </Group>
       )}
       <Group icon={Braces} title={t('Variables')}>
@@ -57,7 +58,7 @@ const Group = ({ icon, title, children }: { icon: IconNode; title: string; child
   </div>
 );
 
-const Services = ({ summary: { services, ports, needs } }: { summary: Summary }) => (
+const Services = ({ summary: { services, ports, needs }, ...form }: DraftProps & { summary: Summary }) => (
   <>
     <Facts
       facts={services.map(({ name, image, built }) => [
@@ -67,11 +68,7 @@ const Services = ({ summary: { services, ports, needs } }: { summary: Summary })
           {ports
             .filter(({ service }) => service === name)
             .map((port) => (
-              <p key={portLabelOf(port)}>
-                <small>
-                  {portLabelOf(port)} · {describePortReach(port)}
-                </small>
-              </p>
+              <PortChoice key={portLabelOf(port)} {...form} port={port} />
             ))}
         </>,
       ])}
@@ -79,6 +76,25 @@ const Services = ({ summary: { services, ports, needs } }: { summary: Summary })
     {needs.length > 0 && <small>{t('The nodes must provide {}.', needs.join(', '))}</small>}
   </>
 );
+
+function PortChoice({ draft: { unpublish }, set, port }: DraftProps & { port: SummaryPort }) {
+  const number = Number(port.published);
+  const label = `${portLabelOf(port)} · ${describePortReach(port)}`;
+  const isClosed = unpublish.includes(number);
+  if (!isClosed && !isClosablePort(port))
+    return (
+      <p>
+        <small>{label}</small>
+      </p>
+    );
+  const toggle = () =>
+    set({ unpublish: isClosed ? unpublish.filter((each) => each !== number) : [...unpublish, number] });
+  return (
+    <small>
+      <Checkbox label={label} value={!isClosed} onChange={toggle} />
+    </small>
+  );
+}
 
 function Variables({ draft, set }: DraftProps) {
   const pasted = parseDotenv(draft.env).edits.map(({ name }) => name);

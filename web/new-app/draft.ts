@@ -26,6 +26,8 @@ export const EMPTY_DRAFT = {
   /** Further variables, in the format of `.env`. */
   env: '',
   paths: {} as Readonly<Record<string, PathUse>>,
+  /** The published ports that stay closed. */
+  unpublish: [] as readonly number[],
   master: '',
   slave: '',
   failover: true,
@@ -74,6 +76,7 @@ export function newAppCall(
     request: {
       app: defaults.name,
       createOnly: true,
+      unpublish: draft.unpublish,
       addDomains: domain ? [domain] : [],
       variables: variableChangesOf(variables),
       ...Object.assign({}, ...parts.map(({ fields }) => fields)),
@@ -82,6 +85,7 @@ export function newAppCall(
       'up',
       ...parts.flatMap(({ flags }) => flags),
       ...['--name', defaults.name, ...optionalFlag('--domain', domain)],
+      ...draft.unpublish.flatMap((port) => ['--unpublish', `${port}`]),
       ...variables.flatMap(({ name, action }) => [action === 'generate' ? '--generate' : '--env', name]),
     ],
   };

@@ -2,6 +2,7 @@ import { ScanSearch } from 'lucide';
 import { useLayoutEffect } from 'preact/hooks';
 import { useUi } from '../context.ts';
 import { t } from '../i18n.ts';
+import { ErrorAlert } from '../ui/alert.tsx';
 import { Badge } from '../ui/badge.tsx';
 import { Button } from '../ui/button.tsx';
 import { TextField } from '../ui/fields.tsx';
@@ -44,6 +45,7 @@ export function NewAppForm({ kind }: { kind: SourceKind }) {
           }
         >
           <AddressFields {...form} analysis={analysis} />
+          <ErrorAlert error={analysis.error} />
           <Detected {...form} summary={analysis.summary} isPending={analysis.isPending} />
           <DeployFooter kind={kind} analysis={analysis} onStarted={() => set({ deployed: analysis.name })} />
         </Card>

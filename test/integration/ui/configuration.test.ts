@@ -54,6 +54,7 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
   await fill('Compose file', COMPOSE);
   await shows('Enter or generate a value for TITLE.');
   expect(await page.$('main .primary:enabled')).toBeNull();
+  await page.locator('main dd input[type=checkbox]').click();
   await fill('Value of TITLE', 'été');
   await shows('DNS points to this cluster');
   expect(await findAccessibilityViolations(page)).toEqual([]);
@@ -63,6 +64,7 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
   expect(sent.Up).toMatchObject({
     app: 'photos',
     createOnly: true,
+    unpublish: [5432],
     source: { compose: COMPOSE },
     addDomains: ['p.example.com'],
     master: 'node3',
@@ -73,7 +75,9 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
     },
   });
   await navigate('#/new');
-  await shows('covey up --name photos --domain p.example.com --generate DB_PASSWORD --env TITLE');
+  await shows(
+    'covey up --name photos --domain p.example.com --unpublish 5432 --generate DB_PASSWORD --env TITLE',
+  );
   expect(errors).toEqual([]);
 });
 
