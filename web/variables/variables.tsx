@@ -62,7 +62,7 @@ export function VariablesSection({ app, settings }: { app: App; settings: Settin
   return (
     <Section
       title={t('Variables')}
-      description={t('Values are stored encrypted and are never shown.')}
+      description={`${t('A variable replaces $NAME in the compose file.')} ${t('Values are stored encrypted and are never shown.')}`}
       actions={
         canEdit && (
           <>
@@ -140,13 +140,7 @@ function VariableTable({
         },
         actionsOf && { title: t('Actions'), kind: 'actions', cell: actionsOf },
       ]}
-      empty={
-        <Empty
-          icon={Braces}
-          title={t('No variables')}
-          description={t('A variable replaces $NAME in the compose file.')}
-        />
-      }
+      empty={<Empty icon={Braces} title={t('No variables')} />}
     />
   );
 }
