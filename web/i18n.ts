@@ -62,7 +62,10 @@ function fillPlaceholders<Value>(text: string, values: readonly Value[]): (Value
 }
 
 /** API values whose English term differs from the value. */
-const ENGLISH_TERMS = new Map([['prove', 'test restore']]);
+const ENGLISH_TERMS = new Map([
+  ['prove', 'test restore'],
+  ['cp', 'file copy'],
+]);
 
 /** Returns the term for an API value, such as a state or an operation, or else the value itself. */
 export const translateTerm = (value: string): string =>

@@ -82,6 +82,9 @@ export const LOGIN_PREFIX = 'covey/logins/';
 /** Written together with each new or changed binding, to serialize these writes across nodes. */
 export const LOGIN_REVISION_KEY = 'covey/login-revision';
 
+/** The changes to users, nodes and settings, in the format of an app's history. */
+export const AUDIT_KEY = 'covey/audit';
+
 /** The owner of a destroyed app. The key is the compose project, which identifies its leftovers. */
 export const FORMER_OWNER_PREFIX = 'covey/left/';
 

@@ -1,6 +1,8 @@
+import type { ClusterContext } from '../cluster/context.ts';
 import { createActions, type NodeActions } from '../engine/actions/table.ts';
-import { type GuardDeps, guardClusterHandlers } from '../handlers/access/guard.ts';
+import { guardClusterHandlers } from '../handlers/access/guard.ts';
 import type { Feature } from '../handlers/feature.ts';
+import { withAuditLog } from '../handlers/operations/audit-log.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { RpcHandlers } from '../rpc/handler.ts';
 import { clusterMethods, peerMethods } from '../rpc/proto.ts';
@@ -13,20 +15,16 @@ import { clusterMethods, peerMethods } from '../rpc/proto.ts';
  */
 export function assembleFeatures(
   features: readonly Feature[],
-  { kv, memory }: Pick<GuardDeps, 'kv' | 'memory'>,
+  { kv, memory, node, logger }: Pick<ClusterContext, 'kv' | 'memory' | 'node' | 'logger'>,
 ): { handlers: RpcHandlers; actions: NodeActions; protocols: NonNullable<Feature['streams']>['protocols'] } {
   const rules = merge(
     'access rule',
     features.map((feature) => feature.rules),
   );
+  const audited = withAuditLog(handlersOf(features, 'Cluster', clusterMethods), { kv, node, logger });
   return {
     handlers: {
-      Cluster: guardClusterHandlers(handlersOf(features, 'Cluster', clusterMethods), {
-        kv,
-        memory,
-        rules,
-        methods: clusterMethods,
-      }),
+      Cluster: guardClusterHandlers(audited, { kv, memory, rules, methods: clusterMethods }),
       Peer: handlersOf(features, 'Peer', peerMethods),
     },
     actions: createActions(features.flatMap(({ steps = [] }) => steps)),

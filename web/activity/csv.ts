@@ -12,6 +12,7 @@ const CSV_COLUMNS: Readonly<Record<string, (operation: PastOperation) => string>
   commit: ({ commit }) => commit,
   id: ({ id }) => id,
   error: ({ errorMessage }) => errorMessage,
+  details: ({ output = '' }) => output,
 };
 
 /** The apostrophe prevents a spreadsheet from running an app's output as a formula. */

@@ -1,4 +1,5 @@
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
+import { containsWords, wordsOf } from '../search/match.ts';
 import { describeOutcome, initiatorOf, operationTitleOf, operationTypeOf } from './describe.ts';
 
 /** The criteria of the activity page. An empty value matches every operation. */
@@ -15,16 +16,10 @@ export const NO_ACTIVITY_FILTER: ActivityFilter = { text: '', type: '', user: ''
 
 const HOUR_MS = 3_600_000;
 
-function containsWords(operation: PastOperation, text: string): boolean {
+function searchTextOf(operation: PastOperation): string {
   const { app, id, by, commit, errorMessage, output, fromMaster, toMaster, source } = operation;
   const labels = [operationTitleOf(operation), describeOutcome(operation).word];
-  const content = [...labels, app, id, by, commit, errorMessage, output, fromMaster, toMaster, source]
-    .join(' ')
-    .toLowerCase();
-  return text
-    .toLowerCase()
-    .split(/\s+/)
-    .every((word) => content.includes(word));
+  return [...labels, app, id, by, commit, errorMessage, output, fromMaster, toMaster, source].join(' ');
 }
 
 export const filterActivity = (
@@ -38,5 +33,5 @@ export const filterActivity = (
       (!user || initiatorOf(each) === user) &&
       (!outcome || each.outcome === outcome) &&
       (!hours || now - each.ended <= Number(hours) * HOUR_MS) &&
-      (!text || containsWords(each, text)),
+      (!text || containsWords(searchTextOf(each), wordsOf(text))),
   );

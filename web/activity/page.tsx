@@ -25,7 +25,7 @@ const MAX_OPERATIONS = 1_000;
 export function ActivityPage({ path: [app = ''] }: PageProps) {
   const { isTenant } = useUi();
   const history = useFetched(
-    (signal) => callApi<HistoryReply>('History', { app, limit: MAX_OPERATIONS }, signal),
+    (signal) => callApi<HistoryReply>('History', { app, limit: MAX_OPERATIONS, withAudit: true }, signal),
     app,
   );
   const [filter, setFilter] = useState(NO_ACTIVITY_FILTER);
@@ -36,7 +36,7 @@ export function ActivityPage({ path: [app = ''] }: PageProps) {
     <>
       <PageHeader
         title={t('Activity')}
-        description={t('Deploys, moves and other operations on apps, with their users and outcomes.')}
+        description={t('Deploys, moves and other changes, with their users and outcomes.')}
         actions={
           <Button icon={Download} isDisabled={matches.length === 0} onClick={exportCsv}>
             {t('Export CSV')}
@@ -87,7 +87,7 @@ function Results({ operations, matches, onClear }: ResultsProps) {
           )}
         </b>{' '}
         {t(
-          'covey retains about 20 operations per app. Changes to users, nodes and cluster settings are not listed.',
+          'covey retains about 20 operations per app. Admins also see the last changes to users, nodes and settings.',
         )}
       </small>
       {operations.length >= MAX_OPERATIONS && (

@@ -12,7 +12,7 @@ function OperationCell({ operation }: { operation: PastOperation }) {
   const summary = summarizePastOperation(operation);
   return (
     <>
-      <a href={operationLinkOf(app, id)}>
+      <a href={app ? operationLinkOf(app, id) : undefined}>
         {operationTitleOf(operation)}
         <span class="activity-app muted"> {appTitleOf({ name: app })}</span>
       </a>
@@ -48,11 +48,12 @@ const COLUMNS: readonly Column<PastOperation>[] = [
     from: 'wide',
     width: '17%',
     sortBy: ({ app }) => app,
-    cell: ({ app }) => (
-      <a href={appLinkOf(app)} title={app}>
-        {appTitleOf({ name: app })}
-      </a>
-    ),
+    cell: ({ app }) =>
+      app && (
+        <a href={appLinkOf(app)} title={app}>
+          {appTitleOf({ name: app })}
+        </a>
+      ),
   },
   {
     title: t('Outcome'),

@@ -61,9 +61,9 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
   'by node': 'par nœud',
   'by owner': 'par propriétaire',
   'by state': 'par état',
-  Unhealthy: 'Défaillantes',
+  Unhealthy: 'En défaut',
   'In maintenance': 'En maintenance',
-  Healthy: 'Opérationnelles',
+  Healthy: 'En service',
   'No tenant': 'Sans locataire',
 
   // Search results
@@ -167,7 +167,7 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
     'Aucune requête enregistrée au cours des dernières 24 heures.',
   '{}, none failed': '{}, aucun échec',
   '{}, {} failed': '{}, dont {} en échec',
-  Failed: 'Échecs',
+  Failed: 'Échec',
   'Longest wait': 'Attente maximale',
 
   // Actions
@@ -180,7 +180,7 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
     'Les clients voient la page de maintenance. L’application reste arrêtée jusqu’à son démarrage, et conserve ses données.',
   'Starts the stopped services, and waits until they are healthy.':
     'Démarre les services arrêtés, et attend qu’ils soient en bonne santé.',
-  Stopped: 'Arrêtées',
+  Stopped: 'À l’arrêt',
   stopped: 'à l’arrêt',
   '{} stopped': '{} à l’arrêt',
   importing: 'import en cours',
@@ -593,4 +593,8 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
   'Loading…': 'Chargement…',
   Messages: 'Messages',
   Dismiss: 'Masquer',
+  'covey retains about 20 operations per app. Admins also see the last changes to users, nodes and settings.':
+    'covey conserve environ 20 opérations par application. Les administrateurs voient aussi les dernières modifications des utilisateurs, des nœuds et des paramètres.',
+  'Deploys, moves and other changes, with their users and outcomes.':
+    'Les déploiements, les déplacements et les autres modifications, avec leur auteur et leur résultat.',
 };

@@ -50,7 +50,11 @@ export async function recordAppCall(deps: CallHistoryDeps, call: AppCall): Promi
   if (queuedWrites.get(app) === write) queuedWrites.delete(app);
 }
 
-function toLightEntry({ operation, by, begun, summary, error }: AppCall, node: string): PastOperation {
+/** Returns the history entry of a call that `node` has just handled. */
+export function toLightEntry(
+  { operation, by, begun, summary, error }: Omit<AppCall, 'app'>,
+  node: string,
+): PastOperation {
   const failure = error === undefined ? undefined : asCoveyError(error);
   return {
     operation,

@@ -255,13 +255,12 @@ interface HistoryTarget {
 
 /**
  * Updates an app's history within a short timeout, and never rejects. Returns whether the app had
- * no history before.
+ * no history before. `key` selects another list in the same format.
  */
 export async function updateHistory(
-  { kv, logger, app, guard }: HistoryTarget,
+  { kv, logger, app, guard, key = `${OPERATIONS_PREFIX}${app}` }: HistoryTarget & { key?: string },
   change: (history: readonly PastOperation[]) => PastOperation[],
 ): Promise<boolean> {
-  const key = `${OPERATIONS_PREFIX}${app}`;
   const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
   try {
     for (let attempt = 1; attempt <= MAX_HISTORY_ATTEMPTS; attempt++) {

@@ -1,5 +1,5 @@
 import { newestOperations, type PastOperation, parseOperations } from '../../app/history.ts';
-import { APP_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
+import { APP_PREFIX, AUDIT_KEY, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
@@ -14,7 +14,7 @@ const MAX_HISTORY_LIMIT = 1_000;
 type AppOperation = PastOperation & { app: string };
 
 export function historyHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['History'] {
-  return async ({ app, limit }, { signal }) => {
+  return async ({ app, limit, withAudit }, { signal, caller }) => {
     if (limit < 0 || limit > MAX_HISTORY_LIMIT) {
       throw new CoveyError('invalid', `${limit} is not a valid limit for the number of operations.`, {
         hint: `Use a limit from 1 to ${MAX_HISTORY_LIMIT}.`,
@@ -41,8 +41,12 @@ export function historyHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers[
     async function loadForAllApps(): Promise<{ operations: AppOperation[]; problems: Problem[] }> {
       const operations: AppOperation[] = [];
       const problems: Problem[] = [];
-      for (const { key, value } of await kv.list(OPERATIONS_PREFIX, { signal })) {
-        const name = key.slice(OPERATIONS_PREFIX.length);
+      const histories = await kv.list(OPERATIONS_PREFIX, { signal });
+      // The audit log names users and tokens, which only admins may list.
+      const showsAudit = withAudit && ['admin', 'peer'].includes(caller.role);
+      const audit = showsAudit ? await kv.get(AUDIT_KEY, { signal }) : undefined;
+      for (const { key, value } of audit ? [...histories, audit] : histories) {
+        const name = key === AUDIT_KEY ? '' : key.slice(OPERATIONS_PREFIX.length);
         try {
           operations.push(...parseOperations(key, value).map((each) => ({ ...each, app: name })));
         } catch (thrown) {

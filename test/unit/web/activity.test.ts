@@ -53,8 +53,8 @@ test('the summary of a failure is the first line of its error', () => {
 
 test('the CSV export escapes quotes and spreadsheet formulas', () => {
   expect(formatActivityCsv([operation({ errorMessage: '=1,"x"\ny' })]).split('\r\n')).toEqual([
-    'finished,app,operation,outcome,user,duration_ms,from,to,commit,id,error',
-    `"1970-01-01T00:00:01.000Z","shop","deploy","done","anna","1000","","","","a","'=1,""x""\ny"`,
+    'finished,app,operation,outcome,user,duration_ms,from,to,commit,id,error,details',
+    `"1970-01-01T00:00:01.000Z","shop","deploy","done","anna","1000","","","","a","'=1,""x""\ny",""`,
     '',
   ]);
 });
