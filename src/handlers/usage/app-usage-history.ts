@@ -95,10 +95,12 @@ export function createAppUsageHistory(
 
   async function sample(signal: AbortSignal): Promise<void> {
     for (const [app, at] of usedAt) if (now() - at > ACTIVE_AFTER_USE_MS) usedAt.delete(app);
-    for (const [app, { at }] of measurements) if (now() - at > 2 * IDLE_INTERVAL_MS) measurements.delete(app);
+    const apps = runningApps();
+    const names = new Set(apps.map(({ app }) => app));
+    for (const app of measurements.keys()) if (!names.has(app)) measurements.delete(app);
     const volumesByApp = Map.groupBy(volumes(), ({ app }) => app);
     let budget = CONTAINER_BUDGET;
-    for (const running of runningApps()) {
+    for (const running of apps) {
       const { app, last, containerIds } = running;
       const current = last && !isDue(running, last, budget) ? last : await measure(running, signal);
       if (current !== last) budget -= containerIds.length;
