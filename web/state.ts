@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { App__Output as App } from '../src/generated/covey/v1/App.ts';
 import type { AppsReply__Output as AppsReply } from '../src/generated/covey/v1/AppsReply.ts';
 import type { Node__Output as Node } from '../src/generated/covey/v1/Node.ts';
@@ -266,7 +266,8 @@ export const useCluster = (): Fetched<ClusterState> =>
 /** Returns the segments of the URL fragment: the page, followed by its parameters. */
 export function useRoute(): readonly string[] {
   const [route, setRoute] = useState(() => parseRoute(location.hash));
-  useEffect(() => {
+  // A plain effect would run after the first paint, and miss a navigation before it.
+  useLayoutEffect(() => {
     const onChange = () => setRoute(parseRoute(location.hash));
     window.addEventListener('hashchange', onChange);
     return () => window.removeEventListener('hashchange', onChange);

@@ -1,229 +1,382 @@
-import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import axe from 'axe-core';
-import type { Browser, Page } from 'puppeteer-core';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { Browser } from 'puppeteer-core';
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
+import { configureSftpStore } from '../e2e/sftp-store.ts';
 import {
-  composeFile,
   deploy,
   destroy,
   eventually,
   must,
   NODES,
-  type PublishedApp,
-  publish,
   record,
   requestVia,
+  rootCertificate,
+  runOn,
 } from '../e2e/support.ts';
+import { createLaptop, fetchPage, type Laptop, removeApp } from '../e2e/up/laptop.ts';
+import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
+import { findAccessibilityViolations } from '../integration/ui/browser.ts';
 import { launchChromium } from '../support/chromium.ts';
 
-const HOST = 'browser.lab';
+const APP = 'greeter';
+const HOST = 'greeter.ui.lab';
+const TENANT_APP = 'brochure';
 const SITE = 'pages.lab';
-const USER = 'browser';
 
-/** The directory for the screenshots in docs/guides/ui.md. None are taken if it is not set. */
-const PICTURES = process.env.COVEY_PICTURES;
+const COMPOSE = `name: ${APP}
+services:
+  web:
+    image: debian:trixie-slim
+    init: true
+    ports: ["80:8000"]
+    environment: { GREETING: "\${GREETING:-hello}", DB_PASSWORD: "\${DB_PASSWORD}" }
+    volumes: ["data:/data"]
+    command:
+      - perl
+      - -MIO::Socket::INET
+      - -e
+      - |
+        die "GREETING is invalid\\n" if $$ENV{GREETING} eq 'broken';
+        warn "\\e[32mready\\e[0m\\n";
+        my $$server = IO::Socket::INET->new(LocalPort => 8000, Listen => 64, ReuseAddr => 1);
+        while (my $$client = $$server->accept) {
+          while (<$$client>) { last if /^\\r/ }
+          print $$client "HTTP/1.0 200 OK\\r\\n\\r\\n$$ENV{GREETING}";
+        }
+volumes:
+  data:
+`;
 
-/** An app that writes a line to its log. */
-const composeWithLog = composeFile(HOST).replace(
-  'build: .',
-  'build: .\n    command: ["sh", "-c", "echo ready; exec perl /srv/server.pl"]',
-);
+const APP_TABS = [
+  '',
+  'deployments',
+  'logs',
+  'data',
+  'backups',
+  'domains',
+  'variables',
+  'terminal',
+  'settings',
+];
+const pagesWith = (app: string) => [
+  ...['', 'apps', 'new/compose', 'new/git', 'new/import', 'backups', 'activity', 'search/e'],
+  ...APP_TABS.map((tab) => `app/${app}/${tab}`),
+  ...['nodes', 'nodes/node1', 'nodes/node1/apps', 'nodes/node1/doctor', 'nodes/node1/if-lost'],
+  ...['access', 'access/tokens', 'access/sso', 'access/users/ui-admin'],
+  ...['settings', 'settings/notifications', 'settings/dns'],
+];
 
-let app: PublishedApp;
+const cleanup = new AsyncDisposableStack();
+let laptop: Laptop;
 let browser: Browser;
-let page: Page;
+let ui: WebUi;
 let token: string;
-let site: string;
+
+const openNode1 = async () => openWebUi(browser, `https://${await lab.address('node1')}:7700`);
+const inApp = (...command: string[]) => must('node3', 'covey', 'exec', APP, '--', ...command);
+const greeting = () => fetchPage('node3', HOST, '/');
+
+async function removeAll(): Promise<void> {
+  for (const app of [APP, TENANT_APP, 'linked']) await removeApp(app);
+  // A user may not exist.
+  for (const user of ['ui-admin', 'ui-tenant', 'guest'])
+    await runOn('node3', ['covey', 'user', 'remove', user]);
+}
 
 beforeAll(async () => {
-  if (PICTURES) await mkdir(PICTURES, { recursive: true });
-  app = await publish('browser', { compose: composeWithLog });
-  await destroy(app.http);
-  // An earlier run may have created the user.
-  await lab.exec('node1', ['covey', 'user', 'add', USER, '--role', 'admin']);
-  token = (await must('node1', 'covey', 'token', 'add', USER)).trim();
-  site = await deploySite();
-  browser = await launchChromium(`--host-resolver-rules=MAP ${SITE} ${await lab.address('node2')}`);
-  page = await browser.newPage();
-  page.setDefaultTimeout(60_000);
-  await page.setViewport({ width: 1200, height: 800 });
+  await removeAll();
+  laptop = cleanup.adopt(await createLaptop(), ({ remove }) => remove());
+  cleanup.use(await configureSftpStore(laptop.pathOf(''), '--between', '01:00-01:01', '--zone', 'UTC'));
+  cleanup.defer(removeAll);
+  token = await createUserToken('ui-admin', '--role', 'admin');
+  browser = cleanup.use(
+    await launchChromium(`--host-resolver-rules=MAP ${SITE} ${await lab.address('node2')}`),
+  );
+  ui = await openNode1();
 }, 600_000);
-afterAll(async () => {
-  await browser?.close();
-  await destroy(app.http);
-  await destroy(site);
-  await must('node3', 'covey', 'user', 'remove', USER);
+afterAll(() => cleanup.disposeAsync());
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await ui.page.evaluate('document.body.innerText'));
+  expect(ui.errors.splice(0)).toEqual([]);
 });
 
-const byRole = (role: string, name: string) => page.locator(`::-p-aria([name="${name}"][role="${role}"])`);
-const waitForText = (text: string) => page.locator(`::-p-text(${text})`).wait();
-
-/** Deploys `examples/pages` as its README describes, and returns the repository URL. */
-async function deploySite(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'covey-pages-'));
-  try {
-    await cp(new URL('../../examples/pages', import.meta.url), directory, { recursive: true });
-    const nodes = await Promise.all(NODES.map(async (node) => `https://${await lab.address(node)}:7700`));
-    await writeFile(join(directory, '.env'), `SITE=${SITE}\nNODES=${nodes.join(' ')}\n`);
-    await writeFile(join(directory, 'web/ca.pem'), await must('node1', 'cat', '/etc/covey/tls/ca.pem'));
-    const { http } = await lab.publish(directory, 'pages', 'master');
-    await deploy('node1', http, '--master', 'node1');
-    return http;
-  } finally {
-    await rm(directory, { recursive: true });
-  }
+/** Submits the dialog of an operation, and returns the outcome that its toast shows. */
+async function runOperation(button: string): Promise<string | undefined> {
+  await ui.submit(button);
+  const dismiss = await ui.page.locator('.toasts > .toast [aria-label=Dismiss]').waitHandle();
+  const [outcome] = await ui.textsOf('.toasts > .toast small');
+  await dismiss.click();
+  await ui.page.waitForSelector('.toasts > .toast', { hidden: true });
+  return outcome;
 }
 
-async function signIn(): Promise<void> {
-  await page.locator('::-p-aria(Your token)').fill(token);
-  await byRole('button', 'Sign in').click();
+/** Submits the form of a new app, and opens the app once it runs. */
+async function createApp({ page, click, byRole, textsOf, open }: WebUi): Promise<void> {
+  await page.waitForSelector('main .primary:enabled:not([aria-disabled])');
+  await click('Deploy');
+  await page.waitForFunction("location.hash.startsWith('#/operation/')");
+  await page.waitForSelector('main > .alert:is([data-tone=ok], [data-tone=bad])');
+  expect((await textsOf('main > .alert'))[0]).toMatch(/^Done in/);
+  await byRole('link', 'Open the app').click();
+  await click('Dismiss');
+  await open('');
 }
 
-/**
- * Returns the page's accessibility violations in both themes. Also saves a screenshot if `PICTURES`
- * is set.
- */
-async function accessibilityViolations(picture: string): Promise<string[]> {
-  const found: string[] = [];
-  for (const theme of ['dark', 'light']) {
-    await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: theme }]);
-    // Inject axe this way, because the page allows only its own scripts.
-    await page.evaluate(axe.source);
-    const { violations } = (await page.evaluate('axe.run()')) as {
-      violations: { id: string; nodes: object[] }[];
-    };
-    found.push(...violations.map(({ id, nodes }) => `${theme}: ${id}, ${JSON.stringify(nodes[0])}`));
-  }
-  if (PICTURES) await page.screenshot({ path: join(PICTURES, `${picture}.png`) });
-  return found;
-}
-
-/** Waits for a dialog's plan, submits the dialog and waits until it closes. */
-async function confirm(): Promise<void> {
-  const submit = page.locator('dialog button[type=submit]');
-  await page.locator('dialog details').wait();
-  await submit.click();
-  await page.waitForSelector('dialog', { hidden: true });
+async function setGreeting(value: string): Promise<string | undefined> {
+  await ui.open(`app/${APP}/variables`);
+  await ui.click('Paste a .env file');
+  await ui.fill('Content of the .env file', `GREETING=${value}`);
+  await ui.submit('Add to the changes');
+  await ui.click('Apply the changes');
+  return await runOperation('Apply and deploy');
 }
 
 it('a user signs in with a token and sees all nodes', async () => {
-  await page.goto(`https://${await lab.address('node1')}:7700`);
-  await waitForText('Your token');
-  expect(await accessibilityViolations('sign-in')).toEqual([]);
-  await signIn();
-  for (const node of ['node1', 'node2', 'node3']) await waitForText(node);
+  await ui.waitForText('Your token');
+  expect(await findAccessibilityViolations(ui.page)).toEqual([]);
+  await ui.signIn(token);
+  expect(await ui.textsOf('.node-card b')).toEqual(NODES);
 });
 
-it('deploys an app, showing the plan first and then the progress', async () => {
-  await byRole('button', 'Deploy an app').click();
-  await page.locator('::-p-aria(Git repository)').fill(app.http);
-  await page.locator('::-p-aria(Branch or tag)').fill('master');
-  await page.locator('::-p-aria(Master: runs the app)').fill('node1');
-  await page.locator('::-p-aria(Slave: stores a replica for failover)').fill('node2');
-  await page.locator('dialog details').wait();
-  expect(await accessibilityViolations('deploy')).toEqual([]);
-  await confirm();
-  await waitForText('done in');
-  expect((await requestVia('node3', { host: HOST, path: '/release' })).status).toBe(200);
+it('creates an app from a pasted compose file and a domain', async () => {
+  await ui.byRole('link', 'New app').click();
+  await ui.fill('Domain', HOST);
+  await ui.fill('Compose file', COMPOSE);
+  await ui.waitForText('--generate DB_PASSWORD');
+  expect(await findAccessibilityViolations(ui.page)).toEqual([]);
+  await createApp(ui);
+  expect(await greeting()).toBe('hello');
 });
 
-it('shows the cluster, an app with its logs, and the history', async () => {
-  await page.locator('.apps a').wait();
-  expect(await accessibilityViolations('cluster')).toEqual([]);
-  await byRole('link', HOST).click();
-  await waitForText('Timeline');
-  await waitForText('ready');
-  await waitForText('95th percentile response time'); // The statistics come from the request sent through node3.
-  expect(await accessibilityViolations('app')).toEqual([]);
-  await byRole('link', 'History').click();
-  await page.locator('.history li').wait();
-  expect(await accessibilityViolations('history')).toEqual([]);
-  await page.locator('.history ::-p-text(deploy done)').click();
-  await page.locator('.whole .steps li').wait();
+it('changes a variable, and lists that change in the deployment', async () => {
+  expect(await setGreeting('bonjour')).toMatch(/^Done in/);
+  expect(await greeting()).toBe('bonjour');
+  await ui.open(`app/${APP}/deployments`);
+  await ui.byRole('link', 'Variables changed').click();
+  await ui.waitForText('Variable GREETING');
+  await ui.page.waitForSelector('.steps li');
+  expect(await findAccessibilityViolations(ui.page)).toEqual([]);
 });
 
-it('opens a shell in a container, and shows the files of a volume', async () => {
-  await byRole('link', 'Cluster').click();
-  await byRole('link', HOST).click();
-  await byRole('button', 'Terminal in web').click();
-  await page.locator('.xterm.focus').wait();
-  await page.keyboard.type('echo hi >/data/greeting; echo done$((40+2))\n');
-  await waitForText('done42');
-  await byRole('button', 'Files of data').click();
-  await byRole('button', 'greeting').wait();
-  await page.locator('summary ::-p-text(Compare the file in git with the deployed file)').click();
-  await waitForText('Deployed: covey.compose.yml');
-  await waitForText('covey-kept/'); // The deployed file names the pinned image.
-});
-
-it('creates a user and a token, and removes the user', async () => {
-  await byRole('link', 'Users').click();
-  const own = page.locator(`section[aria-label=${USER}]`);
-  await own.wait();
-  await page.locator('::-p-aria(Name)').fill('guest');
-  await byRole('button', 'Add').click();
-  await page.locator('section[aria-label=guest] input').fill('a look');
-  // Check before a token is displayed, so that the screenshot contains none.
-  expect(await accessibilityViolations('users')).toEqual([]);
-  await page.locator('section[aria-label=guest] ::-p-text(Create a token)').click();
-  await page.locator('section[aria-label=guest] .token').wait();
-  const newToken = await page.evaluate(
-    "document.querySelector('section[aria-label=guest] .token code').textContent",
-  );
-  const whoamiCommand = ['docker', 'exec', '-e', `COVEY_TOKEN=${newToken}`, 'covey-peer', 'covey', 'whoami'];
-  expect(await must('node2', ...whoamiCommand)).toContain('guest');
-  await page.locator('section[aria-label=guest] ::-p-text(Remove)').click();
-  await page.locator('section[aria-label=guest] button.main').click();
-  await page.waitForSelector('section[aria-label=guest]', { hidden: true });
-});
-
-it('moves an app that is dragged to another node', async () => {
-  await byRole('link', 'Cluster').click();
-  const card = await page.locator(`::-p-xpath(//li[@draggable and .//a[text()="${HOST}"]])`).waitHandle();
-  const target = await page.locator('::-p-xpath(//article[.//h2="node2"])').waitHandle();
-  await target.drop(card);
-  await waitForText('will be transferred');
-  await confirm();
+it('shows the cause and the output of a failed deploy, also after its peer has restarted', async () => {
+  expect(await setGreeting('broken')).toMatch(/web.* exited/);
+  expect(await greeting()).toBe('bonjour');
+  await ui.open(`app/${APP}/deployments`);
+  await must('node1', 'docker', 'restart', 'covey-peer');
   await eventually(
-    () => record(app.name),
-    (now) => now?.master === 'node2',
-    120_000,
+    () => runOn('node1', ['covey', 'app', APP]),
+    ({ exitCode }) => exitCode === 0,
   );
-  // The move continues after its commit, and no other operation can be planned until it finishes.
-  await page.waitForSelector('progress', { hidden: true });
+  await ui.byRole('link', 'Show the output').click();
+  await ui.page.waitForSelector('.steps [data-tone=bad]');
+  await ui.waitForText('GREETING is invalid');
+  expect(await findAccessibilityViolations(ui.page)).toEqual([]);
 });
 
-it('rolls an app back to its previous release', async () => {
-  await byRole('link', HOST).click();
-  await page.locator('.states ::-p-text(Roll back)').click();
-  await confirm();
-  const own = '//details[.//b[starts-with(., "rollback ")]]';
-  await page.locator(`::-p-xpath(${own}//span[starts-with(., "done in")])`).wait();
+it('rolls the app back to its first release', async () => {
+  await ui.open(`app/${APP}/deployments`);
+  await ui.page.locator('tbody [aria-label^="Roll back"]').click();
+  expect(await runOperation('Roll back')).toMatch(/^Done in/);
+  expect(await greeting()).toBe('hello');
+  await ui.byRole('link', 'Rollback').wait();
 });
 
-it('keeps a user signed in after a node is lost if the web UI is served as a site', async () => {
-  await page.goto(`https://${SITE}`);
-  await signIn();
-  await waitForText('node3');
+it('restarts, stops and starts the app', async () => {
+  const startTime = () => inApp('cut', '-d', ' ', '-f', '22', '/proc/1/stat');
+  const before = await startTime();
+  await ui.click('Restart');
+  expect(await runOperation('Restart')).toMatch(/^Done in/);
+  expect(await startTime()).not.toBe(before);
+  for (const action of ['Stop', 'Start']) {
+    await ui.click(action);
+    expect(await runOperation(action)).toMatch(/^Done in/);
+  }
+  expect(await greeting()).toBe('hello');
+});
+
+it('shows the logs and the charts, uploads a file, and reads it in a terminal', async () => {
+  await ui.open(`app/${APP}`);
+  await ui.byRole('slider', 'Requests').wait();
+  await ui.byRole('link', 'Logs of web').click();
+  await ui.page.locator('::-p-xpath(//span[.="ready"])').wait();
+  await ui.open(`app/${APP}/data`);
+  await ui.byRole('link', 'Files of data').click();
+  await laptop.write('files', { 'menu.txt': 'soup of the day' });
+  await (await ui.page.waitForSelector('input[type=file]'))?.uploadFile(laptop.pathOf('files/menu.txt'));
+  await ui.submit('Start the upload');
+  await ui.byRole('button', 'Download menu.txt').wait();
+  expect(await findAccessibilityViolations(ui.page)).toEqual([]);
+  await ui.open(`app/${APP}/terminal/web`);
+  await ui.page.waitForSelector('.xterm.focus');
+  await ui.page.keyboard.type('cat /data/menu.txt\n');
+  await ui.waitForText('soup of the day');
+});
+
+it('moves the app with its data when it is dragged to another node', async () => {
+  const target = String((await record(APP))?.slave);
+  await ui.open('');
+  const row = await ui.page.locator(`::-p-xpath(//tr[@draggable and .//b="${APP}"])`).waitHandle();
+  await (await ui.byRole('article', target).waitHandle()).drop(row);
+  await ui.waitForText('will be transferred');
+  expect(await runOperation('Move')).toMatch(/^Done in/);
+  expect(await record(APP)).toMatchObject({ master: target });
+  expect(await inApp('cat', '/data/menu.txt')).toBe('soup of the day');
+});
+
+it('backs up the app, and restores a deleted file from the backup', async () => {
+  await ui.open(`app/${APP}/backups`);
+  await ui.click('Back up now');
+  expect(await runOperation('Back up now')).toMatch(/^Done in/);
+  await inApp('rm', '/data/menu.txt');
+  await ui.page.locator('tbody [aria-label^="Restore the backup"]').click();
+  expect(await runOperation('Restore data')).toMatch(/^Done in/);
+  expect(await inApp('cat', '/data/menu.txt')).toBe('soup of the day');
+});
+
+it('creates an app from a git URL, and shows the changed code of its next deploy', async () => {
+  const publish = async (text: string) => {
+    await laptop.write('linked', { 'compose.yaml': COMPOSE.replace('hello', text) });
+    return (await lab.publish(laptop.pathOf('linked'), 'linked', 'trunk')).http;
+  };
+  await ui.open('new/git');
+  await ui.fill('Domain', 'linked.ui.lab');
+  await ui.fill('Repository URL', await publish('first'));
+  await ui.click('Analyze');
+  await ui.waitForText('--generate DB_PASSWORD');
+  await createApp(ui);
+  await publish('second');
+  await ui.open('app/linked');
+  await ui.click('Deploy');
+  await ui.submit('Deploy');
+  await ui.page.waitForSelector('main > .alert[data-tone=ok]');
+  await ui.page.waitForSelector('.file-patch');
+  expect(await ui.textsOf('.file-patch div[data-tone=ok]')).toEqual([expect.stringContaining('second')]);
+  expect(await fetchPage('node3', 'linked.ui.lab', '/')).toBe('second');
+});
+
+it('every page is accessible in both themes, shows no error, and fits three widths', async () => {
+  for (const path of pagesWith(APP)) {
+    await ui.open(path);
+    expect.soft(await findAccessibilityViolations(ui.page), path).toEqual([]);
+    expect.soft(await ui.textsOf('[role=alert]'), path).toEqual([]);
+    for (const width of [390, 820, 1440]) {
+      await ui.page.setViewport({ width, height: 900 });
+      await ui.waitUntilLoaded();
+      expect.soft(await ui.page.evaluate('document.documentElement.scrollWidth'), path).toBe(width);
+    }
+  }
+});
+
+it('creates a viewer, who sees every page without errors and without actions', async () => {
+  await ui.open('access');
+  await ui.click('Add a user');
+  await ui.fill('Name', 'guest');
+  await ui.byRole('combobox', 'Role').fill('viewer');
+  await ui.submit('Add');
+  await ui.click('Create a token');
+  await ui.fill('Description', 'a laptop');
+  await ui.click('Create');
+  await ui.page.waitForSelector('.new-token code');
+  const [guestToken = ''] = await ui.textsOf('.new-token code');
+  await ui.open('activity');
+  await ui.waitForText('guest, viewer');
+  const guest = await openNode1();
+  await guest.signIn(guestToken);
+  for (const path of pagesWith(APP)) {
+    await guest.open(path);
+    expect.soft(await guest.textsOf('[role=alert], .primary, .danger'), path).toEqual([]);
+  }
+  expect(guest.errors).toEqual([]);
+  await guest.page.close();
+});
+
+it("a tenant creates an app, and no page or response contains another user's app", async () => {
+  // A tenant's images must come from a registry.
+  const image = `${REGISTRY}/debian:1`;
+  await startRegistry('node1');
+  onTestFinished(() => stopRegistry('node1'));
+  await push('node1', 'debian:trixie-slim', image);
+  const limits = ['--domain', '*.tenant.lab', '--repo', 'covey:*', '--node', 'node1'];
+  const tenant = await openNode1();
+  await tenant.page.evaluateOnNewDocument(`{
+    const parse = JSON.parse;
+    window.received = '';
+    JSON.parse = (text) => ((received += text), parse(text));
+  }`);
+  await tenant.signIn(await createUserToken('ui-tenant', '--role', 'tenant', ...limits));
+  await tenant.open('new');
+  await tenant.fill('Domain', 'www.tenant.lab');
+  await tenant.fill('Compose file', COMPOSE.replace(APP, TENANT_APP).replace('debian:trixie-slim', image));
+  await tenant.waitForText('--generate DB_PASSWORD');
+  await createApp(tenant);
+  expect(await tenant.textsOf('tbody th b')).toEqual([TENANT_APP]);
+  for (const path of pagesWith(TENANT_APP)) {
+    await tenant.open(path);
+    expect.soft(await tenant.textsOf('[role=alert]'), path).toEqual([]);
+  }
+  const received = String(await tenant.page.evaluate('received'));
+  expect(received).toContain(TENANT_APP);
+  expect(received.match(/.{0,80}(greeter|linked|ui-admin).{0,80}/)).toBeNull();
+  await tenant.open(`app/${APP}/variables`);
+  await tenant.waitForText('This app does not exist');
+  expect(tenant.errors).toEqual([]);
+  await tenant.page.close();
+});
+
+/** Deploys `examples/pages` as its README describes. */
+async function serveAsSite(): Promise<void> {
+  const nodes = await Promise.all(NODES.map(async (node) => `https://${await lab.address(node)}:7700`));
+  const ca = await must('node1', 'cat', '/etc/covey/tls/ca.pem');
+  await laptop.write(
+    'pages',
+    { '.env': `SITE=${SITE}\nNODES=${nodes.join(' ')}\n`, 'web/ca.pem': ca },
+    'examples/pages',
+  );
+  const { http } = await lab.publish(laptop.pathOf('pages'), 'pages', 'master');
+  cleanup.defer(() => destroy(http));
+  await deploy('node1', http, '--master', 'node1');
+  await fetchPage('node2', SITE, '/');
+}
+
+/** Returns a token whose requests the site forwards to node1. The site chooses by a hash of the token. */
+async function tokenServedByNode1(): Promise<string> {
+  const ca = await rootCertificate('node2');
+  const tryToken = async () => {
+    const key = (await must('node1', 'covey', 'token', 'add', 'ui-admin')).trim();
+    const request = {
+      host: SITE,
+      ca,
+      path: '/api/Doctor',
+      headers: { 'x-covey-key': key },
+      body: Buffer.from('{}'),
+    };
+    // Without a name, Doctor checks the node that receives the call.
+    return { key, node: JSON.parse((await requestVia('node2', request)).body).reply?.findings[0].node };
+  };
+  return (await eventually(tryToken, ({ node }) => node === 'node1', 180_000)).key;
+}
+
+it('if the serving node is lost, the site continues on another node, and a direct page recovers later', async () => {
+  await serveAsSite();
+  const site = await openWebUi(browser, `https://${SITE}`);
+  await site.signIn(await tokenServedByNode1());
+  await ui.open('');
+  const lostNode = '.node-card[aria-label=node1] .badge[data-tone=bad]';
   await lab.kill('node1');
   try {
-    await page.locator('.node.lost').wait();
-    // A fresh page load must work too. Retry, because the browser aborts a load when the host's
-    // networks change, as they do here.
-    await eventually(async () => {
-      await page.reload();
-      const lost = page.waitForSelector('.node.lost', { timeout: 10_000 });
-      return await lost.catch(() => undefined); // The page did not load, so try again.
-    }, Boolean);
+    await ui.waitForText('open the web UI on another node');
+    await site.page.waitForSelector(lostNode);
+    await site.page.waitForSelector('[aria-label=Problems]');
+    expect(await findAccessibilityViolations(site.page)).toEqual([]);
+    // Retry the reload, because the browser aborts one if the host's networks change, as they do here.
+    await eventually(
+      () => site.page.reload().then(() => site.page.waitForSelector(lostNode, { timeout: 20_000 })),
+      Boolean,
+    );
   } finally {
     await lab.start('node1');
   }
-  await eventually(
-    () => page.evaluate("document.querySelectorAll('.node.lost').length"),
-    (lost) => lost === 0,
-    180_000,
-  );
+  await site.page.waitForSelector(lostNode, { hidden: true });
+  await ui.page.waitForSelector('[role=alert]', { hidden: true });
 });

@@ -26,7 +26,7 @@ const run = (...args: string[]) => must('node3', 'covey', ...args);
  * Fills the lab with apps that have traffic, backups and a history. Disposing of the result removes
  * them.
  */
-export async function createSampleCluster(load = 1): Promise<AsyncDisposable> {
+export async function createSampleCluster(): Promise<AsyncDisposable> {
   await using cleanup = new AsyncDisposableStack();
   const laptop = cleanup.adopt(await createLaptop(), ({ remove }) => remove());
   cleanup.use(await configureSftpStore(laptop.pathOf('')));
@@ -35,7 +35,7 @@ export async function createSampleCluster(load = 1): Promise<AsyncDisposable> {
     const url = await commit(laptop, name, 'Add the compose file', 'currency = EUR\nrounding = down\n');
     const variables = ['--generate', 'SECRET_KEY', '--env', 'SMTP_HOST=mail.office.lab'];
     await run('up', url, '--domain', hostOf(name), ...variables, ...placement, '--yes');
-    cleanup.use(await startTraffic(hostOf(name), rate * load, index));
+    cleanup.use(await startTraffic(hostOf(name), rate, index));
   }
   await addHistory(laptop);
   return cleanup.move();

@@ -61,6 +61,8 @@ export async function openUi({
   );
   const base = `http://127.0.0.1:${ui.port}/`;
   await page.goto(`${base}#${KEY}`);
+  // The page reads the key only after it has loaded its translations.
+  await page.waitForSelector('.shell');
   return {
     ...cluster,
     page,
