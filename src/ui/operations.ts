@@ -114,11 +114,14 @@ export function applyUiProgress(
 ): UiOperation {
   const { plan, step, outcome, load } = progress;
   const warning = readProgressWarning(progress);
+  // A failed step is undone too, but it stays marked as the cause.
+  const staysFailed = step && operation.steps[step.id]?.state === 'FAILED' && step.state.startsWith('UNDO');
+  const isNewLine = step?.detail && step.detail !== operation.output.at(-1);
   return {
     ...operation,
     ...(plan && { plan }),
-    ...(step && { steps: { ...operation.steps, [step.id]: step } }),
-    ...(step?.detail && { output: [...operation.output, step.detail].slice(-maxLines) }),
+    ...(step && !staysFailed && { steps: { ...operation.steps, [step.id]: step } }),
+    ...(isNewLine && { output: [...operation.output, step.detail].slice(-maxLines) }),
     ...(warning && { warnings: [...operation.warnings, warning] }),
     ...(outcome && { outcome }),
     ...(load && { load }),

@@ -141,8 +141,8 @@ it('a user signs in with a token and sees all nodes', async () => {
 
 it('creates an app from a pasted compose file and a domain', async () => {
   await ui.byRole('link', 'New app').click();
-  await ui.fill('Domain', HOST);
   await ui.fill('Compose file', COMPOSE);
+  await ui.fill('Domain', HOST);
   await ui.waitForText('--generate DB_PASSWORD');
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
   await createApp(ui);
@@ -240,9 +240,9 @@ it('creates an app from a git URL, and shows the changed code of its next deploy
     return (await lab.publish(laptop.pathOf('linked'), 'linked', 'trunk')).http;
   };
   await ui.open('new/git');
-  await ui.fill('Domain', 'linked.ui.lab');
   await ui.fill('Repository URL', await publish('first'));
   await ui.click('Analyze');
+  await ui.fill('Domain', 'linked.ui.lab');
   await ui.waitForText('--generate DB_PASSWORD');
   await createApp(ui);
   await publish('second');
@@ -306,8 +306,8 @@ it("a tenant creates an app, and no page or response contains another user's app
   }`);
   await tenant.signIn(await createUserToken('ui-tenant', '--role', 'tenant', ...limits));
   await tenant.open('new');
-  await tenant.fill('Domain', 'www.tenant.lab');
   await tenant.fill('Compose file', COMPOSE.replace(APP, TENANT_APP).replace('debian:trixie-slim', image));
+  await tenant.fill('Domain', 'www.tenant.lab');
   await tenant.waitForText('--generate DB_PASSWORD');
   await createApp(tenant);
   expect(await tenant.textsOf('tbody th b')).toEqual([TENANT_APP]);

@@ -58,13 +58,11 @@ async function takePictures({
   await open('app/shop/logs');
   await waitForText('/checkout');
   await save('logs', '.full-height', 'dark');
-  await open('backups');
-  await save('backups', 'tbody tr');
   await open('nodes/node1');
   await save('node', '.chart canvas');
   await open('new');
-  await fill('Domain', 'photos.office.lab');
   await fill('Compose file', COMPOSE);
+  await fill('Domain', 'photos.office.lab');
   await waitForText('--generate DB_PASSWORD');
   await save('new-app', 'main .primary:enabled:not([aria-disabled])');
 }

@@ -597,4 +597,6 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
     'covey conserve environ 20 opérations par application. Les administrateurs voient aussi les dernières modifications des utilisateurs, des nœuds et des paramètres.',
   'Deploys, moves and other changes, with their users and outcomes.':
     'Les déploiements, les déplacements et les autres modifications, avec leur auteur et leur résultat.',
+  'Copies the data while the app runs, then starts it on the new node. Requests wait during the switch.':
+    'Copie les données pendant que l’application tourne, puis la démarre sur le nouveau nœud. Les requêtes attendent pendant le changement.',
 };

@@ -47,7 +47,9 @@ export function describeAction(action: UiAction): string | undefined {
             '{} is unreachable. The app starts on another node from its replica, and loses the writes since the last replication.',
             action.app.master,
           )
-        : undefined;
+        : t(
+            'Copies the data while the app runs, then starts it on the new node. Requests wait during the switch.',
+          );
     case 'stop':
       if (action.service) return t('The service stays stopped until you start it, and keeps its data.');
       return t(

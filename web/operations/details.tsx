@@ -56,7 +56,7 @@ export function OperationDetails({
       )}
       <Warnings warnings={warnings} />
       {load && <DrillCharts load={load} />}
-      <div class={classes('grid', output !== '' && 'two')}>
+      <div class={classes('grid operation-details', output !== '' && 'two')}>
         {output && (
           <Card title={t('Output')} actions={<CopyButton text={output} label={t('Copy the output')} />}>
             <CodeBlock label={t('Output')} followsEnd>
@@ -80,10 +80,15 @@ export function OperationProgress({ operation: { plan, steps } }: { operation: U
   return <progress max={Math.max(1, planned.length)} value={done.length} aria-label={t('Progress')} />;
 }
 
-/** Lists the steps of the plan. Until the plan exists, lists the steps that prepare it. */
-const Steps = ({ operation: { plan, steps, ended } }: { operation: UiOperation }) => (
+/** Returns the steps that prepared the plan, such as the build, followed by those of the plan. */
+function allStepsOf({ plan, steps }: Pick<UiOperation, 'plan' | 'steps'>) {
+  const planned = plan?.steps ?? [];
+  return [...Object.values(steps).filter(({ id }) => !planned.some((each) => each.id === id)), ...planned];
+}
+
+const Steps = ({ operation, operation: { steps, ended } }: { operation: UiOperation }) => (
   <ol class="steps">
-    {(plan?.steps ?? Object.values(steps)).map(({ id, title, node }) => {
+    {allStepsOf(operation).map(({ id, title, node }) => {
       const { state: last = '', elapsedMs = 0 } = steps[id] ?? {};
       // An aborted operation sends no final state for the steps that were running.
       const state = ended !== undefined && (last === 'RUNNING' || last === 'UNDOING') ? '' : last;

@@ -40,12 +40,19 @@ export function ErrorAlert({
 }) {
   if (!error || (isNested && error.code === CONNECTION_LOST)) return null;
   const [cause = '', ...details] = error.message.split('\n');
+  // A message indents the output that it quotes.
+  const { output = [], remarks = [] } = Object.groupBy(details, (line) =>
+    line.startsWith('    ') ? 'output' : 'remarks',
+  );
+  const advice = [...remarks, error.hint].filter(Boolean).join('\n');
   return (
     <Alert tone="bad" role="alert" title={<InlineCode text={cause} />}>
-      {details.length > 0 && <CodeBlock label={t('Error details')}>{details.join('\n')}</CodeBlock>}
-      {error.hint && (
+      {output.length > 0 && (
+        <CodeBlock label={t('Error details')}>{output.map((line) => line.slice(4)).join('\n')}</CodeBlock>
+      )}
+      {advice && (
         <p class="muted multiline">
-          <InlineCode text={error.hint} />
+          <InlineCode text={advice} />
         </p>
       )}
     </Alert>

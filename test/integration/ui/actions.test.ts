@@ -105,7 +105,7 @@ test('a plan shows each warning once, and a failure shows its cause above the ou
   expect(calls).toMatchObject([{ method: 'Rollback', to: `${APP}-r1`, from: 'r0' }]);
   await expectTexts(page, '.toast small').toEqual(['web exited with 3.']);
   await page.locator('.toast ::-p-text(Details)').click();
-  await expectTexts(page, 'dialog .alert-text > *').toEqual(['web exited with 3.', '    no such table']);
+  await expectTexts(page, 'dialog .alert-text > *').toEqual(['web exited with 3.', 'no such table']);
   await byRole('button', 'Close').click();
   await byRole('button', 'Dismiss').click();
   await expectTexts(page, '.toast').toEqual([]);
