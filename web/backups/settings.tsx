@@ -6,8 +6,8 @@ import { useUi } from '../context.ts';
 import { formatDateTime, formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Button } from '../ui/button.tsx';
-import { Command } from '../ui/code.tsx';
 import { FormDialog } from '../ui/dialog.tsx';
+import { InlineCode } from '../ui/inline-code.tsx';
 import { Card, Facts } from '../ui/layout.tsx';
 import { showToast } from '../ui/toast.tsx';
 import { ScheduleDialog } from './schedule-dialog.tsx';
@@ -52,9 +52,12 @@ export function BackupSettings({ store }: { store: BackupStoreReply }) {
         actions={button('cluster', t('Back up'), t('Back up the cluster data'))}
       >
         <p class="muted">
-          {t('Users, tokens, secrets and records have their own backup. An admin restores it with:')}
+          <InlineCode
+            text={t(
+              'Users, tokens, secrets and records have their own backup. An admin restores it with `covey restore --consul --from-backup`.',
+            )}
+          />
         </p>
-        <Command command={['restore', '--consul', '--from-backup']} />
       </Card>
       {dialog === 'store' && <StoreDialog currentUrl={store.url} onClose={onClose} />}
       {dialog === 'schedule' && <ScheduleDialog store={store} onClose={onClose} />}
