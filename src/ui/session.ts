@@ -70,6 +70,8 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
           { up: await withUploadedCompose(peers, Object(request.up), signal) },
           signal,
         );
+      else if (method === 'PlanSourceChange')
+        yield* stream('ChangeSource', { ...request, planOnly: true }, signal);
       else if (method === 'InspectSource') yield (await loadComposeSource()).inspectAppSource(request);
       else if (method === 'ComposeCommit')
         yield { commit: (await loadComposeSource()).commitOfComposeFile(request).commit };

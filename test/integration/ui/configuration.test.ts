@@ -154,6 +154,18 @@ test('offers to edit the compose file only if it is the whole upload', async () 
   expect(sent.Up).toMatchObject({ app, source: { file: 'compose.yml', compose: 'services: {}' } });
 });
 
+test('shows the warnings of a change of the source before it deploys', async () => {
+  const { fill, click, submit, shows, sent, responses } = await openPage(`#/app/${app}/settings`);
+  responses.PlanSourceChange = () => ({ plan: { warnings: ['The volume data is removed.'] } });
+  await click('Change the source');
+  await fill('Branch or tag', 'next');
+  await click('Show the plan');
+  await shows('The volume data is removed.');
+  expect(sent.ChangeSource).toBeUndefined();
+  await submit('Deploy');
+  expect(sent.ChangeSource).toMatchObject({ app, repo: '', branch: 'next' });
+});
+
 test('a viewer gets no actions, and requests no secrets', async () => {
   const { page, shows, sent, navigate } = await openPage('#/new', { role: 'viewer' });
   await shows('Your role cannot create apps.');
