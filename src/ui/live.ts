@@ -48,8 +48,8 @@ export async function* streamLiveUpdates({ call, operations: { all } }: UiSessio
 }
 
 /**
- * Yields the progress of an operation that any user may have started. Finishes with the operation,
- * and throws its error if it fails.
+ * Yields the progress of an operation that any user may have started. The last state has the
+ * operation's error, unless an older peer makes this function throw it.
  */
 export async function* followUiOperation(
   call: UiSession['call'],
@@ -60,7 +60,7 @@ export async function* followUiOperation(
   const state = createWatched(initial);
   const finished = new AbortController();
   const read = async () => {
-    for await (const progress of call('Steps', { app, id }, signal))
+    for await (const progress of call('Steps', { app, id, inlineFailure: true }, signal))
       state.set(applyUiProgress(state.get(), progress as Progress, FOLLOWED_OUTPUT_LINES));
   };
   const reading = read().finally(() => finished.abort());

@@ -112,7 +112,7 @@ export function applyUiProgress(
   progress: UiProgress,
   maxLines = MAX_OUTPUT_LINES,
 ): UiOperation {
-  const { plan, step, outcome, load } = progress;
+  const { plan, step, outcome, load, failure } = progress;
   const warning = readProgressWarning(progress);
   // A failed step is undone too, but it stays marked as the cause.
   const staysFailed = step && operation.steps[step.id]?.state === 'FAILED' && step.state.startsWith('UNDO');
@@ -125,5 +125,6 @@ export function applyUiProgress(
     ...(warning && { warnings: [...operation.warnings, warning] }),
     ...(outcome && { outcome }),
     ...(load && { load }),
+    ...(failure && { error: failure, ended: Date.now() }),
   };
 }

@@ -26,6 +26,7 @@ export const warningAsProgress = (app: string, warning: Problem): Progress => ({
   plan: null,
   step: null,
   outcome: null,
+  failure: null,
   warning: problemText(warning),
   warningDetail: withDefaults({ app, ...warning }),
 });

@@ -52,8 +52,10 @@ export function FollowedOperation({ app, id }: { app: string; id: string }) {
   );
   const past = history?.operations.findLast((each) => each.id === id);
   const { followed, error } = useSteps(app, id);
-  const live = own ? { ...own, output: followed?.output ?? own.output } : followed;
-  const failure = own?.error ?? (followed && error);
+  const live = own
+    ? { ...own, ...(followed && { output: followed.output, steps: followed.steps }) }
+    : followed;
+  const failure = own?.error ?? followed?.error ?? (followed && error);
   if (past)
     return (
       <>

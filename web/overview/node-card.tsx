@@ -62,7 +62,7 @@ function NodeUsage({ node }: { node: Node }) {
   return (
     <>
       {load && isNodeReachable(node) && (
-        <div>
+        <div class="node-meters">
           <Meter title={t('CPU')} fraction={load.load / Math.max(1, load.cpus)} />
           <Meter title={t('Memory')} fraction={1 - load.memoryAvailableBytes / load.memoryBytes} />
           <Meter

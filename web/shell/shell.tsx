@@ -20,7 +20,7 @@ import { SearchPage } from '../search/page.tsx';
 import { Palette, usePaletteShortcut } from '../search/palette.tsx';
 import { SettingsPage } from '../settings/page.tsx';
 import { UNKNOWN_CLUSTER, useCluster, useFetched, useIsOutdated, useRoute } from '../state.ts';
-import { Alert, ErrorAlert } from '../ui/alert.tsx';
+import { Alert, ErrorAlert, PageError } from '../ui/alert.tsx';
 import { Button, LinkButton } from '../ui/button.tsx';
 import { PageHeader } from '../ui/layout.tsx';
 import { Empty, Loading } from '../ui/states.tsx';
@@ -74,7 +74,9 @@ export function Shell() {
         <main ref={main} class="stack" tabIndex={-1}>
           <UpgradeNotice />
           <ErrorAlert error={error} />
-          {ui && hasData ? page : !error && <Loading />}
+          <PageError.Provider value={error}>
+            {ui && hasData ? page : !error && <Loading />}
+          </PageError.Provider>
         </main>
       </div>
       <Toasts>

@@ -1,4 +1,5 @@
-import type { ComponentChildren } from 'preact';
+import { type ComponentChildren, createContext } from 'preact';
+import { useContext } from 'preact/hooks';
 import { type ApiError, CONNECTION_LOST } from '../api.ts';
 import { t } from '../i18n.ts';
 import { CodeBlock } from './code.tsx';
@@ -27,9 +28,12 @@ export const Alert = ({ tone, title, actions, role, children }: AlertProps) => (
   </div>
 );
 
+/** The error at the top of the page, if there is one. */
+export const PageError = createContext<ApiError | undefined>(undefined);
+
 /**
  * Shows the first line of an error, followed by its other lines and its hint.
- * @param isNested hides a lost connection, which is shown only once, at the top of the page
+ * @param isNested hides a lost connection and the `PageError`, so that they are shown only once
  */
 export function ErrorAlert({
   error,
@@ -38,7 +42,8 @@ export function ErrorAlert({
   error: Pick<ApiError, 'code' | 'message' | 'hint'> | undefined;
   isNested?: boolean;
 }) {
-  if (!error || (isNested && error.code === CONNECTION_LOST)) return null;
+  const isRepeated = useContext(PageError)?.message === error?.message || error?.code === CONNECTION_LOST;
+  if (!error || (isNested && isRepeated)) return null;
   const [cause = '', ...details] = error.message.split('\n');
   // A message indents the output that it quotes.
   const { output = [], remarks = [] } = Object.groupBy(details, (line) =>

@@ -11,7 +11,7 @@ import { loadState, logStateLoss } from '../../lib/state-file.ts';
 /** How many of this peer's latest operations are retained. */
 const MAX_OPERATIONS = 100;
 
-export interface FinishedProgress {
+interface FinishedProgress {
   messages: readonly Progress[];
   error?: CoveyError | undefined;
 }

@@ -1,10 +1,11 @@
+import { identify } from '../../app/identity.ts';
 import { lockKey } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { parseLockHolder } from '../../consul/lock-holder.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import { requestIdOf } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers, StreamHandler } from '../../rpc/handler.ts';
@@ -50,17 +51,33 @@ const messagesAfter = ({ newest, output }: LoggedProgress, skipped: number): Pro
     .sort((a, b) => a.number - b.number)
     .map(({ progress }) => progress);
 
+interface LoggedRequest {
+  requestId: string;
+  planOnly: boolean;
+  app?: string;
+  repo?: string;
+  branch?: string;
+}
+
+const requestedAppOf = ({ app, repo = '', branch = '' }: LoggedRequest): string | undefined =>
+  app || unlessInvalid(() => identify(repo, branch).name);
+
 /** Retains the progress of operations for clients other than the one that started them. */
 export interface ProgressLog {
-  /** Wraps an operation's handler, and retains its progress once it has a plan. */
-  withProgressLog<Request extends { requestId: string; planOnly: boolean }>(
+  /** Wraps an operation's handler, and retains its progress from its first step. */
+  withProgressLog<Request extends LoggedRequest>(
     operation: StreamHandler<Request, Progress>,
   ): StreamHandler<Request, Progress>;
   /**
    * Streams an operation's progress from its start to its end. Errors: `not-found` if this peer has
-   * not retained it, and the operation's own error.
+   * not retained it, and the operation's own error unless `inlineFailure` makes it a message.
    */
-  follow(app: string, id: string, signal: AbortSignal): AsyncGenerator<Progress, void>;
+  follow(
+    app: string,
+    id: string,
+    signal: AbortSignal,
+    inlineFailure?: boolean,
+  ): AsyncGenerator<Progress, void>;
 }
 
 const keyOf = (app: string, id: string) => `${app} ${id}`;
@@ -87,9 +104,12 @@ export function createProgressLog(files: ProgressFiles): ProgressLog {
           for await (const progress of operation({ ...request, requestId }, call)) {
             addMessage(log, progress);
             watched.set(log);
-            // A repeated request has no plan, so it does not replace the original's progress.
-            if (progress.plan?.app && key === undefined) {
-              key = keyOf(progress.plan.app, requestId);
+            // The build precedes the plan. A repeated request has neither, so it does not replace the
+            // progress of the original request.
+            const app = progress.plan?.app || (key === undefined && progress.step && requestedAppOf(request));
+            if (app) {
+              if (key !== undefined) running.delete(key);
+              key = keyOf(app, requestId);
               running.set(key, watched);
             }
             yield progress;
@@ -102,48 +122,54 @@ export function createProgressLog(files: ProgressFiles): ProgressLog {
           if (key !== undefined) await moveToDisk(key, watched);
         }
       },
-    follow: async function* (app, id, signal) {
+    follow: async function* (app, id, signal, inlineFailure = false) {
       const watched = running.get(keyOf(app, id));
-      if (watched) return yield* followRunning(watched, signal);
-      const finished = await files.load(keyOf(app, id));
-      if (!finished) {
-        throw new CoveyError('not-found', `This peer has no step details for operation ${id}.`, {
-          hint: `Run \`covey history ${app}\` to see its outcome.`,
-        });
-      }
-      yield* finished.messages;
-      if (finished.error) throw finished.error;
+      const error = yield* watched ? followRunning(watched, signal) : replayFinished(files, app, id);
+      if (!error) return;
+      if (!inlineFailure) throw error;
+      yield { failure: { code: error.code, message: error.message, hint: error.hint ?? '' } };
     },
   };
 }
 
-async function* followRunning(
-  watched: Watched<LoggedProgress>,
-  signal: AbortSignal,
-): AsyncGenerator<Progress, void> {
+/** Yields the messages of an operation, and returns its error. */
+type Replay = AsyncGenerator<Progress, CoveyError | undefined>;
+
+async function* replayFinished(files: ProgressFiles, app: string, id: string): Replay {
+  const finished = await files.load(keyOf(app, id));
+  if (!finished) {
+    throw new CoveyError('not-found', `This peer has no step details for operation ${id}.`, {
+      hint: `Run \`covey history ${app}\` to see its outcome.`,
+    });
+  }
+  yield* finished.messages;
+  return finished.error;
+}
+
+async function* followRunning(watched: Watched<LoggedProgress>, signal: AbortSignal): Replay {
   let sentCount = 0;
   for await (const log of watched.changes(signal)) {
     const fresh = messagesAfter(log, sentCount);
     sentCount = log.count;
     yield* fresh;
-    if (log.end?.error) throw log.end.error;
-    if (log.end) return;
+    if (log.end) return log.end.error;
     await sleep(BATCH_INTERVAL_MS, signal);
   }
+  return undefined;
 }
 
 /** Streams the progress of an operation that this peer coordinates. */
 export const nodeStepsHandler =
   (log: Pick<ProgressLog, 'follow'>): RpcHandlers['Peer']['Steps'] =>
-  ({ app, id }, { signal }) =>
-    log.follow(app, id, signal);
+  ({ app, id, inlineFailure }, { signal }) =>
+    log.follow(app, id, signal, inlineFailure);
 
 /** Streams the progress of any operation from its coordinator. */
 export function stepsHandler(deps: Pick<ClusterContext, 'kv' | 'peer'>): RpcHandlers['Cluster']['Steps'] {
-  return async function* ({ app, id }, { signal }) {
+  return async function* ({ app, id, inlineFailure }, { signal }) {
     yield* deps
       .peer(await coordinatorOf(deps, app, id, signal))
-      .Steps({ app, id }, { signal, idle: 'never' });
+      .Steps({ app, id, inlineFailure }, { signal, idle: 'never' });
   };
 }
 

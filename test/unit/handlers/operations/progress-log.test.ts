@@ -2,6 +2,7 @@ import { mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
+import { namedAppSource } from '../../../../src/app/identity.ts';
 import { lockKey, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { openProgressFiles } from '../../../../src/handlers/operations/progress-files.ts';
@@ -109,6 +110,21 @@ test('a restarted peer has the last 1,000 lines of output, each truncated to 500
     ...lines.slice(-999),
     step('build', 'RUNNING', 'x'.repeat(500)),
     step('build', 'DONE'),
+  ]);
+});
+
+test('retains a build that fails before the plan, and sends its error as a message on request', async () => {
+  const line = step('build', 'RUNNING', 'no such package');
+  const log = openLog();
+  const deploy = log.withProgressLog(async function* () {
+    yield line;
+    throw new CoveyError('failed', 'The build failed.');
+  });
+  const request = { requestId: 'id-1', planOnly: false, ...namedAppSource('shop') };
+  await expect(Array.fromAsync(deploy(request, call))).rejects.toThrow('The build failed.');
+  expect(await Array.fromAsync(log.follow('shop', 'id-1', signal, true))).toEqual([
+    line,
+    { failure: { code: 'failed', message: 'The build failed.', hint: '' } },
   ]);
 });
 
