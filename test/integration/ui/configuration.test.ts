@@ -81,6 +81,14 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
   expect(errors).toEqual([]);
 });
 
+test('does not deploy a pasted file that mounts another file', async () => {
+  const { page, fill, shows, responses } = await openPage('#/new');
+  responses.Plan = () => ({ plan: { warningDetails: [{ reason: 'path-missing', subject: './Caddyfile' }] } });
+  await fill('Compose file', 'services: {}');
+  await shows('./Caddyfile is mounted, but only the compose file is uploaded.');
+  expect(await page.$('main .primary:enabled')).toBeNull();
+});
+
 test('plans a git URL on request, and hides its token in the command', async () => {
   const { fill, click, shows, sent } = await openPage('#/new/git');
   await fill('Repository URL', 'https://tok@g.example/My_App.git');

@@ -10,7 +10,6 @@ import {
   NO_SLAVE,
   newAppCall,
 } from '../../../web/new-app/draft.ts';
-import { findingsOf } from '../../../web/new-app/findings.ts';
 import { EMPTY_IMPORT, importCommandOf } from '../../../web/new-app/import-command.ts';
 import { parseDotenv } from '../../../web/variables/dotenv.ts';
 
@@ -95,18 +94,6 @@ test.each([
   const [, location = ''] = importCommandOf({ ...EMPTY_IMPORT, server, directory: '/srv/a b' });
   expect(parseImportLocation(location)).toEqual({ destination, directory: '/srv/a b' });
 });
-
-test.each([
-  ['compose', 1, 0],
-  ['git', 0, 1],
-] as const)(
-  'a missing mounted file in a %s source causes %i obstacles and %i warnings',
-  (kind, ...counts) => {
-    const plan = { warningDetails: [{ reason: 'path-missing', subject: './Caddyfile' }] };
-    const { obstacles, warnings } = findingsOf(Object({ plan }), kind);
-    expect([obstacles.length, warnings.length]).toEqual(counts);
-  },
-);
 
 test('lists each address once, with its stored target if the peer sends no routes', () => {
   const urls = ['https://a.example/api', 'https://a.example/api/*', 'http://b.example:81'];
