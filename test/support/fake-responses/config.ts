@@ -23,7 +23,10 @@ function summaryOf({ source, variables, addDomains = [] }: UpRequest) {
   const used = JSON.stringify(source ?? {}).match(/(?<=\$\{?)\w+/g) ?? [];
   const missingVariables = used.filter((name) => !JSON.stringify(variables).includes(`"${name}"`));
   return {
-    services: [{ name: 'web', image: 'photos:3', built: false }],
+    services: [
+      { name: 'web', image: 'photos:3', built: false },
+      { name: 'db', image: 'postgres:17', built: false },
+    ],
     sites: addDomains.map((domain) => ({ url: `https://${domain}`, service: 'web', port: 8080 })),
     paths: [{ path: './uploads', mounts: ['web:/uploads'], protection: 'replicated', unprotected: false }],
     ports,
