@@ -20,6 +20,8 @@ const fileSchema = z.object({
   path: z.string().startsWith('/'),
   name: z.string(),
   size: z.int().min(0),
+  /** The permissions of the file that the upload replaces. */
+  mode: z.int().min(0).max(0o777).default(FILE_MODE),
 });
 const chunkSchema = z.object({ id: z.string(), offset: z.coerce.number() });
 
@@ -95,12 +97,12 @@ export function createUiUploads(): UiUploads {
 }
 
 async function* copyInputsOf(
-  { app, service, path, name, size }: z.output<typeof fileSchema>,
+  { app, service, path, name, size, mode }: z.output<typeof fileSchema>,
   reader: ReadableStreamDefaultReader<Buffer>,
 ): AsyncGenerator<CopyInInput, void> {
   // Without the trailing slash, a missing directory would become the name of the file.
   yield { start: { app, service, path: `${path}/`, sourceName: name, totalBytes: size } };
-  yield { entry: { kind: 'FILE', mode: FILE_MODE, size, modifiedAt: Date.now() } };
+  yield { entry: { kind: 'FILE', mode, size, modifiedAt: Date.now() } };
   let remaining = size;
   while (remaining > 0) {
     const { value: data } = await reader.read();

@@ -10,6 +10,8 @@ export interface VolumeEntry {
   size: number;
   /** In unix milliseconds. */
   modifiedAt: number;
+  /** The permission bits, if they are known. */
+  mode?: number;
 }
 
 /** Linux's O_PATH. It returns a handle for the path without opening a device or a pipe. */
@@ -75,7 +77,9 @@ async function openUnderRoot(root: string, names: readonly string[], path: strin
 async function* entriesOf(directory: string): AsyncGenerator<VolumeEntry, void, undefined> {
   for await (const { name } of await opendir(directory)) {
     const stats = await lstat(`${directory}/${name}`).catch(() => undefined); // removed concurrently
-    if (stats) yield { name, kind: kindOf(stats), size: stats.size, modifiedAt: Math.floor(stats.mtimeMs) };
+    if (!stats) continue;
+    const { size, mtimeMs, mode } = stats;
+    yield { name, kind: kindOf(stats), size, modifiedAt: Math.floor(mtimeMs), mode: mode & 0o777 };
   }
 }
 

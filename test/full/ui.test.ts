@@ -195,17 +195,18 @@ it('restarts, stops and starts the app', async () => {
   expect(await greeting()).toBe('hello');
 });
 
-it('shows the logs and the charts, uploads a file, and reads it in a terminal', async () => {
+it('shows the logs and the charts, uploads over a private file, and reads it in a terminal', async () => {
   await ui.open(`app/${APP}`);
   await ui.byRole('slider', 'Requests').wait();
   await ui.byRole('link', 'Logs of web').click();
   await ui.page.locator('::-p-xpath(//span[.="ready"])').wait();
   await ui.open(`app/${APP}/data`);
+  await inApp('install', '--mode=600', '/dev/null', '/data/menu.txt');
   await ui.byRole('link', 'Files of data').click();
   await laptop.write('files', { 'menu.txt': 'soup of the day' });
   await (await ui.page.waitForSelector('input[type=file]'))?.uploadFile(laptop.pathOf('files/menu.txt'));
-  await ui.submit('Start the upload');
-  await ui.byRole('button', 'Download menu.txt').wait();
+  await ui.submit('Overwrite');
+  expect(await inApp('stat', '-c', '%a', '/data/menu.txt')).toBe('600\n');
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
   await ui.open(`app/${APP}/terminal/web`);
   await ui.page.waitForSelector('.xterm.focus');

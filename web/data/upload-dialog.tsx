@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ContainerPath__Output as ContainerPath } from '../../src/generated/covey/v1/ContainerPath.ts';
+import type { FileEntry__Output as FileEntry } from '../../src/generated/covey/v1/FileEntry.ts';
 import { formatCount, formatSize, shellQuote } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetchedOnce } from '../state.ts';
@@ -28,7 +29,7 @@ export function UploadDialog({ directory, files, onClose }: Props) {
     ]),
   );
   const [target, existing = []] = data ?? [];
-  const { uploaded, transfer, uploadTo } = useUploads(app, files);
+  const { uploaded, transfer, uploadTo } = useUploads(app, files, existing);
   const existingOf = ({ name }: File) => existing.find((entry) => entry.name === name);
   const problemOf = (file: File) =>
     file.size > MAX_UPLOAD_BYTES
@@ -44,7 +45,7 @@ export function UploadDialog({ directory, files, onClose }: Props) {
     <FormDialog
       title={t('Upload files')}
       description={t(
-        'Each file may have up to {}. It appears only once it is complete, with the permissions 644.',
+        'Each file may have up to {}. It appears only once it is complete. A replaced file keeps its permissions.',
         formatSize(MAX_UPLOAD_BYTES),
       )}
       command={target && files.map(({ name }) => copyCommandOf(name, app, target)).join('\n')}
@@ -80,7 +81,7 @@ const copyCommandOf = (name: string, app: string, { service, path }: ContainerPa
   ['covey', 'cp', `./${name}`, `${app}:${service}:${path}/`].map(shellQuote).join(' ');
 
 /** Uploads the files one at a time. A retry skips those that have arrived. */
-function useUploads(app: string, files: readonly File[]) {
+function useUploads(app: string, files: readonly File[], existing: readonly FileEntry[]) {
   const [uploaded, setUploaded] = useState<readonly File[]>([]);
   const [transfer, setTransfer] = useState<Transfer>();
   const [closed] = useState(() => new AbortController());
@@ -89,10 +90,13 @@ function useUploads(app: string, files: readonly File[]) {
     for (const file of files.filter((each) => !uploaded.includes(each))) {
       const onProgress = (bytes: number) => setTransfer({ name: file.name, size: file.size, bytes });
       const onWarning = (warning: string) => showToast(warning, 'warn');
+      const mode = existing.find(({ name, kind }) => name === file.name && kind === 'FILE')?.mode;
       onProgress(0);
-      await uploadFile(file, { app, ...target }, { onProgress, onWarning, signal: closed.signal }).finally(
-        () => setTransfer(undefined),
-      );
+      await uploadFile(
+        file,
+        { app, ...target, mode },
+        { onProgress, onWarning, signal: closed.signal },
+      ).finally(() => setTransfer(undefined));
       setUploaded((all) => [...all, file]);
     }
     showToast(t('Uploaded {}.', formatCount(files.length, 'file')));

@@ -17,7 +17,7 @@ interface UploadOptions {
 /** Copies a file into a directory of a service. The file appears only once it is complete. */
 export async function uploadFile(
   file: File,
-  target: ContainerPath & { app: string },
+  target: ContainerPath & { app: string; mode: number | undefined },
   options: UploadOptions,
 ): Promise<void> {
   const finished = new AbortController();

@@ -599,4 +599,6 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
     'Les déploiements, les déplacements et les autres modifications, avec leur auteur et leur résultat.',
   'Copies the data while the app runs, then starts it on the new node. Requests wait during the switch.':
     'Copie les données pendant que l’application tourne, puis la démarre sur le nouveau nœud. Les requêtes attendent pendant le changement.',
+  'Each file may have up to {}. It appears only once it is complete. A replaced file keeps its permissions.':
+    'Chaque fichier peut atteindre {}. Il n’apparaît qu’une fois complet. Un fichier remplacé conserve ses permissions.',
 };

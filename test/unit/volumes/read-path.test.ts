@@ -34,7 +34,13 @@ test('yields the entries of a directory and the bytes of a file', async () => {
     'uploads folder',
   ]);
   expect(await readAll('/uploads/ä b/')).toEqual([
-    { name: '<b>.html', kind: 'file', size: 200_000, modifiedAt: expect.any(Number) },
+    {
+      name: '<b>.html',
+      kind: 'file',
+      size: 200_000,
+      modifiedAt: expect.any(Number),
+      mode: expect.any(Number),
+    },
   ]);
   expect(Buffer.concat((await readAll('uploads/ä b/<b>.html')) as Buffer[]).toString()).toBe(
     'x'.repeat(200_000),

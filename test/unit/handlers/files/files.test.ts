@@ -86,7 +86,13 @@ function cluster(state = 'alive') {
 
 test('reads a volume and its snapshots on the master, and logs the caller', async () => {
   const { ask, log } = cluster();
-  const entry = { name: 'orders', kind: 'FILE', size: 3, modifiedAt: expect.any(Number) };
+  const entry = {
+    name: 'orders',
+    kind: 'FILE',
+    size: 3,
+    modifiedAt: expect.any(Number),
+    mode: expect.any(Number),
+  };
   expect(await ask({})).toEqual([{ entry }]);
   expect(await ask({ path: 'orders' })).toEqual([{ data: Buffer.from('new') }]);
   expect(await ask({ volume: VOLUME, snapshot: SNAPSHOT, path: 'orders' })).toEqual([
