@@ -1,17 +1,25 @@
-import { FRENCH_CHARTS } from './french/charts.ts';
-import { FRENCH_CLUSTER } from './french/cluster.ts';
+import { FRENCH_ADMINISTRATION } from './french/administration.ts';
+import { FRENCH_APP } from './french/app.ts';
+import { FRENCH_APP_SETTINGS } from './french/app-settings.ts';
 import { FRENCH_COMMON } from './french/common.ts';
 import { FRENCH_CONFIGURATION } from './french/configuration.ts';
 import { FRENCH_DATA } from './french/data.ts';
+import { FRENCH_NODES } from './french/nodes.ts';
+import { FRENCH_OVERVIEW } from './french/overview.ts';
+import { FRENCH_TERMS } from './french/terms.ts';
 
 /**
  * French translations, keyed by the English text. `{}` is a placeholder for the next value, `{1}`
  * for the second one. Text from peers (problems, steps, errors) stays in English, as in the CLI.
  */
 export const FRENCH: Readonly<Record<string, string>> = {
+  ...FRENCH_ADMINISTRATION,
+  ...FRENCH_APP,
+  ...FRENCH_APP_SETTINGS,
   ...FRENCH_COMMON,
-  ...FRENCH_CHARTS,
   ...FRENCH_CONFIGURATION,
   ...FRENCH_DATA,
-  ...FRENCH_CLUSTER,
+  ...FRENCH_NODES,
+  ...FRENCH_OVERVIEW,
+  ...FRENCH_TERMS,
 };

@@ -72,11 +72,11 @@ export function DeploymentTable({ app, deployments }: { app: App; deployments: r
       columns={[
         {
           title: t('Release'),
-          width: '50%',
+          width: '100%',
           cell: (each) => <DeploymentName deployment={each} href={linkOf(each)} />,
         },
         { title: t('Result'), cell: (each) => <DeploymentBadge deployment={each} /> },
-        { title: t('User'), from: 'wide', cell: ({ by }) => by || '–' },
+        { title: t('User'), from: 'wide', cell: ({ by }) => <span class="nowrap">{by || '–'}</span> },
         {
           title: t('Duration'),
           from: 'wide',

@@ -1,149 +1,10 @@
+/** The texts of `web/new-app`, `web/variables` and `web/domains`. */
 export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
-  'Choose the name first: each analyzed name counts as an app in your quota for a day.':
-    'Choisissez d’abord le nom : chaque nom analysé compte pendant un jour comme une application dans votre quota.',
-  'The compose file suggests:': 'Le fichier compose suggère :',
-  'Which service serves {}?': 'Quel service sert {} ?',
-  'Use at most 40 lower-case letters, digits and hyphens, without a hyphen at either end.':
-    'Utilisez au plus 40 minuscules, chiffres et tirets, sans tiret au début ni à la fin.',
-  'An app with this name already exists. Choose another name.':
-    'Une application porte déjà ce nom. Choisissez-en un autre.',
-  'At most {}. A project that builds images or mounts its own files needs a git repository.':
-    '{} au plus. Un projet qui construit des images ou monte ses propres fichiers nécessite un dépôt git.',
-  'One volume on each node': 'Un volume sur chaque nœud',
-  'Replaced by each deploy': 'Remplacé à chaque déploiement',
-  'Stays on the node': 'Reste sur le nœud',
-  'External volume': 'Volume externe',
-  'The compose file declares no data.': 'Le fichier compose ne déclare aucune donnée.',
-  'Not protected': 'Sans protection',
-  'Without a slave, the data exists only on the master.':
-    'Sans esclave, les données n’existent que sur le maître.',
-  'Volumes are replicated to {} every {}.': 'Les volumes sont répliqués sur {} toutes les {}.',
-  'Replicated volume': 'Volume répliqué',
-  'Cache, not replicated': 'Cache, non répliqué',
-  'Choose where to store it': 'Choisir le stockage',
-  'Storage of {}': 'Stockage de {}',
-  'Before you can deploy': 'Avant de pouvoir déployer',
-  'Analyze again': 'Relancer l’analyse',
-  Analyze: 'Analyser',
-  Placement: 'Placement',
-  'Built from the source': 'Construit à partir de la source',
-  'The nodes must provide {}.': 'Les nœuds doivent fournir : {}.',
-  'Value of {}': 'Valeur de {}',
-  Required: 'Obligatoire',
-  'Values are stored encrypted and are never shown.':
-    'Les valeurs sont stockées chiffrées et ne sont jamais affichées.',
-  'From a .env file: {}': 'Depuis un fichier .env : {}',
-  'Paste a .env file': 'Coller un fichier .env',
-  'The file is larger than {}.': 'Le fichier dépasse {}.',
-  'Cannot read {}.': 'Impossible de lire {}.',
-  'Choose a file': 'Choisir un fichier',
-  '{} is mounted, but only the compose file is uploaded. Put its text in `configs:` with `content:`, or use a git repository.':
-    '{} est monté, mais seul le fichier compose est envoyé. Placez son texte dans `configs:` avec `content:`, ou utilisez un dépôt git.',
-  'Enter or generate a value for {}.': 'Saisissez ou générez une valeur pour {}.',
-  'Choose the service for {}.': 'Choisissez le service pour {}.',
-  'Choose where to store {}.': 'Choisissez où stocker {}.',
-  'Detected by covey': 'Détecté par covey',
-  'Analyzing…': 'Analyse en cours…',
-  'Enter a repository and analyze it': 'Indiquez un dépôt et analysez-le',
-  'Paste a compose file': 'Collez un fichier compose',
-  'covey detects the services, ports, variables and data. You only choose a domain.':
-    'covey détecte les services, les ports, les variables et les données. Il ne reste qu’à choisir un domaine.',
-  'Repository URL': 'URL du dépôt',
-  'Allowed: {}': 'Autorisés : {}',
-  'For a private repository, use its SSH URL and grant the git key of the cluster read access.':
-    'Pour un dépôt privé, utilisez son URL SSH et donnez un accès en lecture à la clé git du cluster.',
-  'The default branch': 'La branche par défaut',
-  'Directory of the compose file': 'Répertoire du fichier compose',
-  'The root of the repository': 'La racine du dépôt',
-  'Running project': 'Projet en service',
-  'Import a compose project from another Docker host, with its data.':
-    'Importez un projet compose depuis un autre hôte Docker, avec ses données.',
-  Server: 'Serveur',
-  'The SSH user needs access to Docker.': 'L’utilisateur SSH doit avoir accès à Docker.',
-  'Use the form USER@HOST or USER@HOST:PORT.': 'Utilisez la forme UTILISATEUR@HÔTE ou UTILISATEUR@HÔTE:PORT.',
-  'Use an absolute path.': 'Utilisez un chemin absolu.',
-  'The name of the directory': 'Le nom du répertoire',
-  'Rehearse: import a copy and leave the original running':
-    'Répétition : importer une copie sans arrêter l’original',
-  'Run this command on your machine': 'Exécutez cette commande sur votre machine',
-  'The import uses your SSH keys, so it cannot run in the browser.':
-    'L’import utilise vos clés SSH et ne peut donc pas s’exécuter dans le navigateur.',
-  'covey shows what it has found, and asks for confirmation.':
-    'covey affiche ce qu’il a trouvé et demande une confirmation.',
-  'It copies the source, variables, images and data while the original keeps running.':
-    'Il copie la source, les variables, les images et les données pendant que l’original reste en service.',
-  'It starts the copy as a separate app.': 'Il démarre la copie comme une application distincte.',
-  'It stops the original, copies the rest, and starts the app in the cluster.':
-    'Il arrête l’original, copie le reste et démarre l’application dans le cluster.',
-  'Nothing is deleted on the old server. To resume an interrupted import, run the command again.':
-    'Rien n’est supprimé sur l’ancien serveur. Pour reprendre un import interrompu, relancez la commande.',
-  'Import from a server': 'Importer depuis un serveur',
-  Source: 'Source',
-  'Your role cannot create apps.': 'Votre rôle ne permet pas de créer des applications.',
-  'Automatic: {}': 'Automatique : {}',
-  Automatic: 'Automatique',
-  'Slave: stores a replica': 'Esclave : héberge une réplique',
-  'Fail over automatically': 'Basculer automatiquement',
-  'Content of the .env file': 'Contenu du fichier .env',
-  'Line {}: {}': 'Ligne {} : {}',
-  'Write NAME=VALUE, and close all quotes.': 'Écrivez NOM=VALEUR et fermez tous les guillemets.',
-  'References to other variables are not supported. For a literal $, put the value in single quotes.':
-    'Les références à d’autres variables ne sont pas prises en charge. Pour un $ littéral, placez la valeur entre apostrophes.',
-  'Enter a value': 'Saisir une valeur',
-  Generate: 'Générer',
-  'A name has at most 128 letters, digits, "_", "." and "-", and starts with a letter or "_".':
-    'Un nom compte au plus 128 lettres, chiffres, « _ », « . » et « - », et commence par une lettre ou « _ ».',
-  'The value is larger than {}.': 'La valeur dépasse {}.',
-  'Use at most 64 letters, digits, ".", "_" and "-".':
-    'Utilisez au plus 64 lettres, chiffres, « . », « _ » et « - ».',
-  'The secret {} was saved.': 'Le secret {} a été enregistré.',
-  'Change the secret': 'Modifier le secret',
-  'Add a secret': 'Ajouter un secret',
-  'Services receive the new value at the next deploy.':
-    'Les services reçoivent la nouvelle valeur au prochain déploiement.',
-  Save: 'Enregistrer',
-  'This name exists. Its value will be replaced.': 'Ce nom existe déjà. Sa valeur sera remplacée.',
-  Value: 'Valeur',
-  'Remove the secret': 'Supprimer le secret',
-  'The value cannot be recovered.': 'La valeur ne pourra pas être récupérée.',
-  'These services cannot start without the secret: {}.':
-    'Ces services ne peuvent pas démarrer sans le secret : {}.',
-  'Change {}': 'Modifier {}',
-  'Remove {}': 'Supprimer {}',
-  Secrets: 'Secrets',
-  'A service receives the secrets that it lists under `secrets:`.':
-    'Un service reçoit les secrets qu’il déclare sous `secrets:`.',
-  'A secret has changed since the last deploy.': 'Un secret a changé depuis le dernier déploiement.',
-  'No secrets': 'Aucun secret',
-  'Last change': 'Dernière modification',
-  'Not set': 'Non défini',
-  'Several lines (visible while you type)': 'Plusieurs lignes (visibles pendant la saisie)',
-  'The app does not change until you apply the changes.':
-    'L’application ne change pas tant que vous n’appliquez pas les modifications.',
-  'Change the variable': 'Modifier la variable',
-  'Add a variable': 'Ajouter une variable',
-  'Add to the changes': 'Ajouter aux modifications',
-  'Source of the value': 'Origine de la valeur',
-  'The variable gets a random value, which is never shown.':
-    'La variable reçoit une valeur aléatoire, qui n’est jamais affichée.',
-  'Apply the changes': 'Appliquer les modifications',
-  'Apply and deploy': 'Appliquer et déployer',
-  'Undo the change to {}': 'Annuler la modification de {}',
-  'Applying the changes…': 'Application des modifications…',
-  Discard: 'Abandonner',
-  'To be removed': 'À supprimer',
-  'To be changed': 'À modifier',
-  'To be added': 'À ajouter',
-  'Set by name': 'Définie par son nom',
-  'No variables': 'Aucune variable',
-  'A variable replaces $NAME in the compose file.': 'Une variable remplace $NOM dans le fichier compose.',
-  Hidden: 'Masquée',
   'Valid certificate': 'Certificat valide',
   'Not issued yet': 'Pas encore émis',
   'Issued on demand': 'Émis à la demande',
   'Order failed': 'Échec de la demande',
   'Not renewed': 'Non renouvelé',
-  Expired: 'Expiré',
   '{}, valid until {}': '{}, valide jusqu’au {}',
   'Retry the order': 'Relancer la demande',
   'Next attempt: {}': 'Prochaine tentative : {}',
@@ -161,12 +22,14 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
     'Chaque hôte nécessite un enregistrement A ou AAAA avec l’adresse publique d’un nœud, ou une adresse redirigée vers les nœuds.',
   'Change the target': 'Changer la cible',
   'Add a domain': 'Ajouter un domaine',
+  'Apply and deploy': 'Appliquer et déployer',
   'Service and port': 'Service et port',
   'Remove the domain': 'Retirer le domaine',
+  'Allowed: {}': 'Autorisés : {}',
   'Served over HTTPS. It may have a path.': 'Servi en HTTPS. Il peut inclure un chemin.',
+  'Automatic: {}': 'Automatique : {}',
   'Optional, such as web:8080.': 'Facultatif, par exemple web:8080.',
   Protect: 'Protéger',
-  Address: 'Adresse',
   DNS: 'DNS',
   Certificate: 'Certificat',
   'No domains': 'Aucun domaine',
@@ -193,7 +56,6 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'Site protection': 'Protection des sites',
   'Protect a site': 'Protéger un site',
   'Anyone can open the sites of this app.': 'Tout le monde peut ouvrir les sites de cette application.',
-  Password: 'Mot de passe',
   'covey sign-in': 'Connexion covey',
   'Remove the protection of {}': 'Retirer la protection de {}',
   'A covey sign-in, as a user who may read the app':
@@ -209,110 +71,133 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'The password is the covey token of the user.': 'Le mot de passe est le jeton covey de l’utilisateur.',
   'Password (shown only now)': 'Mot de passe (affiché une seule fois)',
   '12 to 256 characters.': 'De 12 à 256 caractères.',
-  'The compose file defines the domains and variables of this app.':
-    'Le fichier compose définit les domaines et les variables de cette application.',
-  Adopt: 'Adopter',
-  'The app was not created with `covey up`. They can be changed here once the app is adopted.':
-    'L’application n’a pas été créée avec `covey up`. Ils seront modifiables ici après son adoption.',
-  'The app keeps its name, nodes and commit. It is stopped while its unreplicated data is copied to replicated volumes. A rollback undoes the conversion.':
-    'L’application conserve son nom, ses nœuds et son commit. Elle est arrêtée pendant la copie de ses données non répliquées vers des volumes répliqués. Un retour en arrière annule la conversion.',
-  'Store writable host directories in replicated volumes':
-    'Stocker les répertoires modifiables de l’hôte dans des volumes répliqués',
-  'Edit the compose file': 'Modifier le fichier compose',
-  'In the source: {}': 'Dans la source : {}',
-  'Replace the compose file': 'Remplacer le fichier compose',
-  'Tenants cannot read the files of a release.':
-    'Les locataires ne peuvent pas lire les fichiers d’une version.',
-  'This file replaces all uploaded files. The app keeps its domains and variables.':
-    'Ce fichier remplace tous les fichiers envoyés. L’application conserve ses domaines et ses variables.',
-  'The app was deployed while you were editing. This file may undo those changes.':
-    'L’application a été déployée pendant votre saisie. Ce fichier peut annuler ces modifications.',
-  'Copy: {}': 'Copier : {}',
-  'Danger zone': 'Zone de danger',
-  Rename: 'Renommer',
-  'Destroy the app': 'Détruire l’application',
-  'Restarts the app under a new name. It keeps its data, domains and history.':
-    'Redémarre l’application sous un nouveau nom. Elle conserve ses données, ses domaines et son historique.',
-  'New name': 'Nouveau nom',
-  'Also rename the domain {}': 'Renommer aussi le domaine {}',
-  'Failover becomes automatic when the cluster has three nodes.':
-    'Le basculement devient automatique dès que le cluster compte trois nœuds.',
-  'Failover becomes automatic when the app has a slave.':
-    'Le basculement devient automatique dès que l’application a un esclave.',
-  'Failover cannot be automatic while replication is off for a volume.':
-    'Le basculement ne peut pas être automatique tant que la réplication d’un volume est désactivée.',
-  'Failover becomes automatic when the import has finished.':
-    'Le basculement devient automatique à la fin de l’import.',
-  'A failover loses the writes since the last replication. The app stops while its master cannot reach a majority of the nodes.':
-    'Un basculement perd les écritures depuis la dernière réplication. L’application s’arrête tant que son maître ne peut pas joindre la majorité des nœuds.',
-  'If the master is lost, the app is down until you fail over.':
-    'Si le maître est perdu, l’application reste indisponible jusqu’à ce que vous la basculiez.',
-  'The slave starts the app {} after the master is lost.':
-    'L’esclave démarre l’application {} après la perte du maître.',
-  Configure: 'Configurer',
-  'Each new commit of the branch is deployed.': 'Chaque nouveau commit de la branche est déployé.',
-  'New commits are deployed only on request.': 'Les nouveaux commits ne sont déployés que sur demande.',
-  'Deploys run as': 'Déploiements au nom de',
-  'Blocked hours': 'Heures bloquées',
-  'Lifetime of merge request previews': 'Durée des prévisualisations de demandes de fusion',
-  'Add this webhook to the git server. The secret is shown only once.':
-    'Ajoutez ce webhook au serveur git. Le secret n’est affiché qu’une fois.',
-  'Webhook URL': 'URL du webhook',
-  'Webhook secret': 'Secret du webhook',
-  'covey polls the git server every five minutes. With a webhook, it deploys right after each push.':
-    'covey interroge le serveur git toutes les cinq minutes. Avec un webhook, il déploie aussitôt après chaque push.',
-  'Create a webhook, and revoke any previous one': 'Créer un webhook et révoquer le précédent',
-  'Optional. Deploys are postponed during these hours ({}).':
-    'Facultatif. Les déploiements sont reportés pendant ces heures ({}).',
-  'Optional. Each merge request that the webhook reports gets a preview with a copy of the data.':
-    'Facultatif. Chaque demande de fusion signalée par le webhook reçoit une prévisualisation avec une copie des données.',
-  'Update the images': 'Mettre à jour les images',
-  'Image updates': 'Mises à jour des images',
-  'Check for updates': 'Rechercher des mises à jour',
-  'No newer image is known. covey checks each image at most every four hours.':
-    'Aucune image plus récente n’est connue. covey vérifie chaque image au plus toutes les quatre heures.',
-  'Update available': 'Mise à jour disponible',
-  'Pinned by digest': 'Figée par son empreinte',
-  'Up to date': 'À jour',
-  'Change the nodes': 'Changer les nœuds',
-  'Configure failover': 'Configurer le basculement',
-  Master: 'Maître',
-  Slave: 'Esclave',
-  Failover: 'Basculement',
-  Manual: 'Manuel',
-  'Not replicated': 'Non répliqué',
-  'A failover is not possible now': 'Le basculement est impossible pour le moment',
-  'Use a duration such as 30s, 15m or 2h.': 'Utilisez une durée comme 30s, 15m ou 2h.',
-  'Unchanged: {}': 'Inchangé : {}',
-  'No container is restarted.': 'Aucun conteneur n’est redémarré.',
-  'Delay (at least 10s)': 'Délai (au moins 10s)',
-  'Maximum age of the replica': 'Âge maximal de la réplique',
-  'Replace a missing replica automatically': 'Remplacer automatiquement une réplique manquante',
-  Previews: 'Prévisualisations',
-  'Create a preview': 'Créer une prévisualisation',
-  'A preview runs another branch as a temporary copy of the app, under its own domain.':
-    'Une prévisualisation exécute une autre branche dans une copie temporaire de l’application, sous son propre domaine.',
-  'Until the branch is deleted': 'Jusqu’à la suppression de la branche',
-  'The preview runs on {}, and deploys each new commit of its branch.':
-    'La prévisualisation s’exécute sur {} et déploie chaque nouveau commit de sa branche.',
-  Branch: 'Branche',
-  Lifetime: 'Durée de vie',
-  'Copy the data of the app': 'Copier les données de l’application',
-  'Require a covey sign-in': 'Exiger une connexion covey',
-  'covey deploys the running commit with this change, and undoes it if the app fails to start.':
-    'covey déploie le commit en service avec cette modification, et l’annule si l’application ne démarre pas.',
-  'Change the source': 'Changer la source',
-  'The files were uploaded. Automatic deploys and previews need a git repository.':
-    'Les fichiers ont été envoyés directement. Les déploiements automatiques et les prévisualisations nécessitent un dépôt git.',
-  Profiles: 'Profils',
-  'covey deploys the app from the new source. The app keeps its name, data and history. An empty field stays unchanged.':
-    'covey déploie l’application depuis la nouvelle source. Elle conserve son nom, ses données et son historique. Un champ vide reste inchangé.',
-  'The source can be deployed. Nothing has changed yet.':
-    'La source peut être déployée. Rien n’a encore changé.',
-  'Start maintenance': 'Activer la maintenance',
-  'The maintenance page is off.': 'La page de maintenance est désactivée.',
+  'Choose the name first: each analyzed name counts as an app in your quota for a day.':
+    'Choisissez d’abord le nom : chaque nom analysé compte pendant un jour comme une application dans votre quota.',
+  'The compose file suggests:': 'Le fichier compose suggère :',
+  'Which service serves {}?': 'Quel service sert {} ?',
+  'Use at most 40 lower-case letters, digits and hyphens, without a hyphen at either end.':
+    'Utilisez au plus 40 minuscules, chiffres et tirets, sans tiret au début ni à la fin.',
+  'An app with this name already exists. Choose another name.':
+    'Une application porte déjà ce nom. Choisissez-en un autre.',
+  'At most {}. A project that builds images or mounts its own files needs a git repository.':
+    '{} au plus. Un projet qui construit des images ou monte ses propres fichiers nécessite un dépôt git.',
+  'One volume on each node': 'Un volume sur chaque nœud',
+  'Replaced by each deploy': 'Remplacé à chaque déploiement',
+  'Stays on the node': 'Reste sur le nœud',
+  'External volume': 'Volume externe',
+  'The compose file declares no data.': 'Le fichier compose ne déclare aucune donnée.',
+  'Not protected': 'Sans protection',
+  'Without a slave, the data exists only on the master.':
+    'Sans esclave, les données n’existent que sur le maître.',
+  'Volumes are replicated to {} every {}.': 'Les volumes sont répliqués sur {} toutes les {}.',
+  'Replicated volume': 'Volume répliqué',
+  'Cache, not replicated': 'Cache, non répliqué',
+  'Choose where to store it': 'Choisir le stockage',
+  'Storage of {}': 'Stockage de {}',
+  'Before you can deploy': 'Avant de pouvoir déployer',
+  'Analyze again': 'Relancer l’analyse',
+  Analyze: 'Analyser',
+  'Built from the source': 'Construit à partir de la source',
+  'The nodes must provide {}.': 'Les nœuds doivent fournir : {}.',
+  'Value of {}': 'Valeur de {}',
+  'Values are stored encrypted and are never shown.':
+    'Les valeurs sont stockées chiffrées et ne sont jamais affichées.',
+  'From a .env file: {}': 'Depuis un fichier .env : {}',
   variable: 'variable',
   variables: 'variables',
+  'The file is larger than {}.': 'Le fichier dépasse {}.',
+  'Cannot read {}.': 'Impossible de lire {}.',
+  'Choose a file': 'Choisir un fichier',
+  '{} is mounted, but only the compose file is uploaded. Put its text in `configs:` with `content:`, or use a git repository.':
+    '{} est monté, mais seul le fichier compose est envoyé. Placez son texte dans `configs:` avec `content:`, ou utilisez un dépôt git.',
+  'Enter or generate a value for {}.': 'Saisissez ou générez une valeur pour {}.',
+  'Choose the service for {}.': 'Choisissez le service pour {}.',
+  'Choose where to store {}.': 'Choisissez où stocker {}.',
+  'Detected by covey': 'Détecté par covey',
+  'Analyzing…': 'Analyse en cours…',
+  'Enter a repository and analyze it': 'Indiquez un dépôt et analysez-le',
+  'Paste a compose file': 'Collez un fichier compose',
+  'covey detects the services, ports, variables and data. You only choose a domain.':
+    'covey détecte les services, les ports, les variables et les données. Il ne reste qu’à choisir un domaine.',
+  'For a private repository, use its SSH URL and grant the git key of the cluster read access.':
+    'Pour un dépôt privé, utilisez son URL SSH et donnez un accès en lecture à la clé git du cluster.',
+  'The default branch': 'La branche par défaut',
+  'The root of the repository': 'La racine du dépôt',
+  'Running project': 'Projet en service',
+  'Import a compose project from another Docker host, with its data.':
+    'Importez un projet compose depuis un autre hôte Docker, avec ses données.',
+  Server: 'Serveur',
+  'The SSH user needs access to Docker.': 'L’utilisateur SSH doit avoir accès à Docker.',
+  'Use the form USER@HOST or USER@HOST:PORT.': 'Utilisez la forme UTILISATEUR@HÔTE ou UTILISATEUR@HÔTE:PORT.',
+  'Use an absolute path.': 'Utilisez un chemin absolu.',
+  'The name of the directory': 'Le nom du répertoire',
+  'Rehearse: import a copy and leave the original running':
+    'Répétition : importer une copie sans arrêter l’original',
+  'Run this command on your machine': 'Exécutez cette commande sur votre machine',
+  'The import uses your SSH keys, so it cannot run in the browser.':
+    'L’import utilise vos clés SSH et ne peut donc pas s’exécuter dans le navigateur.',
+  'covey shows what it has found, and asks for confirmation.':
+    'covey affiche ce qu’il a trouvé et demande une confirmation.',
+  'It copies the source, variables, images and data while the original keeps running.':
+    'Il copie la source, les variables, les images et les données pendant que l’original reste en service.',
+  'It starts the copy as a separate app.': 'Il démarre la copie comme une application distincte.',
+  'It stops the original, copies the rest, and starts the app in the cluster.':
+    'Il arrête l’original, copie le reste et démarre l’application dans le cluster.',
+  'Nothing is deleted on the old server. To resume an interrupted import, run the command again.':
+    'Rien n’est supprimé sur l’ancien serveur. Pour reprendre un import interrompu, relancez la commande.',
+  'Git repository': 'Dépôt git',
+  'Import from a server': 'Importer depuis un serveur',
+  'Your role cannot create apps.': 'Votre rôle ne permet pas de créer des applications.',
+  'Slave: stores a replica': 'Esclave : héberge une réplique',
+  'Content of the .env file': 'Contenu du fichier .env',
+  'Line {}: {}': 'Ligne {} : {}',
+  'Write NAME=VALUE, and close all quotes.': 'Écrivez NOM=VALEUR et fermez tous les guillemets.',
+  'References to other variables are not supported. For a literal $, put the value in single quotes.':
+    'Les références à d’autres variables ne sont pas prises en charge. Pour un $ littéral, placez la valeur entre apostrophes.',
+  'Enter a value': 'Saisir une valeur',
+  Generate: 'Générer',
+  'A name has at most 128 letters, digits, "_", "." and "-", and starts with a letter or "_".':
+    'Un nom compte au plus 128 lettres, chiffres, « _ », « . » et « - », et commence par une lettre ou « _ ».',
+  'The value is larger than {}.': 'La valeur dépasse {}.',
+  'Use at most 64 letters, digits, ".", "_" and "-".':
+    'Utilisez au plus 64 lettres, chiffres, « . », « _ » et « - ».',
+  'The secret {} was saved.': 'Le secret {} a été enregistré.',
+  'Change the secret': 'Modifier le secret',
+  'Add a secret': 'Ajouter un secret',
+  'Services receive the new value at the next deploy.':
+    'Les services reçoivent la nouvelle valeur au prochain déploiement.',
+  'This name exists. Its value will be replaced.': 'Ce nom existe déjà. Sa valeur sera remplacée.',
+  Value: 'Valeur',
+  'Remove the secret': 'Supprimer le secret',
+  'The value cannot be recovered.': 'La valeur ne pourra pas être récupérée.',
+  'These services cannot start without the secret: {}.':
+    'Ces services ne peuvent pas démarrer sans le secret : {}.',
+  'Change {}': 'Modifier {}',
+  Secrets: 'Secrets',
+  'A service receives the secrets that it lists under `secrets:`.':
+    'Un service reçoit les secrets qu’il déclare sous `secrets:`.',
+  'A secret has changed since the last deploy.': 'Un secret a changé depuis le dernier déploiement.',
+  'No secrets': 'Aucun secret',
+  'Last change': 'Dernière modification',
+  'Several lines (visible while you type)': 'Plusieurs lignes (visibles pendant la saisie)',
+  'The app does not change until you apply the changes.':
+    'L’application ne change pas tant que vous n’appliquez pas les modifications.',
+  'Change the variable': 'Modifier la variable',
+  'Add a variable': 'Ajouter une variable',
+  'Add to the changes': 'Ajouter aux modifications',
+  'Source of the value': 'Origine de la valeur',
+  'The variable gets a random value, which is never shown.':
+    'La variable reçoit une valeur aléatoire, qui n’est jamais affichée.',
+  'Apply the changes': 'Appliquer les modifications',
+  'Undo the change to {}': 'Annuler la modification de {}',
+  'A variable replaces $NAME in the compose file.': 'Une variable remplace $NOM dans le fichier compose.',
+  'Applying the changes…': 'Application des modifications…',
   'pending change': 'modification en attente',
   'pending changes': 'modifications en attente',
+  'To be removed': 'À supprimer',
+  'To be changed': 'À modifier',
+  'To be added': 'À ajouter',
+  'Set by name': 'Définie par son nom',
+  'No variables': 'Aucune variable',
+  Hidden: 'Masquée',
 };

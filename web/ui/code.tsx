@@ -16,7 +16,18 @@ export function Command({ command }: { command: CliCommand }) {
   return (
     <div class="command">
       <Icon icon={Terminal} />
-      <code>{text}</code>
+      {/* A browser would otherwise break the line within a flag, after its hyphens. */}
+      <code>
+        {text.split(/(--[a-z-]+)/).map((part, at) =>
+          at % 2 === 1 ? (
+            <span key={at} class="nowrap">
+              {part}
+            </span>
+          ) : (
+            part
+          ),
+        )}
+      </code>
       <CopyButton text={text} label={t('Copy the command')} />
     </div>
   );

@@ -1,5 +1,5 @@
-/** The texts of the pages for access, activity, nodes and settings. */
-export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
+/** The texts of `web/access` and `web/settings`. */
+export const FRENCH_ADMINISTRATION: Readonly<Record<string, string>> = {
   Account: 'Compte',
   'No limit': 'Sans limite',
   Used: 'Utilisé',
@@ -10,7 +10,6 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'Allowed repositories': 'Dépôts autorisés',
   'Allowed domains': 'Domaines autorisés',
   'Allowed nodes': 'Nœuds autorisés',
-  'All nodes': 'Tous les nœuds',
   'Allowed ports': 'Ports autorisés',
   'Images per node': 'Images par nœud',
   'Docker runtime': 'Runtime Docker',
@@ -21,13 +20,17 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'Enter a range such as 20000-20099.': 'Saisissez une plage, comme 20000-20099.',
   'Until revoked': 'Jusqu’à sa révocation',
   'Use at most {} characters.': 'Utilisez au plus {} caractères.',
+  'Create a token': 'Créer un jeton',
   Create: 'Créer',
   'Anyone who has the token has the permissions of its user.':
     'Quiconque détient le jeton a les droits de son utilisateur.',
+  Description: 'Description',
   'Select a user': 'Choisir un utilisateur',
+  Validity: 'Validité',
   'Token for {}': 'Jeton de {}',
   'Copy the token now. It will not be shown again.': 'Copiez le jeton maintenant. Il ne sera plus affiché.',
   'Copy the token': 'Copier le jeton',
+  Users: 'Utilisateurs',
   Tokens: 'Jetons',
   'The people and programs that can use this cluster.':
     'Les personnes et les programmes qui peuvent utiliser ce cluster.',
@@ -53,12 +56,13 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'Set up single sign-on': 'Configurer l’authentification unique',
   'Each session is listed as a token, which you can revoke.':
     'Chaque session figure parmi les jetons, où vous pouvez la révoquer.',
-  Expired: 'Expiré',
+  Token: 'Jeton',
   Created: 'Création',
   Expires: 'Expiration',
   'Filter tokens': 'Filtrer les jetons',
   'To create a token, add a user first.': 'Pour créer un jeton, ajoutez d’abord un utilisateur.',
   'Revoke {}': 'Révoquer {}',
+  Revoke: 'Révoquer',
   'No tokens found.': 'Aucun jeton trouvé.',
   'A token lets a person sign in to the web UI, or a program call the API.':
     'Un jeton permet à une personne de se connecter à l’interface web, ou à un programme d’appeler l’API.',
@@ -66,6 +70,8 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
     'Tous les nœuds refusent aussitôt ce jeton. Cette action est irréversible.',
   'You are using this token, so you will be signed out.':
     'Vous utilisez ce jeton : votre session sera fermée.',
+  Unblock: 'Débloquer',
+  Block: 'Bloquer',
   'The certificate and tokens of this user become valid again.':
     'Le certificat et les jetons de cet utilisateur redeviennent valides.',
   'All nodes reject the certificate and tokens of this user, and cancel their calls. Their apps keep running.':
@@ -76,6 +82,8 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'This is your own account. You will need another admin to undo this change.':
     'Il s’agit de votre propre compte. Seul un autre administrateur pourra annuler ce changement.',
   'Saved the user {}.': 'L’utilisateur {} a été enregistré.',
+  'Add a user': 'Ajouter un utilisateur',
+  Add: 'Ajouter',
   'If the user has a certificate or uses single sign-on, use the same name.':
     'Si l’utilisateur a un certificat ou passe par l’authentification unique, reprenez le même nom.',
   'Use at most 63 letters, digits, ".", "_" and "-". Start and end with a letter or digit.':
@@ -98,124 +106,6 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   Roles: 'Rôles',
   'An operator certificate whose name matches no user has the admin role.':
     'Un certificat d’opérateur dont le nom ne correspond à aucun utilisateur a le rôle d’administrateur.',
-  'Data from {}': 'Données de {}',
-  'From {} to {}': 'De {} à {}',
-  'Cleanup pending': 'À nettoyer',
-  'Undo pending': 'À annuler',
-  Succeeded: 'Réussite',
-  'Any time': 'Toutes les dates',
-  'Last hour': 'Dernière heure',
-  'Last 7 days': '7 derniers jours',
-  'Last 30 days': '30 derniers jours',
-  'All outcomes': 'Tous les résultats',
-  'All types': 'Tous les types',
-  'All users': 'Tous les utilisateurs',
-  'Filter activity': 'Filtrer l’activité',
-  Type: 'Type',
-  Outcome: 'Résultat',
-  Period: 'Période',
-  'Deploys, moves and other operations on apps, with their users and outcomes.':
-    'Les déploiements, déplacements et autres opérations sur les applications, avec leur auteur et leur résultat.',
-  'Export CSV': 'Exporter en CSV',
-  'On a busy cluster, select an app to see its older operations.':
-    'Sur un cluster très actif, choisissez une application pour voir ses opérations plus anciennes.',
-  '{} of {} since {}.': '{} sur {} depuis le {}.',
-  'covey retains about 20 operations per app. Changes to users, nodes and cluster settings are not listed.':
-    'covey conserve environ 20 opérations par application. Les modifications des utilisateurs, des nœuds et des paramètres du cluster ne figurent pas ici.',
-  'Only the newest {} operations are loaded. Select an app to see its older ones.':
-    'Seules les {} dernières opérations sont chargées. Choisissez une application pour voir les précédentes.',
-  'No operation matches these filters.': 'Aucune opération ne correspond à ces filtres.',
-  'Clear the filters': 'Effacer les filtres',
-  operation: 'opération',
-  operations: 'opérations',
-  Finished: 'Fin',
-  Cordon: 'Exclure du placement',
-  '{} is cordoned.': '{} est exclu du placement.',
-  'covey stops choosing this node for new apps and replicas. The node keeps its apps, replicas and traffic, and apps still fail over to it.':
-    'covey ne choisit plus ce nœud pour les nouvelles applications et répliques. Le nœud conserve ses applications, ses répliques et son trafic, et reste une cible de basculement.',
-  'Removed {} from the cluster.': '{} a été retiré du cluster.',
-  'Removes a permanently lost node from the cluster. Make sure that the machine stays off, or it will rejoin as an empty node.':
-    'Retire du cluster un nœud définitivement perdu. Veillez à ce que la machine reste éteinte, sinon elle reviendra comme nœud vide.',
-  'This node still has {} and {}.': 'Ce nœud a encore {} et {}.',
-  'Fail over the apps and move the replicas first.':
-    'Basculez d’abord les applications et déplacez les répliques.',
-  'Add a node': 'Ajouter un nœud',
-  'You need a Debian 12 or 13 server with root SSH access. Run this command on the machine from which you set up the cluster.':
-    'Il vous faut un serveur Debian 12 ou 13 avec un accès SSH root. Lancez cette commande sur la machine depuis laquelle vous avez installé le cluster.',
-  'SSH address': 'Adresse SSH',
-  Zone: 'Zone',
-  'Optional. covey prefers to store a replica in another zone than its app.':
-    'Facultatif. covey place de préférence une réplique dans une autre zone que son application.',
-  'Witness: votes, but receives no apps or replicas':
-    'Témoin : vote, mais ne reçoit ni applications ni répliques',
-  'Replica on': 'Réplique sur',
-  'No app runs on this node.': 'Aucune application ne s’exécute sur ce nœud.',
-  Replicas: 'Répliques',
-  'This node stores no replicas.': 'Ce nœud n’héberge aucune réplique.',
-  Voter: 'Votant',
-  'Passed check': 'Contrôle réussi',
-  Doctor: 'Diagnostic',
-  'Checks the disks, Docker, Consul, proxies, certificates and network of this node.':
-    'Contrôle les disques, Docker, Consul, les proxys, les certificats et le réseau de ce nœud.',
-  'Run again': 'Relancer',
-  'Checks passed: {} of {}.': 'Contrôles réussis : {} sur {}.',
-  'Passed checks': 'Contrôles réussis',
-  'Stays down': 'Reste indisponible',
-  Stops: 'S’arrête',
-  'Fails over': 'Bascule',
-  'Loses its replica': 'Perd sa réplique',
-  'Runs on fewer nodes': 'Perd un nœud',
-  'Too little memory': 'Mémoire insuffisante',
-  'Too little disk space': 'Disque insuffisant',
-  'All data': 'Toutes les données',
-  'and unreplicated data': 'et données sans réplique',
-  Effect: 'Effet',
-  'Failover to': 'Bascule vers',
-  'Data at risk': 'Données exposées',
-  'New replica': 'Nouvelle réplique',
-  '{} available': 'Disponible : {}',
-  'This forecast requires covey 0.3.0 or later on the nodes.':
-    'Cette simulation nécessite covey 0.3.0 ou ultérieur sur les nœuds.',
-  'If {} is lost now': 'Si {} est perdu maintenant',
-  'This is a forecast. It changes nothing.': 'Ceci est une simulation. Rien n’est modifié.',
-  'Consul keeps its majority.': 'Consul conserve sa majorité.',
-  'Consul loses its majority. Deploys, moves and failovers are not possible.':
-    'Consul perd sa majorité. Les déploiements, déplacements et basculements sont impossibles.',
-  'Voters left: {} of {}.': 'Votants restants : {} sur {}.',
-  'Affected apps': 'Applications touchées',
-  'No app is affected.': 'Aucune application n’est touchée.',
-  'Capacity needed on other nodes': 'Capacité requise sur les autres nœuds',
-  'If lost': 'En cas de perte',
-  'This node is not a member of the cluster.': 'Ce nœud n’est pas membre du cluster.',
-  'Show its apps': 'Voir ses applications',
-  Address: 'Adresse',
-  Architecture: 'Architecture',
-  Version: 'Version',
-  'Incoming replicas': 'Répliques attendues',
-  'The servers that run your apps and store their replicas.':
-    'Les serveurs qui exécutent vos applications et hébergent leurs répliques.',
-  'Reachable nodes': 'Nœuds joignables',
-  'Filter nodes': 'Filtrer les nœuds',
-  voter: 'votant',
-  voters: 'votants',
-  '{} free of {}': '{} libres sur {}',
-  'Load average': 'Charge moyenne',
-  'Memory in use': 'Mémoire utilisée',
-  'Volume storage in use': 'Stockage de volumes utilisé',
-  core: 'cœur',
-  cores: 'cœurs',
-  'No node matches this filter.': 'Aucun nœud ne correspond à ce filtre.',
-  'Reboot required': 'Redémarrage requis',
-  'Updates unknown': 'Mises à jour inconnues',
-  Updates: 'Mises à jour',
-  'These commands need SSH, so run them on your own machine. They update every node, one at a time.':
-    'Ces commandes utilisent SSH : lancez-les sur votre machine. Elles mettent à jour tous les nœuds, un par un.',
-  'Operating system': 'Système d’exploitation',
-  'The nodes run different versions: {}.': 'Les nœuds utilisent des versions différentes : {}.',
-  'All nodes run version {}.': 'Tous les nœuds utilisent la version {}.',
-  'No security updates or reboots are reported.': 'Aucun correctif de sécurité ni redémarrage n’est signalé.',
-  'security update': 'correctif de sécurité',
-  'security updates': 'correctifs de sécurité',
   'Base domain': 'Domaine de base',
   'A new app without a domain gets a subdomain of this one. Point a wildcard DNS record to the nodes.':
     'Une nouvelle application sans domaine en reçoit un sous-domaine. Faites pointer un enregistrement DNS générique vers les nœuds.',
@@ -289,7 +179,6 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
   'Other settings belong in /etc/covey/covey.yml on each node.':
     'Les autres paramètres se trouvent dans /etc/covey/covey.yml sur chaque nœud.',
   'Add a registry': 'Ajouter un registre',
-  'Not set': 'Non défini',
   'Default: {}': 'Par défaut : {}',
   Encrypted: 'Chiffré',
   'Copy {}': 'Copier {}',
@@ -316,7 +205,6 @@ export const FRENCH_CLUSTER: Readonly<Record<string, string>> = {
     'Seul un administrateur peut modifier les paramètres du cluster.',
   'The settings are not confirmed on {}.': 'Les paramètres ne sont pas confirmés sur {}.',
   Email: 'E-mail',
-  Password: 'Mot de passe',
   'Access token': 'Jeton d’accès',
   'Signing key (optional)': 'Clé de signature (facultative)',
   'A receiver with this name already exists.': 'Un canal porte déjà ce nom.',
