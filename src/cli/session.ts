@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
+import { onStopSignal } from '../lib/stop-signal.ts';
 import { connectToPeer, type PeerConnection } from '../rpc/connection.ts';
 import { formatPeerTarget, type PeerTarget } from '../rpc/dial.ts';
 import { healthMethods } from '../rpc/proto.ts';
@@ -62,11 +63,11 @@ async function shortenError(error: CoveyError, { shorten }: NameDisplay): Promis
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
   const interrupt = () => controller.abort(new CoveyError('cancelled', 'Interrupted.'));
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  const stopListening = onStopSignal(interrupt);
   try {
     return await work(controller.signal);
   } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    stopListening();
   }
 }
 

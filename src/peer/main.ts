@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { loadCliEnvironment } from '../config/cli-environment.ts';
 import { loadNodeConfig } from '../config/load.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogger } from '../lib/logger.ts';
+import { onStopSignal } from '../lib/stop-signal.ts';
 import { waitWhileExcluded } from './excluded.ts';
 import { startPeer } from './peer.ts';
 import { exitWithin, hostMountedPaths, waitForStaleMount } from './stale-mounts.ts';
@@ -19,7 +19,7 @@ async function main(): Promise<void> {
   const nodeConfig = await configOrExit();
   const { config } = nodeConfig;
   const logger = createLogger({ level: config.log.level, name: config.node });
-  const stopping = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
+  const stopping = new Promise<void>(onStopSignal);
   const finished = new AbortController();
   // Watch from the start, because Docker may restart while the peer is still starting.
   const staleMount = waitForStaleMount(hostMountedPaths(config), finished.signal);
