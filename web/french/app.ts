@@ -60,7 +60,7 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   Cancelled: 'Annulée',
   Rollback: 'Retour arrière',
   'Image update': 'Mise à jour des images',
-  'Failover to {}': 'Bascule vers {}',
+  'Failover to {}': 'Basculement vers {}',
   'Move to {}': 'Déplacement vers {}',
   Deployment: 'Déploiement',
   'Variables changed': 'Variables modifiées',

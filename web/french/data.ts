@@ -150,7 +150,7 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'Last snapshot': 'Dernier instantané',
   'Not replicated: {}': 'Non répliqué : {}',
   'This data exists only on {}. It does not follow a move or a failover, and is not backed up.':
-    'Ces données n’existent que sur {}. Elles ne suivent ni un déplacement ni une bascule, et ne sont pas sauvegardées.',
+    'Ces données n’existent que sur {}. Elles ne suivent ni un déplacement ni un basculement, et ne sont pas sauvegardées.',
   'Not yet on {}': 'Pas encore sur {}',
   '{}, {} old': '{}, il y a {}',
   'The replication of {} failed.': 'La réplication de {} a échoué.',

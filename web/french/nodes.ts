@@ -73,7 +73,7 @@ export const FRENCH_NODES: Readonly<Record<string, string>> = {
   'All data': 'Toutes les données',
   'and unreplicated data': 'et données sans réplique',
   Effect: 'Effet',
-  'Failover to': 'Bascule vers',
+  'Failover to': 'Basculement vers',
   'Data at risk': 'Données exposées',
   'New replica': 'Nouvelle réplique',
   '{} available': 'Disponible : {}',

@@ -103,7 +103,7 @@ function useColumns(): Column<App>[] {
     {
       title: t('Replica lag'),
       from: 'medium',
-      width: '7rem',
+      width: '7.5rem',
       sortBy: lagOf,
       cell: (app) => formatLag(lagOf(app)),
     },
