@@ -77,6 +77,14 @@ const openNode1 = async () => openWebUi(browser, `https://${await lab.address('n
 const inApp = (...command: string[]) => must('node3', 'covey', 'exec', APP, '--', ...command);
 const greeting = () => fetchPage('node3', HOST, '/');
 
+async function restartPeer(): Promise<void> {
+  await must('node1', 'docker', 'restart', 'covey-peer');
+  await eventually(
+    () => runOn('node1', ['covey', 'app', APP]),
+    ({ exitCode }) => exitCode === 0,
+  );
+}
+
 async function removeAll(): Promise<void> {
   for (const app of [APP, TENANT_APP, 'linked']) await removeApp(app);
   // A user may not exist.
@@ -163,11 +171,7 @@ it('shows the cause and the output of a failed deploy, also after its peer has r
   expect(await setGreeting('broken')).toMatch(/web.* exited/);
   expect(await greeting()).toBe('bonjour');
   await ui.open(`app/${APP}/deployments`);
-  await must('node1', 'docker', 'restart', 'covey-peer');
-  await eventually(
-    () => runOn('node1', ['covey', 'app', APP]),
-    ({ exitCode }) => exitCode === 0,
-  );
+  await restartPeer();
   await ui.byRole('link', 'Show the output').click();
   await ui.page.waitForSelector('.steps [data-tone=bad]');
   await ui.waitForText('GREETING is invalid');
@@ -256,7 +260,22 @@ it('creates an app from a git URL, and shows the changed code of its next deploy
   expect(await fetchPage('node3', 'linked.ui.lab', '/')).toBe('second');
 });
 
+it('the history of the charts survives a restart of the peer', async () => {
+  const countSamples = async () => {
+    const request = { method: 'POST', headers: { 'x-covey-key': token }, body: '{"range":"hour"}' };
+    const { reply } = Object(
+      await ui.page.evaluate(`fetch('/api/Loads', ${JSON.stringify(request)}).then((each) => each.json())`),
+    );
+    // These are the samples of the last two minutes.
+    return reply.nodes[0].memory.slice(-6).filter((value: number) => value >= 0).length;
+  };
+  await eventually(countSamples, (count) => count >= 5, 180_000);
+  await restartPeer();
+  expect(await countSamples()).toBeGreaterThanOrEqual(4);
+});
+
 it('every page is accessible in both themes, shows no error, and fits three widths', async () => {
+  await ui.page.reload();
   for (const path of pagesWith(APP)) {
     await ui.open(path);
     expect.soft(await findAccessibilityViolations(ui.page), path).toEqual([]);
@@ -309,6 +328,9 @@ it("a tenant creates an app, and no page or response contains another user's app
   await tenant.open('new');
   await tenant.fill('Compose file', COMPOSE.replace(APP, TENANT_APP).replace('debian:trixie-slim', image));
   await tenant.fill('Domain', 'www.tenant.lab');
+  // An upload counts against the tenant's quota, so the analysis starts only on request.
+  await tenant.waitForText(`--name ${TENANT_APP}`);
+  await tenant.click('Analyze');
   await tenant.waitForText('--generate DB_PASSWORD');
   await createApp(tenant);
   expect(await tenant.textsOf('tbody th b')).toEqual([TENANT_APP]);

@@ -4,8 +4,11 @@ import { capitalize } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
 
 /** Returns the type of an operation without its argument: "cron" for "cron cleanup". */
-export const operationTypeOf = ({ operation, takeover }: PastOperation): string =>
-  takeover ? 'takeover' : operation.replace(/ .*/, '');
+export function operationTypeOf({ operation, takeover, fromMaster, toMaster }: PastOperation): string {
+  if (takeover) return 'takeover';
+  const isMove = operation === 'deploy' && fromMaster && toMaster && fromMaster !== toMaster;
+  return isMove ? 'move' : operation.replace(/ .*/, '');
+}
 
 /** Returns the initiator of an operation, without the ID of their token or event. */
 export const initiatorOf = ({ by }: PastOperation): string =>
