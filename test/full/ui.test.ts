@@ -105,7 +105,8 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => cleanup.disposeAsync());
 afterEach(async ({ task }) => {
-  if (task.result?.state === 'fail') console.error(await ui.page.evaluate('document.body.innerText'));
+  for (const page of task.result?.state === 'fail' ? await browser.pages() : [])
+    console.error(await page.evaluate('document.body.innerText'));
   expect(ui.errors.splice(0)).toEqual([]);
 });
 
@@ -328,9 +329,6 @@ it("a tenant creates an app, and no page or response contains another user's app
   await tenant.open('new');
   await tenant.fill('Compose file', COMPOSE.replace(APP, TENANT_APP).replace('debian:trixie-slim', image));
   await tenant.fill('Domain', 'www.tenant.lab');
-  // An upload counts against the tenant's quota, so the analysis starts only on request.
-  await tenant.waitForText(`--name ${TENANT_APP}`);
-  await tenant.click('Analyze');
   await tenant.waitForText('--generate DB_PASSWORD');
   await createApp(tenant);
   expect(await tenant.textsOf('tbody th b')).toEqual([TENANT_APP]);

@@ -52,6 +52,10 @@ async function takePictures({
   await save('overview', '.app-traffic');
   await open('app/shop');
   await waitForText('Add gift cards');
+  // The CPU usage of a service appears with its second sample.
+  await page.waitForFunction(
+    "document.querySelector('table[aria-label=Services]').textContent.includes('%')",
+  );
   await save('app', '.chart canvas', 'dark');
   await byRole('link', 'Add gift cards').click();
   await save('deployment', '.file-patch');

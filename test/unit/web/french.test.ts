@@ -121,7 +121,7 @@ test('uses French texts, dates and numbers if the browser prefers French to Engl
   const { formatCount, formatDateTime, formatSize } = await import('../../../web/format.ts');
   vi.unstubAllGlobals();
   expect(t('Nodes')).toBe('Nœuds');
-  expect(t('{} from {} to {}', translateTerm('move'), 'node1', 'node2')).toBe('déplacement de node1 à node2');
+  expect(t('{} on {}', translateTerm('move'), 'node1')).toBe('déplacement sur node1');
   expect([formatCount(0, 'app'), formatCount(1, 'day'), formatCount(2, 'day')]).toEqual([
     '0 application',
     '1 jour',
