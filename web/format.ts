@@ -79,8 +79,9 @@ export function parseDeployDate(date: string): number {
 /** Returns the display name of an app, which is its name without the hash. */
 export const appTitleOf = ({ name }: { name: string }): string => name.replace(/\.[0-9a-f]{5}$/, '');
 
-/** Returns the cause of an error without the program output that follows it. */
-export const firstLineOf = (message: string): string => message.split('\n', 1).join();
+/** Returns the cause of an error in one line. If the first line introduces a list, its first item follows. */
+export const causeOf = (message: string): string =>
+  message.replace(/^(.*:)\n\s*/, '$1 ').replace(/\n.*/s, '');
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 

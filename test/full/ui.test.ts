@@ -313,7 +313,7 @@ it('creates a viewer, who sees every page without errors and without actions', a
 });
 
 it("a tenant creates an app, and no page or response contains another user's app", async () => {
-  // A tenant's images must come from a registry.
+  // A tenant's build pulls its base image from a registry.
   const image = `${REGISTRY}/debian:1`;
   await startRegistry('node1');
   onTestFinished(() => stopRegistry('node1'));
@@ -327,7 +327,13 @@ it("a tenant creates an app, and no page or response contains another user's app
   }`);
   await tenant.signIn(await createUserToken('ui-tenant', '--role', 'tenant', ...limits));
   await tenant.open('new');
-  await tenant.fill('Compose file', COMPOSE.replace(APP, TENANT_APP).replace('debian:trixie-slim', image));
+  await tenant.fill(
+    'Compose file',
+    COMPOSE.replace(APP, TENANT_APP).replace(
+      'image: debian:trixie-slim',
+      `build: { dockerfile_inline: "FROM ${image}" }`,
+    ),
+  );
   await tenant.fill('Domain', 'www.tenant.lab');
   await tenant.waitForText('--generate DB_PASSWORD');
   await createApp(tenant);

@@ -1,6 +1,6 @@
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import type { StatusLabel } from '../facts.ts';
-import { capitalize } from '../format.ts';
+import { capitalize, causeOf } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
 
 /** Returns the type of an operation without its argument: "cron" for "cron cleanup". */
@@ -22,7 +22,7 @@ export function operationTitleOf(operation: PastOperation): string {
 /** Returns one line with the cause of a failure, or else with the main effect of the operation. */
 export function summarizePastOperation(operation: PastOperation): string {
   const { errorMessage, fromMaster, toMaster, source, commit, output } = operation;
-  if (errorMessage) return errorMessage.split('\n')[0] ?? '';
+  if (errorMessage) return causeOf(errorMessage);
   if (output) return output.trim().split('\n').at(-1) ?? '';
   if (source) return t('Data from {}', source);
   if (fromMaster && toMaster && fromMaster !== toMaster) return t('From {} to {}', fromMaster, toMaster);

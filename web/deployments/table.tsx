@@ -5,7 +5,7 @@ import type { HistoryReply__Output as HistoryReply } from '../../src/generated/c
 import type { ReleaseChangesReply__Output as ReleaseChangesReply } from '../../src/generated/covey/v1/ReleaseChangesReply.ts';
 import { type ApiError, callApi } from '../api.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf, firstLineOf, formatDateTime, formatDuration } from '../format.ts';
+import { appLinkOf, causeOf, formatDateTime, formatDuration } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched, useFetchedOnce } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';
@@ -110,7 +110,7 @@ const DeploymentName = ({ deployment, href }: { deployment: Deployment; href: st
     </small>
     {deployment.operation?.errorMessage && (
       <small class="truncate toned" data-tone="bad">
-        <InlineCode text={firstLineOf(deployment.operation.errorMessage)} />
+        <InlineCode text={causeOf(deployment.operation.errorMessage)} />
       </small>
     )}
   </div>
@@ -156,7 +156,7 @@ export const FailedDeployAlert = ({ app, newest }: { app: App; newest: Deploymen
       }
     >
       <p class="muted">
-        <InlineCode text={firstLineOf(newest.operation?.errorMessage ?? '')} />
+        <InlineCode text={causeOf(newest.operation?.errorMessage ?? '')} />
       </p>
     </Alert>
   );

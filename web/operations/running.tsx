@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { UiOperation } from '../../src/ui/operations.ts';
-import { firstLineOf, formatCount, operationLinkOf } from '../format.ts';
+import { causeOf, formatCount, operationLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useOperations, useRoute } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';
@@ -76,7 +76,7 @@ function OperationToast({ operation, onOpen }: { operation: UiOperation; onOpen:
     >
       {isRunning && <OperationProgress operation={operation} />}
       <small class={isRunning ? 'truncate' : undefined}>
-        {error ? <InlineCode text={firstLineOf(error.message)} /> : summary.join(' · ')}
+        {error ? <InlineCode text={causeOf(error.message)} /> : summary.join(' · ')}
         {isRunning && <br />}
         {isRunning && (currentStepOf(operation)?.detail || '\u00a0')}
       </small>

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   appLinkOf,
+  causeOf,
   formatRelativeTime,
   formatSize,
   formatTimeSpan,
@@ -55,6 +56,13 @@ test('formats durations and sizes, and parses deploy dates', () => {
   ]).toEqual([...['0 B', '1.5 KB', '500 GB', '5,000 TB']]);
   expect(parseDeployDate('2026-03-01T100003.214159')).toBe(Date.UTC(2026, 2, 1, 10, 0, 3));
   expect(parseDeployDate('once')).toBe(0);
+});
+
+test('the cause of an error is its first line, or includes the first item of its list', () => {
+  expect(['web exited.\n    no table', 'Not allowed:\n  privileged\n  pid'].map(causeOf)).toEqual([
+    'web exited.',
+    'Not allowed: privileged',
+  ]);
 });
 
 test('quotes arguments so that a displayed command is safe to paste into a shell', () => {
