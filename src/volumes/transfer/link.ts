@@ -143,7 +143,13 @@ export function createTransferLink(
   };
   options.signal?.addEventListener('abort', onCallerAbort, { once: true });
 
+  const intervalMs = times.idle / 6;
+  let lastBeatAt = Date.now();
   const heartbeat = setInterval(() => {
+    // If this process has stalled, data may be waiting unread, so the delay is not idle time.
+    const delayMs = Math.max(0, Date.now() - lastBeatAt - intervalMs);
+    lastBeatAt = Date.now();
+    lastReceivedAt = Math.min(lastBeatAt, lastReceivedAt + delayMs);
     if (socket.isPaused()) lastReceivedAt = Date.now();
     const idleMs = Date.now() - lastReceivedAt;
     if (idleMs > times.idle) {
@@ -159,7 +165,7 @@ export function createTransferLink(
     } else if (!signal.aborted && !socket.writableNeedDrain) {
       socket.write(pingFrame());
     }
-  }, times.idle / 6);
+  }, intervalMs);
 
   async function finish(lastFrame: Buffer | undefined): Promise<void> {
     isClosed = true;

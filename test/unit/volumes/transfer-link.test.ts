@@ -79,6 +79,13 @@ describe('transfer link', () => {
     ]);
   });
 
+  it('does not blame the other node for a stall of its own process', async () => {
+    const { sender, receiver } = links();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * times.idle);
+    sender.send({ kind: 'end', bytes: 1 });
+    expect(await receiver.receive('end')).toEqual({ kind: 'end', bytes: 1 });
+  });
+
   it('limits buffering for a slow receiver, and does not time out while it stalls', async () => {
     const { sender, receiver } = links();
     const release: (() => void)[] = [];
