@@ -16,7 +16,7 @@ import {
 } from '../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
-import { findAccessibilityViolations } from '../integration/ui/browser.ts';
+import { dragAppToNode, findAccessibilityViolations } from '../integration/ui/browser.ts';
 import { launchChromium } from '../support/chromium.ts';
 
 const APP = 'greeter';
@@ -222,8 +222,7 @@ it('shows the logs and the charts, uploads over a private file, and reads it in 
 it('moves the app with its data when it is dragged to another node', async () => {
   const target = String((await record(APP))?.slave);
   await ui.open('');
-  const row = await ui.page.locator(`::-p-xpath(//tr[@draggable and .//b="${APP}"])`).waitHandle();
-  await (await ui.byRole('article', target).waitHandle()).drop(row);
+  await dragAppToNode(ui.page, APP, target);
   await ui.waitForText('will be transferred');
   expect(await runOperation('Move')).toMatch(/^Done in/);
   expect(await record(APP)).toMatchObject({ master: target });

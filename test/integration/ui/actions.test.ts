@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWarning, warningFields } from '../../../src/lib/warnings.ts';
-import { expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { dragAppToNode, expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -54,13 +54,7 @@ test('adds a missing replica, and moves an app that is dragged to a node', async
   // This page has no node cards, so they appear during the drag.
   await navigate('#/apps');
   await byRole('heading', 'All apps').wait();
-  await page.locator('tr[draggable] th').hover();
-  await page.mouse.down();
-  await page.mouse.move(600, 300, { steps: 5 });
-  const target = await (await byRole('article', 'node3').waitHandle()).clickablePoint();
-  await page.mouse.move(target.x, target.y, { steps: 20 });
-  await page.waitForSelector('.drop-target');
-  await page.mouse.up();
+  await dragAppToNode(page, APP, 'node3');
   await confirm(`covey move ${APP} --to node3 --same-commit --slave node2`);
   expect(calls).toMatchObject([
     { master: 'node2', slave: 'node1' },

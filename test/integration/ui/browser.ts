@@ -97,3 +97,20 @@ export const expectTexts = (page: Page, selector: string) =>
       ),
     { timeout: 30_000 },
   );
+
+/** Drags the row of an app to a node. A drag starts asynchronously, so the drop waits for its highlight. */
+export async function dragAppToNode(page: Page, app: string, node: string): Promise<void> {
+  const centerOf = async (selector: string) => (await page.locator(selector).waitHandle()).clickablePoint();
+  const start = await centerOf(`tr[draggable]:has(a[title="${app}"])`);
+  await page.mouse.move(start.x, start.y);
+  await page.mouse.down();
+  await page.mouse.move(start.x, start.y - 20, { steps: 5 });
+  const card = `.node-card[aria-label="${node}"]`;
+  const hoverCard = async () => {
+    const { x, y } = await centerOf(card);
+    await page.mouse.move(x, y, { steps: 2 });
+    return (await page.$(`${card}.drop-target`)) !== null;
+  };
+  await expect.poll(hoverCard, { timeout: 30_000 }).toBe(true);
+  await page.mouse.up();
+}
