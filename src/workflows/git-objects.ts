@@ -14,7 +14,7 @@ const PACK_CHUNK_BYTES = 256 * 1024;
 export interface UploadObject {
   id: string;
   type: ObjectType;
-  content: Buffer | { size: number; read(): AsyncIterable<Buffer> };
+  content: Buffer | { path: string; size: number; read(): AsyncIterable<Buffer> };
 }
 
 export interface TreeLeaf {

@@ -16,7 +16,7 @@ export async function hashSourceFile(
   return {
     id,
     type: 'blob',
-    content: { size: entry.stats.size, read: () => readUnchanged(root, entry, id) },
+    content: { path: entry.path, size: entry.stats.size, read: () => readUnchanged(root, entry, id) },
   };
 }
 
