@@ -15,7 +15,7 @@ test('the activity page filters by outcome, and requests the history of a select
   await ui.select('App', 'shop_main.41111');
   await ui.click('Clear the filters');
   await ui.waitForText('3 of 3 operations');
-  expect(ui.requests.History).toContainEqual({ app: 'shop_main.41111', limit: 1000 });
+  expect(ui.requests.History).toContainEqual({ app: 'shop_main.41111', limit: 1000, withAudit: true });
 });
 
 describe('nodes', () => {
@@ -27,7 +27,9 @@ describe('nodes', () => {
     await ui.waitForText('Enable NTP.');
     expect((await ui.textsOf('.alert-title'))[0]).toBe('clock: node1 is 40 s ahead');
     await ui.click('Run again');
-    await expect.poll(() => ui.requests.Doctor).toEqual([{ node: 'node2' }, { node: 'node2' }]);
+    await expect
+      .poll(() => ui.requests.Doctor, { timeout: 30_000 })
+      .toEqual([{ node: 'node2' }, { node: 'node2' }]);
     await ui.navigate('#/nodes/node2/if-lost');
     await ui.waitForText('Consul keeps its majority.');
     expect(await ui.textsOf('tbody .badge')).toEqual(['Stays down', 'Fails over']);

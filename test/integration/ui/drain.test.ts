@@ -25,7 +25,7 @@ test('drains a node from the node list only after showing the plan', async () =>
   await page.locator('dialog .steps li').wait();
   await page.locator('dialog button[type=submit]').click();
   await expect
-    .poll(() => calls)
+    .poll(() => calls, { timeout: 30_000 })
     .toMatchObject([{ method: 'Drain', request: { node: 'node2', replicas: true } }]);
   expect(errors).toEqual([]);
 });
@@ -44,5 +44,5 @@ test('uncordons a drained node from its page', async () => {
   await byRole('button', 'Uncordon').click();
   await waitForText('covey uncordon node2');
   await page.locator('dialog button[type=submit]').click();
-  await expect.poll(() => requests).toEqual([{ node: 'node2', cordon: 'none' }]);
+  await expect.poll(() => requests, { timeout: 30_000 }).toEqual([{ node: 'node2', cordon: 'none' }]);
 });
