@@ -123,6 +123,8 @@ const LONG = [
   'proxy/stream-names',
   'proxy/wildcard-certificates',
   'proxy/wildcards',
+  'ui/cluster-pages',
+  'ui/data',
   'ui/drill',
   'volumes/transfer-parts',
 ].map((name) => `test/integration/${name}.test.ts`);
