@@ -74,8 +74,8 @@ test('forwards calls and their errors, and rejects unsupported calls and oversiz
     { reply: { line: 'zwei ü' } },
   ]);
   expect(await lines('App', { app: 'nobody' })).toMatchObject([{ error: { code: expect.any(String) } }]);
-  // The web UI cannot run commands, set secrets, or reach inherited properties or other services.
-  for (const path of ['Exec', 'SetSecret', 'constructor', 'Peer/Hello'])
+  // The web UI cannot run commands, rotate the key of the secrets, or reach inherited properties or other services.
+  for (const path of ['Exec', 'RotateSecrets', 'constructor', 'Peer/Hello'])
     expect(await lines(path, {})).toMatchObject([
       { error: { message: `The web UI does not support the call ${path}.` } },
     ]);
@@ -237,7 +237,7 @@ test("follows another user's operation by its ID until it fails", async () => {
     },
   });
   const replies = await lines('follow', { app: plan.app, id: 'id-1' });
-  expect(requests).toEqual([{ app: plan.app, id: 'id-1' }]);
+  expect(requests).toEqual([{ app: plan.app, id: 'id-1', inlineFailure: true }]);
   expect(replies.at(-2)).toMatchObject({
     reply: { id: 'id-1', plan: { app: plan.app }, steps: { 'build@node1': { state: 'DONE' } } },
   });
@@ -255,6 +255,7 @@ test('returns traffic counts as numbers, including -1 for periods without data',
         services: [],
         problems: [],
         certificates: [],
+        intervalMs: 0,
         past: [],
       },
     },
