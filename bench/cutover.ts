@@ -1,54 +1,51 @@
 // Measures how a redeploy, a move and a backup affect clients, compared with a bare `docker compose
 // stop` and `up` of the same app. Runs in the lab and has the same requirements.
-// Usage: `npm run bench:cutover -- [--rate N] [--requests N] [--size MIB] [--times N]
+// Usage: `npm run bench:cutover -- [--rate N] [--size MIB] [--rounds N] [--chart FILE.svg]
 //   [--parts bare,redeploy,move,beside,quiet,backup]`
 // docs/design/benchmarks.md explains the tables that it prints.
+import { writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { type Measurement, measureUnderLoad } from './cutover/measure.ts';
-import { type Stage, setStage } from './cutover/stage.ts';
-import { formatFailures, operationsTable, requestsTable } from './cutover/table.ts';
+import { z } from 'zod';
+import * as lab from '../lab/lab.ts';
+import { NODES } from './cutover/app.ts';
+import { latencyChart } from './cutover/latency-chart.ts';
+import { type MeasuredRun, measureRun } from './cutover/measure.ts';
+import { createScenarios, SCENARIO_NAMES, type ScenarioName } from './cutover/scenarios.ts';
+import { describeRun, scenariosTable, stepsTable, targetsTable } from './cutover/table.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
 
 const { values } = parseArgs({
   options: {
     rate: { type: 'string', default: '200' },
-    requests: { type: 'string', default: '10000' },
     size: { type: 'string', default: '1024' },
-    times: { type: 'string', default: '5' },
-    parts: { type: 'string', default: 'bare,redeploy,move,beside,quiet,backup' },
+    rounds: { type: 'string', default: '9' },
+    parts: { type: 'string', default: SCENARIO_NAMES.join(',') },
+    chart: { type: 'string' },
   },
 });
-const parts = values.parts.split(',');
-const rate = Number(values.rate);
-const requests = Number(values.requests);
+const count = z.coerce.number().int().positive();
+const { rate, size, rounds } = z.object({ rate: count, size: count, rounds: count }).parse(values);
+const parts = z.array(z.enum(SCENARIO_NAMES)).parse(values.parts.split(','));
+if (values.chart && !parts.includes('move')) throw new Error('`--chart` needs the part `move`.');
 
+const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const cleanup = createCleanup();
 const signal = stopSignal();
 try {
-  const stage = await setStage(Number(values.size), cleanup, print, signal);
-  print(`${values.size} MiB are written, and written to`);
-  const results: Record<string, Measurement> = {};
-  const measure = async (scenario: keyof Stage, options: { times?: number } = {}) => {
-    if (!parts.includes(scenario)) return;
-    const measured = await measureUnderLoad(stage[scenario], { rate, requests, ...options }, signal);
-    results[scenario] = measured;
-    print(`${scenario}: ${measured.durations.map((time) => (time / 1000).toFixed(1)).join(' ')} s`);
-    if (scenario !== 'bare') for (const line of formatFailures(measured, 20)) print(`  ${line}`);
-  };
-  // Do not measure the first bare start. It recreates the containers, because covey created the
-  // running ones.
-  if (parts.includes('bare')) await stage.bare.run();
-  await measure('bare', { times: Number(values.times) });
-  await measure('redeploy');
-  await measure('move');
-  await measure('beside');
-  await measure('quiet', { times: Number(values.times) });
-  await measure('backup', { times: Number(values.times) });
-  print(`\n${rate} requests a second\n\n${requestsTable(results)}\n\n${operationsTable(results)}\n`);
+  await lab.up(NODES.length, { log: print, signal });
+  const scenarios = await createScenarios(parts, size, { cleanup, signal });
+  const results = new Map<ScenarioName, MeasuredRun[]>(parts.map((name) => [name, []]));
+  for (let round = 1; round <= rounds; round++) {
+    for (const [name, scenario] of scenarios) {
+      const run = await measureRun(scenario, rate, signal);
+      results.get(name)?.push(run);
+      print(`Round ${round}, ${name}: ${describeRun(run)}`);
+    }
+  }
+  for (const name of ['redeploy', 'move'] as const)
+    if (results.has(name)) print(`\n${stepsTable(name, results.get(name) ?? [])}`);
+  print(`\n${scenariosTable(results)}\n\n${targetsTable(results)}`);
+  if (values.chart) await writeFile(values.chart, latencyChart(results.get('move') ?? [], rate));
 } finally {
   await cleanup.run();
-}
-
-function print(text: string): void {
-  process.stdout.write(`${text}\n`);
 }

@@ -1,61 +1,60 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import type { DrillTarget } from '../../src/drill/connections/client.ts';
 import { openDrillLanes } from '../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../src/drill/load.ts';
 import type { DrillSample } from '../../src/drill/report.ts';
-import type { Scenario } from './stage.ts';
+import type { StepTimes } from './commands.ts';
 
-/**
- * How long the load continues after each run, so that failures just after the operation are
- * attributed to it.
- */
+/** The load continues for this long after a run, so that late failures are counted too. */
 const COOL_DOWN_MS = 1_000;
 
-/** The results of one scenario that was run repeatedly under load. */
-export interface Measurement {
-  samples: DrillSample[];
-  /** The duration of each run, in milliseconds. */
-  durations: number[];
-  /** The bytes that each run sent between nodes. */
-  sentBytes: number[];
+/** An operation to run while an app's site is under load. */
+export interface Scenario {
+  targets: readonly DrillTarget[];
+  /** Runs before the load starts. */
+  prepare?(): Promise<void>;
+  run(): Promise<StepTimes>;
 }
 
-/**
- * Repeats a scenario under load. Stops after `times` runs if that is set, and otherwise once each
- * connection type has made `requests` requests.
- */
-export async function measureUnderLoad(
-  { targets, run }: Scenario,
-  { rate, requests, times }: { rate: number; requests: number; times?: number },
+export interface MeasuredRun {
+  samples: DrillSample[];
+  failures: DrillSample[];
+  durationMs: number;
+  /** See `longestOutage`. */
+  longestWaitMs: number;
+  steps: StepTimes;
+}
+
+/** Runs a scenario once while its site gets `rate` requests per second. */
+export async function measureRun(
+  scenario: Scenario,
+  rate: number,
   signal: AbortSignal,
-): Promise<Measurement> {
-  const lanes = await openDrillLanes(targets, { signal });
-  const ways = new Set(lanes.map(({ client }) => client.way));
-  const measured: Measurement = { samples: [], durations: [], sentBytes: [] };
-  const { samples, durations, sentBytes } = measured;
-  const isEnough = () => {
-    if (times !== undefined) return durations.length >= times;
-    return [...ways].every((way) => samples.filter((sample) => sample.way === way).length >= requests);
-  };
+): Promise<MeasuredRun> {
+  await scenario.prepare?.();
+  const lanes = await openDrillLanes(scenario.targets, { signal, probeIntervalMs: 0 });
+  const samples: DrillSample[] = [];
   const load = startDrillLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'bench');
+  let steps: StepTimes;
+  let durationMs: number;
   try {
     await load.waitForAllLanes(signal);
-    while (!isEnough()) {
-      const startedAt = performance.now();
-      sentBytes.push((await run()).sentBytes);
-      durations.push(performance.now() - startedAt);
-      await pause(COOL_DOWN_MS, undefined, { signal }); // A deliberate delay; see COOL_DOWN_MS.
-    }
+    const startedAt = performance.now();
+    steps = await scenario.run();
+    durationMs = performance.now() - startedAt;
+    await pause(COOL_DOWN_MS, undefined, { signal });
   } finally {
     await load.stop({ drop: signal.aborted });
   }
-  return measured;
+  const failures = samples.filter(({ problem }) => problem !== undefined);
+  return { samples, failures, durationMs, longestWaitMs: longestOutage(samples), steps };
 }
 
 /**
  * Returns the longest wait, in milliseconds, of a client that retries until it gets a response:
  * from the start of the first failed request to the end of the next successful one.
  */
-export function longestOutage(samples: readonly DrillSample[]): number {
+function longestOutage(samples: readonly DrillSample[]): number {
   let longest = 0;
   let since: number | undefined;
   for (const { at, wait, problem } of samples.toSorted((a, b) => a.at - b.at)) {

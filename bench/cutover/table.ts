@@ -1,67 +1,62 @@
 import { markdown } from '../markdown.ts';
-import { median, quantile } from '../statistics.ts';
-import { longestOutage, type Measurement } from './measure.ts';
+import { median } from '../statistics.ts';
+import type { MeasuredRun } from './measure.ts';
+import type { ScenarioName } from './scenarios.ts';
 
-/** The target: a client waits at most this much longer than for a bare stop and start. */
-const ALLOWED_EXTRA_MS = 500;
+type Results = ReadonlyMap<ScenarioName, readonly MeasuredRun[]>;
 
-const MIB = 1024 * 1024;
-const ms = (value: number) => `${value.toFixed(value < 10 ? 2 : 0)} ms`;
+/** How much longer than in `bare` each measure may be. */
+const TARGETS = [
+  { title: 'Longest wait in a move', scenario: 'move', measure: 'longestWaitMs', extraMs: 300 },
+  { title: 'Duration of a redeploy', scenario: 'redeploy', measure: 'durationMs', extraMs: 2_000 },
+] as const;
 
-/** Returns a table with one row per scenario and connection type, and a total for each scenario. */
-export function requestsTable(results: Readonly<Record<string, Measurement>>): string {
-  const rows = Object.entries(results).flatMap(([scenario, { samples }]) => {
-    const byWay = Map.groupBy(samples, ({ way }) => way);
-    const all: [string, typeof samples][] = [...[...byWay].toSorted(), ['all', samples]];
-    return all.map(([way, group]) => [
-      scenario,
-      way,
-      `${group.length}`,
-      `${group.filter(({ problem }) => problem !== undefined).length}`,
-      `${group.filter(({ retried }) => retried).length}`,
-      ms(
-        quantile(
-          group.map(({ wait }) => wait),
-          0.99,
-        ),
-      ),
-      ms(longestOutage(group)),
-    ]);
-  });
-  return markdown(['what', 'by', 'requests', 'failed', 'retried', 'p99', 'longest wait'], rows);
+export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`;
+
+export const verdict = (isMet: boolean): string => (isMet ? 'met' : '**missed**');
+
+export function describeRun({ durationMs, longestWaitMs, failures }: MeasuredRun): string {
+  const [first] = failures;
+  const example = first ? ` (${first.node}, ${first.way}: ${first.problem})` : '';
+  return `${seconds(durationMs)}, longest wait ${seconds(longestWaitMs)}, ${failures.length} failed${example}`;
 }
 
-/**
- * Returns a table with the runs and the duration of each scenario, and compares its longest wait
- * with the baseline.
- */
-export function operationsTable(results: Readonly<Record<string, Measurement>>): string {
-  const { bare } = results;
-  const limit = bare && longestOutage(bare.samples) + ALLOWED_EXTRA_MS;
-  const rows = Object.entries(results).map(([scenario, { samples, durations, sentBytes }]) => {
-    const longest = longestOutage(samples);
-    const verdict =
-      limit === undefined || !['redeploy', 'move', 'beside'].includes(scenario)
-        ? '-'
-        : `${ms(limit)}: ${longest <= limit ? 'reached' : '**missed**'}`;
+export function scenariosTable(results: Results): string {
+  const rows = [...results].map(([name, runs]) => {
+    const waits = runs.map(({ longestWaitMs }) => longestWaitMs);
     return [
-      scenario,
-      `${durations.length}`,
-      ms(median(durations)),
-      `${(median(sentBytes) / MIB).toFixed(1)} MiB`,
-      ms(longest),
-      verdict,
+      `\`${name}\``,
+      seconds(median(runs.map(({ durationMs }) => durationMs))),
+      `${runs.flatMap(({ samples }) => samples).length}`,
+      `${runs.flatMap(({ failures }) => failures).length}`,
+      seconds(median(waits)),
+      seconds(Math.max(...waits)),
     ];
   });
-  return markdown(['what', 'times', 'median', 'sent', 'longest wait', 'aim'], rows);
+  return markdown(['Scenario', 'Duration', 'Requests', 'Failed', 'Longest wait', 'Worst round'], rows);
 }
 
-/** Returns the first `limit` failed requests, one per line. */
-export function formatFailures({ samples }: Measurement, limit: number): string[] {
-  return samples
-    .toSorted((a, b) => a.at - b.at)
-    .flatMap(({ at, node, way, problem }) =>
-      problem === undefined ? [] : [`${(at / 1000).toFixed(1)} s, ${node}, ${way}: ${problem}`],
-    )
-    .slice(0, limit);
+/** Compares each round with `bare` in the same round, and shows the median of the differences. */
+export function targetsTable(results: Results): string {
+  const bare = results.get('bare');
+  const rows = TARGETS.flatMap(({ title, scenario, measure, extraMs }) => {
+    const runs = results.get(scenario);
+    if (!runs || !bare) return [];
+    const extra = median(runs.map((run, round) => run[measure] - (bare[round]?.[measure] ?? Number.NaN)));
+    return [[title, seconds(extra), `${seconds(extraMs)}: ${verdict(extra <= extraMs)}`]];
+  });
+  return markdown(['Measure', 'Longer than `bare` by', 'Target'], rows);
+}
+
+/** Returns the median time of each kind of step, summed over the nodes that run it. */
+export function stepsTable(name: string, runs: readonly MeasuredRun[]): string {
+  const kindOf = ({ title }: { title: string }) => title.replace(/node\d+/g, 'NODE');
+  const kinds = new Set(runs.flatMap(({ steps }) => steps.map(kindOf)));
+  const rows = [...kinds].map((kind) => {
+    const totals = runs.map(({ steps }) =>
+      steps.filter((step) => kindOf(step) === kind).reduce((sum, { ms }) => sum + ms, 0),
+    );
+    return [kind, seconds(median(totals))];
+  });
+  return markdown([`Step of a ${name}`, 'Median'], rows);
 }

@@ -10,7 +10,7 @@ services:
     networks: [cluster_default]
   writer:
     build: .
-    command: ["perl", "/srv/writer.pl", "/data/data", "${MIB}"]
+    command: ["perl", "/srv/writer.pl", "/data", "${MIB}", "${FILES}"]
     restart: unless-stopped
     volumes: ["data:/data"]
 volumes:
