@@ -1,10 +1,14 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { request as requestTls, Agent as TlsAgent } from 'node:https';
+import { createSecureContext } from 'node:tls';
 import type { DrillResponse } from '../expected.ts';
 import { type DrillClient, type DrillTarget, readResponseBody } from './client.ts';
 
 /** Limits only idle connections. Many more are open while requests are held. */
 const MAX_IDLE_CONNECTIONS = 8;
+
+/** Creating a context for each connection would cost more CPU time than the handshake. */
+const secureContext = createSecureContext({ ca: [] });
 
 /** Creates an HTTP/1.1 client that reuses keep-alive connections. */
 export function createKeepAliveClient(target: DrillTarget): DrillClient {
@@ -51,10 +55,8 @@ function startRequest(
   const options = { host: address, port, path, agent, signal, headers: { ...headers, host } };
   // The certificate is not verified. Only the nodes have the cluster's CA, and the purpose here is
   // to test whether the site responds.
-  const outgoing =
-    scheme === 'https'
-      ? requestTls({ ...options, servername: host, rejectUnauthorized: false })
-      : request(options);
+  const tls = { secureContext, servername: host, rejectUnauthorized: false };
+  const outgoing = scheme === 'https' ? requestTls({ ...options, ...tls }) : request(options);
   let hasResponse = false;
   const response = new Promise<IncomingMessage>((resolve, reject) => {
     outgoing.on('error', reject).on('response', (message) => {
