@@ -26,7 +26,9 @@ import {
 } from './pinned.ts';
 import { type PlainNetwork, plainNetworksOf } from './plain-networks.ts';
 import { readPreviewHosts, toPreviewModel } from './preview.ts';
+import { runCompose } from './program.ts';
 import {
+  envFileStamp,
   findComposeFile,
   isPinnedRelease,
   readPinnedModel,
@@ -46,6 +48,7 @@ import {
   withoutSummary,
 } from './settings/releases.ts';
 import type { VariableStore } from './settings/value-files.ts';
+import { loadOnce } from './source-cache.ts';
 import { buildStrictly } from './strict-build.ts';
 import { totalHealthTimeoutMs } from './timeouts.ts';
 import { type UpOptions, upArguments } from './up-arguments.ts';
@@ -295,7 +298,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files];
     const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env(), ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
-    return runCommand('docker', ['compose', ...global, ...args], { ...runOptions, label });
+    return runCompose([...global, ...args], { ...runOptions, label });
   }
 
   const sourceOf = (
@@ -306,13 +309,17 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
   ): ModelSource => ({
     dir,
     ...(runnable && { file: PINNED_FILE }),
-    config: (flags, profiles) =>
-      compose(dir, project, ['config', ...flags], {
-        signal,
-        profiles,
-        timeoutMs: 2 * MINUTE_MS,
-        ...inputOptions(runnable),
-      }),
+    config: async (flags, profiles) => {
+      const load = () =>
+        compose(dir, project, ['config', ...flags], {
+          signal,
+          profiles,
+          timeoutMs: 2 * MINUTE_MS,
+          ...inputOptions(runnable),
+        });
+      if (runnable || (await isPinnedRelease(dir))) return load();
+      return loadOnce(['config', dir, project, flags, profiles, await envFileStamp(dir)], load);
+    },
   });
 
   /** Returns undefined for a release without settings. */
@@ -521,7 +528,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async version({ signal } = {}) {
       const runOptions = { env: env(), signal, label: 'docker compose version' };
-      const result = runCommand('docker', ['compose', 'version', '--short'], runOptions);
+      const result = runCompose(['version', '--short'], runOptions);
       return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },
 

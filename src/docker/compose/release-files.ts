@@ -269,6 +269,12 @@ async function readEnv(dir: string): Promise<string> {
   return (await readReleaseFile(dir, ENV_FILE)) ?? '';
 }
 
+/** Returns a text that changes whenever covey writes the release's `.env`. */
+export async function envFileStamp(dir: string): Promise<string> {
+  const stats = await lstat(path.join(dir, ENV_FILE)).catch(ignoreMissing);
+  return stats ? `${stats.ino} ${stats.size} ${stats.mtimeMs}` : '';
+}
+
 /** Whether a release is pinned, so that moving an image tag cannot change what it starts. */
 export function isPinnedRelease(dir: string): Promise<boolean> {
   return pathExists(path.join(dir, PINNED_FILE));

@@ -39,6 +39,7 @@ export const imageVolumesStep = defineNodeStep({
     owner: z.string().optional(),
   }),
   beforePlan: true,
+  loadsSource: true,
   run: async (deps: BuildDeps, action, options): Promise<z.output<typeof imageVolumesResult>> => {
     const { compose, engine } = deps;
     const { folder, project, owner } = action;

@@ -110,6 +110,7 @@ const schema = z.object({
  */
 export const buildStep = defineNodeStep({
   schema,
+  loadsSource: true,
   leftToOthers: true, // A slave gets any missing images when it takes over.
   fill: (action, { results }) => {
     const sourceResult =

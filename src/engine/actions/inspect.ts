@@ -59,6 +59,7 @@ export const inspectStep = defineNodeStep({
       .object({ name: z.string(), limits: limitsSchema, taken: z.array(z.string()), ran: z.boolean() })
       .optional(),
   }),
+  loadsSource: true,
   run: async ({ compose, engine, driver }: InspectDeps, step, { signal }) => {
     const { folder, project, commit, before, owned, nodes, isOld = true } = step;
     const warnings = owned
@@ -67,10 +68,13 @@ export const inspectStep = defineNodeStep({
     const serviceJson = await readServiceJson(folder);
     if (serviceJson !== undefined) assertServiceJson(serviceJson, { isOld });
     const onWarning = (warning: Problem) => void warnings.push(warning);
-    const config = await compose.config(folder, project, { signal, onWarning });
+    const [config, previousConfig] = await Promise.all([
+      compose.config(folder, project, { signal, onWarning }),
+      before === undefined ? undefined : readPreviousConfig(compose, before, project, signal),
+    ]);
     const release = describeRelease({
       config,
-      before: before === undefined ? undefined : await readPreviousConfig(compose, before, project, signal),
+      before: previousConfig,
       project,
       commit,
       folder,

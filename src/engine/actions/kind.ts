@@ -53,6 +53,8 @@ export interface NodeStepKind<A, Deps = unknown> extends Traits<A> {
   undo: ((deps: Deps, action: A, result: unknown, options: ActionOptions) => Promise<unknown>) | null;
   /** Completes the action just before it runs. Returns undefined to skip it. Errors: `failed`. */
   fill?(action: A, given: FillContext): A | undefined;
+  /** The step loads the fetched source and does not change it. See `withSourceCache`. */
+  loadsSource?: true;
   /** The app works without this step, so it is skipped if an older peer does not support it. */
   optional?: true;
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { withSourceCache } from '../../docker/compose/source-cache.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { ActionOptions } from './action.ts';
 import { admitStep } from './admit.ts';
@@ -139,7 +140,9 @@ export function createActions(groups: readonly BoundSteps[]): NodeActions {
     run: async (action, options) => {
       const kind = find(action);
       const { deps, redactorOf } = groupOf.get(kind) ?? {};
-      return withRedactedOutput(redactorOf, action, options, async (each) => kind.run(deps, action, each));
+      const run = () =>
+        withRedactedOutput(redactorOf, action, options, async (each) => kind.run(deps, action, each));
+      return kind.loadsSource ? withSourceCache(JSON.stringify(options.mandate), run) : run();
     },
     undo: async (action, result, options) => {
       const kind = find(action);

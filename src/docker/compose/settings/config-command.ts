@@ -1,12 +1,8 @@
 import { posix } from 'node:path';
 import { INTERNAL_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
-import {
-  baseEnvironment,
-  type CommandOptions,
-  type CommandResult,
-  runCommand,
-} from '../../../lib/command.ts';
+import { baseEnvironment, type CommandOptions, type CommandResult } from '../../../lib/command.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
+import { runCompose } from '../program.ts';
 import { formatEnvFileLine } from '../secret-variables.ts';
 
 /** The environment of docker, and the signal of the caller. */
@@ -28,17 +24,13 @@ export function runComposeConfig(
 ): Promise<CommandResult> {
   const { flags, configFlags = [], home, pwd } = command;
   const dockerConfig = posix.join(homeDirectoryOf(call), '.docker');
-  return runCommand(
-    'docker',
-    ['compose', '--ansi', 'never', ...flags, 'config', '--format', 'json', ...configFlags],
-    {
-      ...options,
-      env: { DOCKER_CONFIG: dockerConfig, ...call.env, HOME: home, PWD: pwd },
-      signal: call.signal,
-      timeoutMs: 2 * MINUTE_MS,
-      label: 'docker compose config',
-    },
-  );
+  return runCompose(['--ansi', 'never', ...flags, 'config', '--format', 'json', ...configFlags], {
+    ...options,
+    env: { DOCKER_CONFIG: dockerConfig, ...call.env, HOME: home, PWD: pwd },
+    signal: call.signal,
+    timeoutMs: 2 * MINUTE_MS,
+    label: 'docker compose config',
+  });
 }
 
 /**

@@ -15,7 +15,8 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { loadComposeModel } from '../load-model.ts';
-import { ENV_FILE } from '../release-files.ts';
+import { ENV_FILE, envFileStamp } from '../release-files.ts';
+import { loadOnce } from '../source-cache.ts';
 import {
   type DockerCall,
   formatInterpolationFile,
@@ -73,10 +74,9 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
   const valuesOf = async (file: string) => {
     const stored = variablesOfFile(variables, file);
     const text = (await committedText(file)) ?? '';
-    return new Map([
-      ...(await parseEnvText({ file, text }, new Map([...stored, ...overrides]), call)),
-      ...stored,
-    ]);
+    const known = [...stored, ...overrides];
+    const parse = () => parseEnvText({ file, text }, new Map(known), call);
+    return new Map([...(await loadOnce(['env', text, known], parse)), ...stored]);
   };
   const isTenant = release.owner !== undefined;
   const scan = await scanProject({ root, settings, isTenant, overrides, valuesOf, call });
@@ -95,10 +95,18 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
 
   async function load(otherProfiles: readonly string[] = []): Promise<ProjectModel> {
     const profiles = [...scan.profiles, ...otherProfiles];
-    const { declared, mounts, fileProblems } = await loadThroughView(
-      source,
-      { scan, envFiles, storedFiles },
-      profiles,
+    const { declared, mounts, fileProblems } = await loadOnce(
+      [
+        'view',
+        root,
+        source.project,
+        settings.path,
+        scan.composeFiles,
+        profiles,
+        variables,
+        await envFileStamp(root),
+      ],
+      () => loadThroughView(source, { scan, envFiles, storedFiles }, profiles),
     );
     const model = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
     const findings = [
