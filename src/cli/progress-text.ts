@@ -4,6 +4,7 @@ import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { formatElapsed } from '../lib/durations.ts';
+import { waitText } from '../lib/wait-text.ts';
 import { readProgressWarning, readWarnings } from '../lib/warnings.ts';
 import { sanitizeLine } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
@@ -69,6 +70,8 @@ export function stepText(step: StepProgress): string {
 function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter): string {
   const lines = [`${formatElapsedPrefix(elapsed)} ${outcome.app}: done`];
   if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
+  if (outcome.wait) lines.push(sanitizeLine(waitText(outcome.wait)));
+  if (outcome.wait?.fix) lines.push(`    fix: ${sanitizeLine(outcome.wait.fix)}`);
   if (outcome.silentNodes.length > 0) {
     lines.push(
       `warning: ${outcome.silentNodes.join(', ')} did not confirm the change yet and will apply it as soon as possible.`,

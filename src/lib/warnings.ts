@@ -91,6 +91,7 @@ export const WARNING_REASONS = {
     'start-first-unavailable',
     'client-certificates',
     'requests-not-held',
+    'requests-waited',
     'requests-forwarded',
     'host-split',
     'domain-not-pointed',

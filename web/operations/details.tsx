@@ -14,6 +14,7 @@ import { Card } from '../ui/layout.tsx';
 import { showToast } from '../ui/toast.tsx';
 import type { Tone } from '../ui/tone.ts';
 import { describeProgress } from './progress.ts';
+import { RequestWait } from './request-wait.tsx';
 import { Warnings } from './warnings.tsx';
 
 const STEP_MARKS: Record<string, { icon: IconNode; tone: Tone }> = {
@@ -54,6 +55,7 @@ export function OperationDetails({
           {isRunning && <OperationProgress operation={operation} />}
         </Alert>
       )}
+      {operation.outcome?.wait && <RequestWait wait={operation.outcome.wait} />}
       <Warnings warnings={warnings} />
       {load && <DrillCharts load={load} />}
       <div class={classes('grid operation-details', output !== '' && 'two')}>

@@ -51,10 +51,21 @@ export function indexesOfSitesNeeding(caddyfile: string, hosts: readonly string[
   );
 }
 
-export function usesClientAuth(caddyfile: string): boolean {
-  const hasClientAuth = (directives: readonly Directive[]): boolean =>
-    directives.some(({ name, block = [] }) => name.text === 'client_auth' || hasClientAuth(block));
-  return hasClientAuth(directivesOf(caddyfile));
+export const usesClientAuth = (caddyfile: string): boolean =>
+  hasDirective(directivesOf(caddyfile), ['client_auth']);
+
+/** The directives with which Caddy may wait for something else before it proxies a request. */
+const WAITING_DIRECTIVES = [
+  ...['basic_auth', 'basicauth', 'forward_auth', 'handle_response', 'intercept', 'templates', 'dynamic'],
+  ...['request_buffers', 'buffer_requests', 'php_fastcgi', 'lb_try_duration', 'lb_retries', 'handle_errors'],
+];
+
+/** Returns whether an app's sites pass each request to a container as soon as it arrives. */
+export const proxiesDirectly = (caddyfile: string): boolean =>
+  !hasDirective(directivesOf(caddyfile), WAITING_DIRECTIVES);
+
+function hasDirective(directives: readonly Directive[], names: readonly string[]): boolean {
+  return directives.some(({ name, block = [] }) => names.includes(name.text) || hasDirective(block, names));
 }
 
 function proxiesIn(directives: readonly Directive[]): Directive[] {

@@ -16,8 +16,8 @@ import {
   isVolumeUnchangedSince,
   removeSavedVolume,
 } from '../../volumes/unchanged.ts';
-import { stopInDependencyOrder } from './containers.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { stopInDependencyOrder } from './stop-containers.ts';
 import { findUnmanagedVolumes } from './unmanaged.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 

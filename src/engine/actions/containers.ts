@@ -5,22 +5,22 @@ import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
 import { isPinnedRelease, readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
 import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
 import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
+import { awaitedServicesOf } from '../../docker/compose/start-conditions.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageId } from '../../docker/images/image-name.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
-import { stopOrder } from '../../docker/stop-order.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Problem } from '../../lib/problem.ts';
 import { exists } from '../../lib/release-dirs.ts';
-import { warningDetailsSchema } from '../../lib/warning-schema.ts';
-import { createWarning, readWarnings, warningFields, warningOnNode } from '../../lib/warnings.ts';
+import { delayField } from '../delays.ts';
 import { imageIdsSchema } from '../results.ts';
-import { type ActionOptions, createLineReporter } from './action.ts';
+import { createLineReporter } from './action.ts';
 import { normalizeContainerNames } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { startCreatedContainers } from './start-created.ts';
+import { preStopWarningsOf, stopContainers, stopInDependencyOrder } from './stop-containers.ts';
 import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
 
 /** Fetches a release's lost image from any node that has it. Returns false if none does. */
@@ -50,12 +50,6 @@ const underscores = z.boolean().optional();
  */
 const inherits = z.boolean().optional();
 
-const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
-
-/** Returns the failed `pre_stop` hooks in the result of a step that stops containers. */
-export const preStopWarningsOf = (result: unknown, node: string): Problem[] =>
-  readWarnings(hookResult.safeParse(result).data ?? {}).map((warning) => warningOnNode(node, warning));
-
 /** Stops the app's containers without removing them. Undo: starts them if they were running. */
 export const stopStep = defineNodeStep({
   schema: z.object({
@@ -69,10 +63,7 @@ export const stopStep = defineNodeStep({
     underscores,
     services: serviceSubsetSchema,
   }),
-  run: async ({ engine }: StartDeps, { project }, options) => {
-    const warnings = await stopContainers(engine, project, options);
-    return warnings.length > 0 ? warningFields(warnings) : undefined;
-  },
+  run: ({ engine }: StartDeps, { project }, options) => stopContainers(engine, project, options),
   warnings: preStopWarningsOf,
   undo: async (deps, action, _result, { signal, report }) => {
     const { folder, project, running, underscores, services, only } = action;
@@ -102,18 +93,26 @@ export const startStep = defineNodeStep({
     inherits,
     underscores,
     services: serviceSubsetSchema,
+    /** A `create` step has created all containers, and no script has run since. */
+    created: z.boolean().optional(),
   }),
   app: 'starts',
   run: async (
     deps: StartDeps,
-    { kind: _, newVolumes: __, inherits: ___, ...release },
-    { signal, report },
+    { kind: _, newVolumes: __, inherits: ___, created, ...release },
+    stepOptions,
   ) => {
+    if (created && !release.only && (await startCreatedContainers(deps, release, stepOptions)))
+      return undefined;
+    const { signal, report } = stepOptions;
+    const startedAt = performance.now();
     await removeDroppedServices(deps, release, signal);
     const options = { signal, onLine: createLineReporter(report) };
     const { only, ...allServices } = release;
     if (only) await startRelease(deps, allServices, { ...options, noStart: true });
     await startRelease(deps, release, options);
+    const awaited = awaitedServicesOf(await readPinnedModel(release.folder));
+    return delayField('dependencies', awaited, performance.now() - startedAt);
   },
   undo: async (deps, action, _result, { signal }) => undoReleaseStart(deps, action, signal),
 });
@@ -205,38 +204,6 @@ async function removeDroppedServices(
   const declared = await compose.images(folder, project, { signal });
   for (const { id, service } of others)
     if (!(service in declared)) await engine.removeContainer(id, { signal });
-}
-
-/** Stops all containers of a project without removing them. Returns a warning per failed hook. */
-export async function stopContainers(
-  engine: Engine,
-  project: string,
-  { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
-): Promise<Problem[]> {
-  const containers = await engine.containers({ project, signal });
-  const warnings: Problem[] = [];
-  const beforeStop = async (container: Container) => {
-    report(-1, `stopping ${container.name}`);
-    warnings.push(...(await runPreStopHooks(engine, container, { signal, report })));
-  };
-  await stopInDependencyOrder(engine, containers, { signal, beforeStop });
-  return warnings;
-}
-
-/**
- * Runs a container's `pre_stop` hooks, and returns a warning if one fails. That must not prevent
- * the stop, or a broken hook would block the deploy that repairs it.
- */
-export async function runPreStopHooks(
-  engine: Pick<Engine, 'runPreStop'>,
-  { id, name, hasPreStop, oneOff }: Container,
-  { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
-): Promise<Problem[]> {
-  const failure = hasPreStop && !oneOff ? await engine.runPreStop(id, { signal }) : undefined;
-  if (failure === undefined) return [];
-  const message = `The \`pre_stop\` hook of container ${name} failed: ${failure}`;
-  report(-1, message);
-  return [createWarning('hook-failed', { subject: name, message })];
 }
 
 /** The stop timeout during an undo. It is short because clients wait for the previous release. */
@@ -391,40 +358,4 @@ async function hasAllContainers(
   if (own.length === 0) return false;
   const declared = services ?? Object.keys(await compose.images(folder, project, { signal }));
   return declared.every((name) => own.some(({ service }) => service === name));
-}
-
-/**
- * Stops each container before the containers that it depends on, and unrelated ones in parallel.
- *
- * After a failure or an abort, no further stop starts, but those in progress are awaited. Docker
- * completes a stop even if its caller has gone, so an undo would find the container still running,
- * and it would exit afterwards.
- */
-export async function stopInDependencyOrder(
-  engine: Pick<Engine, 'stopContainer'>,
-  containers: readonly Container[],
-  { signal, beforeStop }: { signal: AbortSignal; beforeStop?: (container: Container) => Promise<void> },
-): Promise<void> {
-  const order = stopOrder(containers);
-  const stops = new Map<string, Promise<void>>();
-  const failures: unknown[] = [];
-  const stopOnce = (id: string): Promise<void> => {
-    const stopping = stops.get(id) ?? stopAfterDependents(id);
-    stops.set(id, stopping);
-    return stopping;
-  };
-  const stopAfterDependents = async (id: string): Promise<void> => {
-    await Promise.all((order.get(id) ?? []).map(stopOnce));
-    if (failures.length > 0) return;
-    try {
-      signal.throwIfAborted();
-      const container = containers.find((container) => container.id === id);
-      if (container) await beforeStop?.(container);
-      await engine.stopContainer(id);
-    } catch (thrown) {
-      failures.push(thrown); // Thrown below, once the other stops have finished.
-    }
-  };
-  await Promise.all(containers.map(({ id }) => stopOnce(id)));
-  if (failures.length > 0) throw failures[0];
 }

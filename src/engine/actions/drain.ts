@@ -30,10 +30,11 @@ const POLL_INTERVAL_MS = 50;
  * The minimum waits before an app is treated as drained.
  * - `held`: the time from the start of a hold until the requests that Caddy had already accepted
  *   have reached their site and are counted.
+ * - `direct`: the same if Caddy waits for nothing between accepting a request and counting it.
  * - `closing`: the time for which nothing may be in flight, because Caddy still serves a request
  *   that arrives on a connection that is being closed.
  */
-const QUIET_MS = { held: 200, closing: 300 };
+const QUIET_MS = { held: 200, direct: 40, closing: 300 };
 
 /** Creates the `drain` step. Tests change `network`, on which Caddy reaches the containers. */
 export const createDrainStep = (network: string) =>
@@ -48,6 +49,8 @@ export const createDrainStep = (network: string) =>
        * Flush the volumes to disk meanwhile, or the snapshot after the stop would wait for that.
        */
       flush: z.boolean().optional(),
+      /** The sites neither check access nor buffer bodies before they proxy a request. */
+      direct: z.boolean().optional(),
       /** How long requests have been held, in ms. Coordinators after version 0.1.0 fill it in. */
       aside: z.number().nonnegative().optional(),
     }),
@@ -56,13 +59,13 @@ export const createDrainStep = (network: string) =>
     fill: (action, { heldFor }) => (heldFor === undefined ? undefined : { ...action, aside: heldFor }),
     run: async (
       deps: InFlightDeps & HealthDeps & { store: VolumeStore },
-      { project, flush, aside: heldFor = 0 },
+      { project, flush, direct, aside: heldFor = 0 },
       options,
     ) => {
       const finished = new AbortController();
       if (flush) flushInBackground(deps.store, options, finished.signal);
       try {
-        await waitForRequests(deps, { project, network, heldFor }, options);
+        await waitForRequests(deps, { project, network, heldFor, direct }, options);
       } finally {
         finished.abort();
       }
@@ -107,7 +110,12 @@ function flushInBackground(
  */
 async function waitForRequests(
   { engine, caddyRequests, cutover }: InFlightDeps,
-  { project, network, heldFor }: { project: string; network: string; heldFor: number },
+  {
+    project,
+    network,
+    heldFor,
+    direct,
+  }: { project: string; network: string; heldFor: number; direct: boolean | undefined },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
   const since = performance.now() - heldFor;
@@ -118,7 +126,9 @@ async function waitForRequests(
     );
     return countInFlightRequests(hosts, await caddyRequests(signal));
   };
-  await pollUntilZero(countInFlight, { within: cutover.drain, quiet: QUIET_MS.held, since }, options);
+  // The short wait starts at Caddy's first response, so that it grows if Caddy is short of CPU time.
+  const timing = direct ? { quiet: QUIET_MS.direct } : { quiet: QUIET_MS.held, since };
+  await pollUntilZero(countInFlight, { within: cutover.drain, ...timing }, options);
 }
 
 /**
@@ -182,7 +192,7 @@ async function pollUntilZero(
       const polledAt = performance.now();
       const wasIdle = isIdle;
       const count = await countInFlight(withDeadline);
-      quietSince = count === 0 ? (quietSince ?? since ?? polledAt) : undefined;
+      quietSince = count === 0 ? (quietSince ?? since ?? performance.now()) : undefined;
       if (wasIdle && quietSince !== undefined && polledAt - quietSince >= quiet) return;
       if (count > 0 && count !== lastCount) report(-1, `${count} in flight`);
       lastCount = count;

@@ -10,6 +10,7 @@ import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
+import { type AppDelay, delayField, NOTABLE_DELAY_MS } from '../delays.ts';
 import type { ActionOptions } from './action.ts';
 import { canonicalContainerName } from './container-names.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
@@ -36,8 +37,8 @@ export interface HealthDeps {
   health: HealthTimes;
 }
 
-/** The interval for polling Docker. */
-const POLL_INTERVAL_MS = 100;
+/** The interval for polling Docker. It grows, so that it adds at most a tenth to the wait. */
+const pollIntervalAfter = (waitedMs: number): number => Math.min(100, Math.max(25, waitedMs / 10));
 
 /** A service may exit a few times until a service that it needs is up. */
 const MAX_RESTARTS = 5;
@@ -86,8 +87,14 @@ export const healthStep = defineNodeStep({
     const holdEnds = waited === undefined ? undefined : performance.now() + hold - waited;
     const isKnown = ({ service, imageId }: Container) =>
       knownImages[service] === null || knownImages[service] === imageId;
-    const up = await waitUntilUp(deps, { ...action, isKnown, hangTimeoutMs, holdEnds }, options);
-    return { unnamed: writableAnonymousVolumes(up) };
+    const startedAt = performance.now();
+    let last: PendingContainer | undefined;
+    const onPending = (pending: PendingContainer) => {
+      last = pending;
+    };
+    const up = await waitUntilUp(deps, { ...action, isKnown, hangTimeoutMs, holdEnds, onPending }, options);
+    const delay = last && delayField(last.reason, [last.service], performance.now() - startedAt);
+    return { unnamed: writableAnonymousVolumes(up), ...delay };
   },
   undo: null,
 });
@@ -143,7 +150,15 @@ export async function waitUntilUp(
       const steadyOf = (container: Container) =>
         isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
       const options = { sites, network, steadyOf, silent: unresponsive, signal: probeSignal };
-      const results = await Promise.all(containers.map((container) => checkReadiness(container, options)));
+      const check = async (container: Container) => {
+        const checkedAt = performance.now();
+        const pending = await checkReadiness(container, options);
+        // A server may accept the probe's connection long before it responds.
+        const wasSlow = performance.now() - checkedAt >= NOTABLE_DELAY_MS;
+        if (pending || wasSlow) target.onPending?.(pending ?? pendingFor(container, 'slow-start'));
+        return pending;
+      };
+      const results = await Promise.all(containers.map(check));
       const waiting = results.flatMap((pending) => pending ?? []);
       if (containers.length > 0 && waiting.length === 0) {
         const replaced = new Set(containers.map(({ service }) => service));
@@ -160,7 +175,7 @@ export async function waitUntilUp(
       const message = `waiting for ${names}${hasHoldEnded ? HOLD_EXPIRED_SUFFIX : ''}`;
       if (message !== lastMessage) report(-1, message);
       lastMessage = message;
-      await sleepOrThrow(POLL_INTERVAL_MS, signal);
+      await sleepOrThrow(pollIntervalAfter(performance.now() - waitStartedAt), signal);
     }
   } finally {
     finished.abort();
@@ -190,6 +205,8 @@ interface ReadinessTarget {
   holdEnds?: number | undefined;
   /** Time out after `health.timeout`, even if a healthcheck allows more. */
   isUrgent?: boolean;
+  /** Called whenever a container delays the result. */
+  onPending?: (pending: PendingContainer) => void;
 }
 
 async function checkReadiness(
@@ -204,14 +221,17 @@ async function checkReadiness(
     signal: AbortSignal;
   },
 ): Promise<PendingContainer | undefined> {
-  const { id, name, state, health: healthStatus, networks, startedAt, exitCode } = container;
-  const pending = { container: name };
+  const { id, state, health: healthStatus, networks, startedAt, exitCode } = container;
+  const pending = pendingFor(container, 'slow-start');
   const ownSites = sitesOf(container, options.sites);
   if (state === 'exited' && exitCode === 0) return undefined; // A task that has completed.
   if (state !== 'running') return pending;
-  if (healthStatus !== 'none') return healthStatus === 'healthy' ? undefined : pending;
+  if (healthStatus !== 'none')
+    return healthStatus === 'healthy' ? undefined : pendingFor(container, 'healthcheck');
   if (ownSites.length === 0)
-    return Date.now() - startedAt.getTime() >= options.steadyOf(container) ? undefined : pending;
+    return Date.now() - startedAt.getTime() >= options.steadyOf(container)
+      ? undefined
+      : pendingFor(container, 'no-healthcheck');
   const address = networks[proxyNetworkOf(networks, options.network)];
   options.silent.add(id);
   for (const { port, http } of ownSites) {
@@ -311,8 +331,16 @@ function createDeadline(timeoutMs: number): ReadinessDeadline {
 /** A container that is not up yet. `port` is set if it runs but does not respond on that port. */
 interface PendingContainer {
   container: string;
+  service: string;
+  reason: AppDelay['reason'];
   port?: number;
 }
+
+const pendingFor = ({ name, service }: Container, reason: AppDelay['reason']): PendingContainer => ({
+  container: name,
+  service,
+  reason,
+});
 
 const hasExited = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
 
@@ -337,7 +365,7 @@ async function containerFailedError(
 }
 
 /**
- * Returns the error for containers that are not up after `after` milliseconds. `isHoldAheadOfRecord` is true if
+ * Returns the error for containers that are not up after `after` milliseconds. `isEarly` is true if
  * the release hangs while requests are held.
  */
 function timeoutError(

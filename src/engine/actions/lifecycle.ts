@@ -8,20 +8,12 @@ import {
 } from '../../docker/compose/secret-refresh.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Problem } from '../../lib/problem.ts';
-import { warningFields } from '../../lib/warnings.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
-import {
-  type ComposeDeps,
-  preStopWarningsOf,
-  type RegainImage,
-  runPreStopHooks,
-  startRelease,
-  stopInDependencyOrder,
-} from './containers.ts';
+import { type ComposeDeps, type RegainImage, startRelease } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
+import { preStopWarningsOf, stopGracefully, stopInDependencyOrder } from './stop-containers.ts';
 
 interface ResumeDeps extends ComposeDeps {
   regainImage: RegainImage;
@@ -148,17 +140,6 @@ async function selectedContainers(
 ): Promise<Container[]> {
   const all = await engine.containers({ project, signal });
   return all.filter(({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true));
-}
-
-/** Stops containers after their `pre_stop` hooks. Returns the step's result for failed hooks. */
-async function stopGracefully(engine: Engine, containers: readonly Container[], options: ActionOptions) {
-  const warnings: Problem[] = [];
-  const beforeStop = async (container: Container) => {
-    options.report(-1, `stopping ${container.name}`);
-    warnings.push(...(await runPreStopHooks(engine, container, options)));
-  };
-  await stopInDependencyOrder(engine, containers, { signal: options.signal, beforeStop });
-  return warnings.length > 0 ? warningFields(warnings) : undefined;
 }
 
 async function startSelection(

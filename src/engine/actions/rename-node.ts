@@ -13,11 +13,11 @@ import { releaseDirectoryName } from '../../lib/release-names.ts';
 import { REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import { removeSavedVolume, snapshotIfOnlyCopy } from '../../volumes/unchanged.ts';
 import { type ClearDeps, clearStep } from './clear.ts';
-import { stopInDependencyOrder } from './containers.ts';
 import { pruneStep } from './images.ts';
 import { defineNodeStep } from './kind.ts';
 import { renameFields } from './rename-secrets.ts';
 import { renameProjectSnapshots } from './rename-volumes.ts';
+import { stopInDependencyOrder } from './stop-containers.ts';
 
 interface PushedCopyDeps {
   pushed: Pick<PushedRepositories, 'pathOf' | 'remove'>;

@@ -4,9 +4,10 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import { isVolumeUnchangedSince } from '../../volumes/unchanged.ts';
 import type { MountGuard } from '../guards/mounts.ts';
 import { snapshotsFromStep } from '../results.ts';
-import { removeContainers, stopContainers } from './containers.ts';
+import { removeContainers } from './containers.ts';
 import { defineNodeStep, fillSnapshots } from './kind.ts';
 import type { SnapshotSetDeps } from './snapshots.ts';
+import { stopContainers } from './stop-containers.ts';
 import { assertVolumesUnused, removeAddedVolumes, revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
 export interface IncomingVolumeDeps extends VolumeDeps, SnapshotSetDeps {

@@ -4,8 +4,8 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
 import type { ReportStepProgress } from './action.ts';
-import { stopContainers } from './containers.ts';
 import { defineNodeStep } from './kind.ts';
+import { stopContainers } from './stop-containers.ts';
 import { revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
 /** Snapshots all volumes of an app at the same instant. See volumes/sets.ts. */

@@ -9,10 +9,11 @@ import type { SetReplacements } from '../../proxy/replacements.ts';
 import { createLineReporter } from './action.ts';
 import { updateCaddyWithTimeout } from './balance.ts';
 import { normalizeContainerNames } from './container-names.ts';
-import { type ComposeDeps, preStopWarningsOf, runPreStopHooks } from './containers.ts';
+import type { ComposeDeps } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import type { HealthDeps } from './health.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { preStopWarningsOf, runPreStopHooks } from './stop-containers.ts';
 
 interface StandInDeps extends HealthDeps {
   standIn: SetReplacements;

@@ -20,6 +20,7 @@ import { commitWrites, type RecordChange, recordUpdateOf } from './change.ts';
 import { createRequestHold, describeUnconfirmedNodes, findUnconfirmedNodes } from './hold.ts';
 import { createMaintenanceSwitch } from './maintenance.ts';
 import { recheckQuota } from './ownership.ts';
+import { describeWait, type HeldStep } from './wait-report.ts';
 
 /** The generation that nodes acknowledge when the record is gone. */
 const NO_RECORD_GENERATION = 0;
@@ -56,6 +57,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   const key = `${APP_PREFIX}${committedName}`;
   let generation = context.generation ?? NO_RECORD_GENERATION;
   let heldForMs: number | undefined;
+  const heldSteps: HeldStep[] = [];
   let unreachable: string[] = [];
   const warnings: Problem[] = [];
   const warn = (warning: Problem) => void warnings.push(warning);
@@ -77,7 +79,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     } catch (thrown) {
       if (!journal.inDoubt() || !(await isCommitted())) throw thrown;
     }
-    heldForMs = hold.heldFor();
+    heldForMs = hold.age();
     if (change === 'unchanged') generation = existing?.index ?? NO_RECORD_GENERATION;
     else generation = change ? (committedIndex ?? (await indexOf(key))) : NO_RECORD_GENERATION;
   };
@@ -142,7 +144,10 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
 
   const coordinatorDeps: CoordinatorDeps = {
     hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
-    releaseHold: hold.returnRequests,
+    releaseHold: async (signal) => {
+      await hold.returnRequests(signal);
+      heldForMs = hold.age();
+    },
     maintenanceOf: (operation) => createMaintenanceSwitch(deps.kv, lock, app, operation),
     acquireLease: (lease, signal) => revokeLease(deps, lock, lease, signal),
     unlock,
@@ -163,16 +168,29 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     return kind.optional ? skipIfUnsupported(running, report) : running;
   };
 
+  /** Runs a step, and records for how long it kept requests waiting. */
+  const runTimed: Performer['run'] = async (step, options) => {
+    const before = hold.age() ?? 0;
+    let result: unknown;
+    try {
+      result = await run(step, options);
+      return result;
+    } finally {
+      const after = heldForMs ?? hold.age();
+      if (after !== undefined && !step.afterCommit) heldSteps.push({ step, ms: after - before, result });
+    }
+  };
+
   return {
     generation: () => generation,
-    /** Returns how long requests were held until the commit, in milliseconds. */
-    heldFor: () => heldForMs,
+    /** Describes the wait of the held requests, once the commit or an undo has released them. */
+    wait: () => (heldForMs === undefined ? undefined : describeWait(heldForMs, heldSteps)),
     silentNodes: () => unreachable,
     warnings: (): readonly Problem[] => warnings,
     performer: {
       run: async (step, options) => {
         await deps.faults.reach(`begin:${step.id}`, options.signal);
-        const result = await run(step, options);
+        const result = await runTimed(step, options);
         await deps.faults.reach(`end:${step.id}`, options.signal);
         return result;
       },

@@ -30,6 +30,8 @@ export interface RequestHold {
   waited(): number | undefined;
   /** Returns the milliseconds since both nodes applied the hold, or undefined if none is active. */
   heldFor(): number | undefined;
+  /** Returns the milliseconds since the first request may have been held, or undefined. */
+  age(): number | undefined;
   /**
    * Returns the commit's writes that end the hold. Requests continue to the new record's master
    * (`open`) or to the original node (`returned`). If no requests are held, a new record deletes
@@ -129,6 +131,7 @@ export function createRequestHold(
     },
     waited: () => held && Math.max(0, performance.now() - held.since - (held.longer ?? 0) * 1_000),
     heldFor: () => held && performance.now() - held.ready,
+    age: () => held && performance.now() - held.since,
     endOps: (state) => {
       if (held) return [{ op: 'set', key, value: formatHold({ ...endpointsOf(held), operation, state }) }];
       return state === 'open' ? [{ op: 'delete', key }] : [];

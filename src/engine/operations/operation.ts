@@ -6,6 +6,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
+import { waitText } from '../../lib/wait-text.ts';
 import { createWarning, groupWarnings, warningProgress } from '../../lib/warnings.ts';
 import { undoRemarksOf } from '../actions/volume-undo.ts';
 import { withClaimsRecheck } from '../claims/recheck.ts';
@@ -157,9 +158,14 @@ export async function runOperation(
           // If the journal is pending, recovery needs the prepared state to undo or finish the
           // rest.
           if (!journal.isPending()) for (const prepared of journal.prepared()) await undoPrepared(prepared);
+          const wait = coordinator.wait();
+          if (wait)
+            reportWarnings([createWarning('requests-waited', { message: waitText(wait), fix: wait.fix })]);
           throw error;
         });
-        log.committed(coordinator.generation(), coordinator.heldFor());
+        const wait = coordinator.wait();
+        if (wait) logger.info(joinSentences([waitText(wait), wait.fix]));
+        log.committed(coordinator.generation(), wait?.heldMs);
         const volumeWarnings = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];
         reportWarnings([...coordinator.warnings(), ...warnings, ...volumeWarnings]);
         const outcome = {
@@ -171,6 +177,7 @@ export async function runOperation(
           snapshots: createdSnapshotsOf(plan, results),
           sentBytes: sentBytesOf(plan, results),
           formerSlave: formerSlave(existing, change),
+          ...(wait && { wait }),
         };
         emit({ outcome });
       },

@@ -1,4 +1,4 @@
-import { hasOwnPorts, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
+import { hasOwnPorts, proxiesDirectly, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -37,6 +37,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     sites: upstreamsOf(old),
     ...onlyRunningField(old),
     ...(old.volumes.length > 0 && { flush: true }),
+    ...(!old.protection?.length && !old.trial && proxiesDirectly(old.caddyfile) && { direct: true }),
   });
 }
 

@@ -119,7 +119,10 @@ export function addStart(
   const only = onlyRunningField(record);
   const isStopped = isAppStopped(record);
   const title = isStopped ? 'create the containers without starting them' : 'start the containers';
-  steps.add(master, title, { kind: 'start', folder, project, newVolumes, ...inherits, ...only });
+  const created = steps.list.some(({ action }) => action.kind === 'create' && !action.scripted) && {
+    created: true,
+  };
+  steps.add(master, title, { kind: 'start', folder, project, newVolumes, ...inherits, ...only, ...created });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);
   if (!isStopped)

@@ -204,7 +204,7 @@ export const changedSites = (
   now: ReadonlyMap<string, CaddyApp>,
 ): string[] => [...before.keys()].filter((name) => !isSameSite(before.get(name), now.get(name)));
 
-/** Ignores `isDivertHandler`, which only disables the site's health checks and does not affect clients. */
+/** Ignores `isAside`, which only disables the site's health checks and does not affect clients. */
 function isSameSite(one: CaddyApp | undefined, other: CaddyApp | undefined): boolean {
   const comparable = (app: CaddyApp | undefined) => app && { ...app, isAside: undefined };
   return one === other || isDeepStrictEqual(comparable(one), comparable(other));

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { runInService } from '../../../src/docker/run-in-service.ts';
-import { stopContainers } from '../../../src/engine/actions/containers.ts';
+import { preStopWarningsOf, stopContainers } from '../../../src/engine/actions/stop-containers.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { aWarning } from '../../support/warnings.ts';
@@ -14,7 +14,8 @@ afterEach(() => compose.down(dir, project));
 
 const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
-const stop = () => stopContainers(engine, project, { signal, report: () => undefined });
+const options = { signal, report: () => undefined };
+const stop = async () => preStopWarningsOf(await stopContainers(engine, project, options), 'node1');
 const written = () => readFile(path.join(dir, 'out/log'), 'utf8');
 
 async function deploy(keys: string, image = TINY_IMAGE): Promise<void> {
@@ -92,4 +93,16 @@ it('only the exit status decides whether a cron or backup command failed, howeve
   await expect(runJob(`exec >&2; ${FLOOD}; echo broken; exit 5`)).rejects.toThrow(
     /job exited with 5\.\n {4}0+broken$/,
   );
+});
+
+it('names the service that ignores SIGTERM, and not the one with `init: true`', async () => {
+  const service = `image: ${TINY_IMAGE}, command: [/bin/sleep, "600"], network_mode: none`;
+  await write(
+    'compose.yaml',
+    `services:\n  deaf: {${service}, stop_grace_period: 1s}\n  web: {${service}, init: true}`,
+  );
+  await compose.up(dir, project);
+  expect(await stopContainers(engine, project, options)).toEqual({
+    delay: { reason: 'stop-signal-ignored', services: ['deaf'], ms: expect.any(Number) },
+  });
 });

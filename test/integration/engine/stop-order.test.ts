@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createCompose } from '../../../src/docker/compose/compose.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
-import { stopContainers } from '../../../src/engine/actions/containers.ts';
+import { stopContainers } from '../../../src/engine/actions/stop-containers.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { startRelease, stopInDependencyOrder } from '../../../../src/engine/actions/containers.ts';
+import { startRelease } from '../../../../src/engine/actions/containers.ts';
+import { stopInDependencyOrder } from '../../../../src/engine/actions/stop-containers.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
@@ -252,7 +253,10 @@ it('stops containers before their dependencies, and unrelated containers in para
   const all = [container('db'), container('mail'), container('web', 'db')];
   const stopping = stopInDependencyOrder(docker, all, {
     signal,
-    beforeStop: async ({ name }) => void announced.push(name),
+    stop: ({ id, name }) => {
+      announced.push(name);
+      return docker.stopContainer(id);
+    },
   });
   await expect.poll(() => [...log].sort()).toEqual(['begin id-mail', 'begin id-web']);
   end('web');

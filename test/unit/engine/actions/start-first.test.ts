@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { preStopWarningsOf } from '../../../../src/engine/actions/containers.ts';
+import { preStopWarningsOf } from '../../../../src/engine/actions/stop-containers.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';

@@ -50,6 +50,7 @@ describe('requests are held', () => {
     // In an undo, the previous release must respond again before the held requests reach it.
     expect(actionOf(planned, 'drain@n1')).toEqual({
       kind: 'drain',
+      direct: true,
       project: identity.project,
       sites: [UPSTREAM],
       ...(each.before?.volumes?.length && { flush: true }),
