@@ -239,8 +239,11 @@ export function createApplier(deps: ApplierDeps): Applier {
     },
     check: async (name, record, view, signal) => {
       const maintenance = false;
-      await caddy.validate(renderCaddyApp(buildCaddyApp(name, record, maintenance, node), settings), signal);
+      const site = renderCaddyApp(buildCaddyApp(name, record, maintenance, node), settings);
       good ??= await goodParts.load();
+      const live = loaded && good.caddy.get(name);
+      // Validation starts a Caddy process, which is pointless for the site that Caddy is serving.
+      if (!live || renderCaddyApp(live, settings) !== site) await caddy.validate(site, signal);
       const parts = new Map(good.haproxy).set(name, buildHaproxyApp(name, record, maintenance));
       await haproxyTarget(view, signal, signal).validate(withoutConflictingKeys(parts));
     },

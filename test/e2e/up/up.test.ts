@@ -65,7 +65,8 @@ it('deploys new code and variables with a second `up`, and does not seed the dat
 
 it('moves the app with the data of every volume, and keeps a replica', async () => {
   const before = await record(APP);
-  await laptop.covey(APP, 'move', APP, '--to', String(before?.slave));
+  const output = await laptop.covey(APP, 'move', APP, '--to', String(before?.slave));
+  expect(output).toMatch(/Requests waited up to [\d.]+ s\. Largest cause \([\d.]+ s\): \w/);
   expect(await record(APP)).toMatchObject({ master: before?.slave, slave: before?.master });
   expect(await fetchPage('node2', HOST, '/notes')).toBe('seeded\ntext=written\n');
   expect(await inContainer(`cat ${markers}`)).toBe('kept\nkept\nkept\n');

@@ -24,7 +24,7 @@ export function startDrain({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
     mandate: { app: 'held', fence: 1, operation: 'o' },
   };
   const drained = createDrainStep('bridge')
-    .run(deps, { kind: 'drain', project: 'held', sites: [] }, options)
+    .run(deps, { kind: 'drain', project: 'held', sites: [], direct: true }, options)
     .then(() => {
       isDrained = true;
     });

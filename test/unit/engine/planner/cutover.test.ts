@@ -190,3 +190,12 @@ describe('no requests are held', () => {
     expect(kinds).not.toContain('drain');
   });
 });
+
+it.each([
+  'basic_auth {\n ann hash\n }',
+  'route {\n forward_auth sso:80 {\n uri /check\n }\n }',
+  'reverse_proxy /upload foo-web-1:8080 {\n request_buffers 1MB\n }',
+])('the drain allows for uncounted requests if a site has %j', (directive) => {
+  const before = at('n1', { caddyfile: SITE.replace('{', `{\n ${directive}`) });
+  expect(actionOf(plan({ before, after: at('n1') }), 'drain@n1')).not.toHaveProperty('direct');
+});
