@@ -51,6 +51,8 @@ export interface Plan {
   readonly operation: OperationName;
   readonly steps: readonly Readonly<Step>[];
   readonly warnings: readonly Problem[];
+  /** Groups of consecutive steps, by ID, in which a node does not wait for the steps of other nodes. */
+  readonly parallel?: readonly (readonly string[])[];
   /** For a restore: the snapshots that it restores. */
   readonly restores?: readonly string[];
   /** For a rollback: the deploy ID of the target release. */
@@ -90,6 +92,7 @@ export type PlanBuilder = ReturnType<typeof createPlanBuilder>;
 /** Returns a builder that collects steps in order, and marks those that follow the commit. */
 export function createPlanBuilder(coordinator: string) {
   const list: Step[] = [];
+  const parallel: string[][] = [];
   let committed = false;
   /**
    * Adds a step and returns its ID. `suffix` distinguishes steps of the same kind on one node, and
@@ -114,7 +117,15 @@ export function createPlanBuilder(coordinator: string) {
   };
   return {
     list,
+    parallel,
     add,
+    /** Makes a group of `Plan.parallel` from the steps that `addSteps` adds. */
+    inParallel: <T>(addSteps: () => T): T => {
+      const first = list.length;
+      const result = addSteps();
+      parallel.push(list.slice(first).map(({ id }) => id));
+      return result;
+    },
     /** Adds the commit of a changed record, and the wait for all nodes to apply it. */
     commit: (title: string) => {
       seal(title);

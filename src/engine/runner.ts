@@ -5,6 +5,7 @@ import { createWarning } from '../lib/warnings.ts';
 import type { ReportStepProgress } from './actions/action.ts';
 import { stepKindOf } from './actions/table.ts';
 import { undoRemarksOf } from './actions/volume-undo.ts';
+import { batchesOf, runBatch } from './batches.ts';
 import type { Journal } from './journal.ts';
 import type { Plan, Step } from './plan.ts';
 import { type StepResults, snapshotResult } from './results.ts';
@@ -54,39 +55,60 @@ export interface RunPlanOptions {
 }
 
 /**
- * Runs the steps in order. A failure before the commit undoes the started steps and is thrown. A
- * failure after the commit becomes a warning, and the remaining steps still run.
+ * Runs the steps in order, except for `plan.parallel`. A failure before the commit undoes the started
+ * steps and is thrown. A failure after the commit becomes a warning, and the remaining steps still run.
  */
 export async function runPlan(
   plan: Plan,
   options: RunPlanOptions,
 ): Promise<{ warnings: Problem[]; results: StepResults }> {
-  const { journal } = options;
+  const journal = withSerialWrites(options.journal);
   const started: StartedStep[] = [];
-  const warnings: Problem[] = [];
+  const warnings = new Map<Step, Problem[]>();
   const results = new Map<string, unknown>();
-  for (const step of plan.steps) {
+
+  const runStep = async (step: Step, cancelled: AbortSignal): Promise<void> => {
     if (step.afterCommit) {
-      const outcome = await runStepAfterCommit(step, { ...options, signal: options.holding }, results);
-      warnings.push(...outcome.warnings);
-      continue;
+      const outcome = await runStepAfterCommit(
+        step,
+        { ...options, journal, signal: options.holding },
+        results,
+      );
+      warnings.set(step, outcome.warnings);
+      return;
     }
     const entry: StartedStep = { step, result: undefined };
-    try {
-      options.signal.throwIfAborted();
-      await journal.begin(step);
-      started.push(entry);
-      entry.result = await runAndReportStep(step, options, results);
-      results.set(step.id, entry.result);
-      warnings.push(...stepWarningsOf(step, entry.result));
-      await journal.end(step, entry.result);
-    } catch (thrown) {
-      const error = asCoveyError(thrown);
-      if (journal.inDoubt()) throw stepFailureError(step, error, [COMMIT_UNKNOWN]);
-      throw stepFailureError(step, error, describeUndo(await undoSteps(started, options)));
-    }
+    const signal = AbortSignal.any([options.signal, cancelled]);
+    signal.throwIfAborted();
+    await journal.begin(step);
+    started.push(entry);
+    entry.result = await runAndReportStep(step, { ...options, signal }, results);
+    results.set(step.id, entry.result);
+    warnings.set(step, stepWarningsOf(step, entry.result));
+    await journal.end(step, entry.result);
+  };
+
+  for (const batch of batchesOf(plan)) {
+    const failure = await runBatch(batch, runStep);
+    if (failure === undefined) continue;
+    const outcome = journal.inDoubt() ? [COMMIT_UNKNOWN] : describeUndo(await undoSteps(started, options));
+    throw stepFailureError(failure.step, failure.error, outcome);
   }
-  return { warnings, results };
+  return { warnings: plan.steps.flatMap((step) => warnings.get(step) ?? []), results };
+}
+
+/** Makes parallel steps take turns, because each write of a journal builds on the previous one. */
+function withSerialWrites(journal: RunPlanOptions['journal']): RunPlanOptions['journal'] {
+  let last: Promise<void> = Promise.resolve();
+  const inTurn = (write: () => Promise<void>) => {
+    last = last.then(write, write);
+    return last;
+  };
+  return {
+    ...journal,
+    begin: (step) => inTurn(() => journal.begin(step)),
+    end: (step, result) => inTurn(() => journal.end(step, result)),
+  };
 }
 
 /** A started step, with its result if it has finished. */

@@ -49,8 +49,8 @@ export interface DeployPlan extends Plan {
  * current data, snapshots or replicas.
  */
 export function planDeploy(input: DeployInput): DeployPlan {
-  const { identity, folder, record, survey, images, prepared, data, target } = input;
-  const { name, project } = identity;
+  const { identity, record, survey, data, target } = input;
+  const { name } = identity;
   const { master } = record;
   const old = input.existing?.record;
 
@@ -62,32 +62,10 @@ export function planDeploy(input: DeployInput): DeployPlan {
   const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
   const steps = createPlanBuilder(input.coordinator);
   addAdmit(steps, input, master);
-  addSlaveFetch(steps, input);
-  const imageSource = images && images.node !== master && !input.insecure ? images.node : undefined;
-  const built = steps.add(
-    master,
-    prepared ? 'pin the release to its images' : buildStepTitle(images, imageSource),
-    {
-      kind: 'build',
-      folder,
-      project,
-      images: survey.images,
-      reuse: { ...images?.ids },
-      ...(prepared && { origins: prepared.origins }),
-      ids: {
-        ...prepared?.ids,
-        ...images?.services,
-        ...(startFirst?.isPartial && runningImagesOf(survey, startFirst.services)),
-      },
-      ...(imageSource && { giver: imageSource }),
-      ...(images?.architecture && { sourceArchitecture: images.architecture }),
-      // An automatic failover must not wait for a registry.
-      ...(data.from === 'replicas' && data.fence && { missing: true }),
-      ...(input.newest && { newest: true }),
-      ...(startFirst?.isPartial && { services: [...startFirst.services] }),
-      ...pinningFieldsOf(record),
-    },
-  );
+  const built = steps.inParallel(() => {
+    addSlaveFetch(steps, input);
+    return addBuild(steps, input, startFirst);
+  });
   steps.add(master, 'validate the proxy configuration', {
     kind: 'check',
     name,
@@ -100,14 +78,17 @@ export function planDeploy(input: DeployInput): DeployPlan {
   steps.commit('record the release in Consul');
   if (startFirst) addRetire(steps, input, startFirst);
   if (data.from === 'snapshots') addSnapshotPromotion(steps, { ...input, choices: data.choices });
-  if (old) addCleanup(steps, input, old);
-  addAdditionalNodeCleanup(steps, input);
-  addPrune(steps, input, built);
-  addSlaveImages(steps, input, built);
+  steps.inParallel(() => {
+    if (old) addCleanup(steps, input, old);
+    addAdditionalNodeCleanup(steps, input);
+    addPrune(steps, input, built);
+    addSlaveImages(steps, input, built);
+  });
   return {
     app: name,
     operation: target ? 'rollback' : 'deploy',
     steps: steps.list,
+    parallel: steps.parallel,
     warnings: [
       ...staysStoppedWarnings({ name, record }),
       ...deployPlanWarnings(input),
@@ -139,6 +120,38 @@ export function knownUnnamedVolumes({
 }: DeployInput): readonly string[] {
   const unnamed = (data.from === 'replicas' ? existing?.record : (oldSurvey ?? survey))?.unnamed ?? [];
   return withoutNamedMounts(unnamed, release);
+}
+
+/** Adds the step that gets the images on the master, and returns its ID. */
+function addBuild(
+  steps: PlanBuilder,
+  input: DeployInput,
+  startFirst: Exclude<ReturnType<typeof findStartFirstDeploy>, string>,
+): string {
+  const { identity, folder, record, survey, images, prepared, data } = input;
+  const { project } = identity;
+  const { master } = record;
+  const imageSource = images && images.node !== master && !input.insecure ? images.node : undefined;
+  return steps.add(master, prepared ? 'pin the release to its images' : buildStepTitle(images, imageSource), {
+    kind: 'build',
+    folder,
+    project,
+    images: survey.images,
+    reuse: { ...images?.ids },
+    ...(prepared && { origins: prepared.origins }),
+    ids: {
+      ...prepared?.ids,
+      ...images?.services,
+      ...(startFirst?.isPartial && runningImagesOf(survey, startFirst.services)),
+    },
+    ...(imageSource && { giver: imageSource }),
+    ...(images?.architecture && { sourceArchitecture: images.architecture }),
+    // An automatic failover must not wait for a registry.
+    ...(data.from === 'replicas' && data.fence && { missing: true }),
+    ...(input.newest && { newest: true }),
+    ...(startFirst?.isPartial && { services: [...startFirst.services] }),
+    ...pinningFieldsOf(record),
+  });
 }
 
 function buildStepTitle(images: DeployInput['images'], imageSource: string | undefined): string {
