@@ -1,6 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { sleep } from '../lib/sleep.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { createSharedPoll } from '../lib/shared-poll.ts';
 import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 import {
@@ -45,10 +46,15 @@ export interface ConsulMembers {
   self(signal?: AbortSignal): Promise<Member>;
   /**
    * Yields the list immediately and then after each change. It polls every second, because gossip
-   * has no blocking query. It retains its last value while the agent is unreachable, returns only
-   * when `signal` aborts, and never throws.
+   * has no blocking query, and all watches share that poll. It retains its last value while the agent
+   * is unreachable, returns only when `signal` aborts, and never throws.
    */
   watch(signal: AbortSignal, callbacks?: MemberCallbacks): AsyncIterable<Member[]>;
+  /**
+   * Returns the list that a running watch has just read, without a request. Returns undefined if
+   * there is none, or if Consul has no leader.
+   */
+  recent(): readonly Member[] | undefined;
   /**
    * Makes the local agent leave the cluster and the quorum, and exit. It also resolves if the agent
    * exited before it could respond. Errors: `denied`, or Consul's reason for not leaving.
@@ -63,6 +69,16 @@ export interface ConsulMembers {
 
 const POLL_MS = 1000;
 
+/** Raft's servers affect the list only if one has failed, so a healthy cluster reads them rarely. */
+const RAFT_RECHECK_MS = 10_000;
+
+interface MemberSample {
+  members: Member[];
+  /** The agent's own list, as JSON. */
+  listed: string;
+  raftReadAt: number;
+}
+
 /** A leaving agent responds only after it has been removed from the quorum. */
 const LEAVE_TIMEOUT_MS = 30_000;
 
@@ -75,6 +91,7 @@ const memberSchema = z.object({
   Tags: z.record(z.string(), z.string()).nullish(),
 });
 type GossipMember = z.infer<typeof memberSchema>;
+const membersSchema = z.array(memberSchema);
 const selfSchema = z.object({ Member: memberSchema });
 
 export function createConsulMembers(consul: ConsulClient): ConsulMembers {
@@ -85,7 +102,7 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
 
   async function gossipMembers(signal: AbortSignal | undefined): Promise<GossipMember[]> {
     const { body } = await consul.call((o) => agent.members({ ...o, wan: false }), { signal });
-    const members = z.array(memberSchema).parse(body);
+    const members = membersSchema.parse(body);
     // The list always contains the agent itself, unless ACLs hide the nodes from the caller.
     if (members.length === 0) {
       throw new CoveyError(
@@ -120,8 +137,10 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     return forgotten.filter(([, { name }]) => !listed.some(({ Name }) => Name === name));
   }
 
-  const list: ConsulMembers['list'] = async (signal) => {
-    const listed = await gossipMembers(signal);
+  async function withRaftServers(
+    listed: readonly GossipMember[],
+    signal: AbortSignal | undefined,
+  ): Promise<Member[]> {
     const peers = await raftPeers(consul, signal);
     const isReplaced = ({ Addr, Status, Tags }: GossipMember) =>
       SERF_STATES[Status] === 'failed' &&
@@ -130,7 +149,9 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     const members = listed.map((each) => ({ ...toMember(each), ...(isReplaced(each) && { server: false }) }));
     const forgotten = (await forgottenServers(listed, peers, signal)).map(([, server]) => server);
     return [...members, ...forgotten].toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  };
+  }
+
+  const list: ConsulMembers['list'] = async (signal) => withRaftServers(await gossipMembers(signal), signal);
 
   const self: ConsulMembers['self'] = async (signal) => {
     // The library's type for these options has no field in common with ours, hence the cast.
@@ -138,27 +159,45 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     return toMember(selfSchema.parse(body).Member);
   };
 
+  let isLed: boolean | undefined;
+  const leaderListeners = new Set<NonNullable<MemberCallbacks['onLeader']>>();
+
+  async function readSample(previous: MemberSample | undefined, signal: AbortSignal): Promise<MemberSample> {
+    const wasLed = isLed;
+    // Report this first, because an agent with ACLs and no leader may delay or reject the member query.
+    isLed = await hasLeader(consul, signal);
+    for (const listener of leaderListeners) listener(isLed);
+    const current = await gossipMembers(signal);
+    const listed = JSON.stringify(current.toSorted((a, b) => (a.Name < b.Name ? -1 : 1)));
+    const isSteady =
+      wasLed &&
+      isLed &&
+      previous?.listed === listed &&
+      previous.members.every(({ state }) => state !== 'failed');
+    if (isSteady && performance.now() - previous.raftReadAt < RAFT_RECHECK_MS) return previous;
+    return { listed, members: await withRaftServers(current, signal), raftReadAt: performance.now() };
+  }
+
+  const samples = createSharedPoll(readSample, POLL_MS);
+
   async function* watch(signal: AbortSignal, { onError, onRecover, onLeader }: MemberCallbacks = {}) {
-    let last: string | undefined;
+    let last: Member[] | undefined;
     let failing = false;
-    while (!signal.aborted) {
-      try {
-        // Check this first, because an agent with ACLs and no leader may reject the member query.
-        onLeader?.(await hasLeader(consul, signal));
-        const members = await list(signal);
-        if (failing) onRecover?.();
-        failing = false;
-        const content = JSON.stringify(members);
-        if (content !== last) {
-          last = content;
-          yield members;
-        }
-      } catch (error) {
-        if (signal.aborted) return;
-        failing = true;
-        onError?.(asCoveyError(error));
+    if (onLeader) leaderListeners.add(onLeader);
+    try {
+      for await (const result of samples.results(signal)) {
+        // The first result may be older than this watch.
+        if (last === undefined) onLeader?.(isLed);
+        if ('error' in result) onError?.(result.error);
+        else if (failing) onRecover?.();
+        failing = 'error' in result;
+        if ('error' in result) continue;
+        const previous = last;
+        last = result.value.members;
+        if (!isDeepStrictEqual(last, previous)) yield last;
       }
-      await sleep(POLL_MS, signal);
+    } finally {
+      if (onLeader) leaderListeners.delete(onLeader);
     }
   }
 
@@ -194,7 +233,14 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     await consul.putJson(path, undefined, { query: forget ? { prune: 'true' } : {}, signal });
   };
 
-  return { list, self, watch, leave, forceLeave };
+  return {
+    list,
+    self,
+    watch,
+    recent: () => (isLed ? samples.recent()?.members : undefined),
+    leave,
+    forceLeave,
+  };
 }
 
 function toMember({ Name, Addr, Status, Tags }: GossipMember): Member {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { asCoveyError } from '../lib/errors.ts';
+import { withTimeout } from '../lib/timeout.ts';
 import type { ConsulClient, ConsulErrorCause } from './client.ts';
 
 /** Each write waits for a majority of the voters, so more of them make the cluster slower. */
@@ -8,6 +9,7 @@ export const MAX_VOTERS = 5;
 /** These queries run inside a poll, so they must not wait for an election. */
 const QUERY_TIMEOUT_MS = 2_000;
 
+const peersSchema = z.array(z.string()).nullish();
 const catalogSchema = z.array(z.object({ Node: z.string(), Address: z.string(), ServicePort: z.number() }));
 
 /** Returns the `host:port` form by which Raft identifies a server. */
@@ -23,7 +25,7 @@ export const hostOfRaftAddress = (address: string): string => address.replace(/^
 export function raftPeers(consul: ConsulClient, signal: AbortSignal | undefined): Promise<string[]> {
   return unlessUnavailable([], signal, async (limit) => {
     const { body: peers } = await consul.call((o) => consul.raw.status.peers(o), { signal: limit });
-    return z.array(z.string()).nullish().parse(peers) ?? [];
+    return peersSchema.parse(peers) ?? [];
   });
 }
 
@@ -105,12 +107,14 @@ async function unlessUnavailable<T>(
   signal: AbortSignal | undefined,
   query: (limit: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const timeout = AbortSignal.timeout(QUERY_TIMEOUT_MS);
-  try {
-    return await query(signal ? AbortSignal.any([signal, timeout]) : timeout);
-  } catch (thrown) {
-    // A server that has just started rejects every token until it has replayed its log.
-    if (timeout.aborted || ['unavailable', 'denied'].includes(asCoveyError(thrown).code)) return fallback;
-    throw thrown;
-  }
+  return await withTimeout(QUERY_TIMEOUT_MS, signal, async (limit) => {
+    try {
+      return await query(limit);
+    } catch (thrown) {
+      const isTimeout = limit.aborted && !signal?.aborted;
+      // A server that has just started rejects every token until it has replayed its log.
+      if (isTimeout || ['unavailable', 'denied'].includes(asCoveyError(thrown).code)) return fallback;
+      throw thrown;
+    }
+  });
 }

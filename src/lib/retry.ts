@@ -1,6 +1,6 @@
 import { asCoveyError, type CoveyError } from './errors.ts';
 import { createLogFilter } from './log-filter.ts';
-import { sleep } from './sleep.ts';
+import { sleep, sleepUntilTick } from './sleep.ts';
 
 /** The range of an exponential backoff, in milliseconds. */
 export interface BackoffRange {
@@ -16,6 +16,8 @@ interface PollOptions {
   intervalMs: number;
   /** The delay after the first failure. It doubles up to `intervalMs`, which is the default. */
   retryMs?: number;
+  /** Runs the task together with other frequent checks. See `sleepUntilTick`. Default: false. */
+  isAligned?: boolean;
   /** Whether `onError` also gets an error that repeats the previous one. Default: false. */
   reportRepeats?: boolean;
   /** Is not called after the signal has aborted. */
@@ -28,7 +30,7 @@ interface PollOptions {
  */
 export async function poll(
   task: () => Promise<unknown>,
-  { intervalMs, retryMs = intervalMs, reportRepeats = false, onError }: PollOptions,
+  { intervalMs, retryMs = intervalMs, isAligned = false, reportRepeats = false, onError }: PollOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const errors = createLogFilter();
@@ -44,6 +46,6 @@ export async function poll(
       if (!signal.aborted && (reportRepeats || errors.isNew(error.message))) onError(error);
       delayMs = backoffDelay(++failures, { first: retryMs, longest: intervalMs });
     }
-    await sleep(delayMs, signal);
+    await (isAligned ? sleepUntilTick : sleep)(delayMs, signal);
   }
 }

@@ -10,6 +10,18 @@ export async function sleep(ms: number, signal?: AbortSignal, { ref = true } = {
   });
 }
 
+/** Node.js may run a timer this much earlier than requested. */
+const TIMER_TOLERANCE_MS = 5;
+
+/**
+ * Like `sleep`, but waits only until the process's age is a multiple of `intervalMs`. Periodic checks
+ * that use it run together, because waking an idle process costs more than most checks.
+ */
+export function sleepUntilTick(intervalMs: number, signal: AbortSignal): Promise<void> {
+  const elapsedMs = (Math.floor(performance.now()) + TIMER_TOLERANCE_MS) % intervalMs;
+  return sleep(intervalMs - elapsedMs + TIMER_TOLERANCE_MS, signal);
+}
+
 /** Like `sleep`, but rejects with an `AbortError` if the signal aborts. */
 export const sleepOrThrow = (ms: number, signal: AbortSignal | undefined): Promise<void> =>
   setTimeout(ms, undefined, { signal });

@@ -18,13 +18,16 @@ export function assertSameAddress(advertised: string, configured: string): void 
 }
 
 /**
- * Returns a function that resolves a member's name to its IP address. The result is never cached,
- * because a node may come back with another address.
+ * Returns a function that resolves a member's name to its IP address. Consul is queried unless it has just
+ * listed the member as alive, because a node that was down may come back with another address.
  */
 export function createAddressResolver(
-  members: Pick<ConsulMembers, 'list'>,
+  members: Pick<ConsulMembers, 'list' | 'recent'>,
 ): (node: string) => Promise<string | undefined> {
-  return async (node) => (await members.list()).find((member) => member.name === node)?.address;
+  return async (node) => {
+    const alive = members.recent()?.find(({ name, state }) => name === node && state === 'alive');
+    return (alive ?? (await members.list()).find(({ name }) => name === node))?.address;
+  };
 }
 
 /**

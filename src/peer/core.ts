@@ -78,7 +78,15 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
   });
   const lease = await startLease({ config, kv: leaseKv, engine: docker, logger });
   const onExcluded = exitAsExcluded({ config, docker }, logger);
-  const recovery = await openNodeRecovery({ config, docker, consul: consul.client, tls, logger, onExcluded });
+  const recovery = await openNodeRecovery({
+    config,
+    docker,
+    consul: consul.client,
+    recentMembers: members.recent,
+    tls,
+    logger,
+    onExcluded,
+  });
   const recoveryCheck = recovery.checkAll(signal);
   const store = await openVolumeStore(config.store);
   await sweepReleaseDirs(config.deploy);

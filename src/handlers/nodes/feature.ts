@@ -68,6 +68,7 @@ export function nodesFeature(
   watched.memory.subscribe(() => onMembers(gossip.members() ?? []));
   const recoveryDeps = { config, consul: consul.client, recovery, view: watched.view.get, logger };
   const agentDeps = { node, members: consul.members, agent: recovery.agent };
+  const cachedAddress = () => consul.members.recent()?.find(({ name }) => name === node)?.address;
   const network = createNodeNetwork({ config, gossip, watched, cluster }, recovery);
   return {
     rules: NODE_ACCESS_RULES,
@@ -111,7 +112,7 @@ export function nodesFeature(
           signal,
         ),
       "Consul's list of servers": (signal) =>
-        maintainJoinConfig({ consul: consul.client, config, logger }, signal),
+        maintainJoinConfig({ consul: consul.client, config, cachedAddress, logger }, signal),
     },
   };
 }

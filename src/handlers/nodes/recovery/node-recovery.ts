@@ -1,6 +1,6 @@
 import type { Config } from '../../../config/schema.ts';
 import type { ConsulClient } from '../../../consul/client.ts';
-import { createConsulMembers, type Member } from '../../../consul/members.ts';
+import { type ConsulMembers, createConsulMembers, type Member } from '../../../consul/members.ts';
 import { hasLeader } from '../../../consul/raft.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { poll } from '../../../lib/retry.ts';
@@ -49,6 +49,8 @@ export interface NodeRecovery {
 export interface NodeRecoveryDeps extends ConsulAgentDeps {
   config: ConsulAgentDeps['config'] & Pick<Config, 'listen'>;
   consul: ConsulClient;
+  /** Returns the members without a request, if possible. */
+  recentMembers?: ConsulMembers['recent'];
   tls: TlsMaterial | undefined;
   /** Is called if the cluster was recovered without this node. */
   onExcluded(record: RecoveryRecord): Promise<void>;
@@ -109,8 +111,22 @@ export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeReco
     await Promise.all(others.map((other) => checkNode(other, signal)));
   }
 
+  /** Returns true if Consul has just listed exactly the stored nodes, all alive. */
+  function isSteady(): boolean {
+    const present = deps.recentMembers?.()?.filter(({ state }) => state !== 'left');
+    const stored = list.nodes();
+    return (
+      present?.length === stored.length &&
+      present.every(
+        ({ name, address, state }, at) =>
+          state === 'alive' && stored[at]?.name === name && stored[at].address === address,
+      )
+    );
+  }
+
   async function refresh(signal: AbortSignal): Promise<void> {
     await agent.finishChange();
+    if (isSteady()) return;
     const before = agent.recovery();
     const isCurrent = await hasLeader(consul, signal);
     const present = (await members(signal)).filter(({ state }) => state !== 'left');
@@ -134,6 +150,10 @@ export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeReco
     adopt,
     checkAll: (signal) => checkExcept([], signal).catch(logFailure),
     run: (signal) =>
-      poll(() => refresh(signal), { intervalMs: CHECK_INTERVAL_MS, onError: logFailure }, signal),
+      poll(
+        () => refresh(signal),
+        { intervalMs: CHECK_INTERVAL_MS, isAligned: true, onError: logFailure },
+        signal,
+      ),
   };
 }
