@@ -122,6 +122,15 @@ export function createKv(consul: ConsulClient): Kv {
   return { get, list, cas, put, remove, transaction: (ops, signal) => transact(consul, ops, signal), watch };
 }
 
+/** Resolves once a key with the prefix exists, or when the signal aborts. */
+export async function untilKeyExists(
+  kv: Pick<Kv, 'watch'>,
+  prefix: string,
+  signal: AbortSignal,
+): Promise<void> {
+  for await (const { entries } of kv.watch(prefix, signal)) if (entries.length > 0) return;
+}
+
 function consistencyOptions(consistent: boolean | undefined) {
   return consistent ? { consistent: true } : {};
 }

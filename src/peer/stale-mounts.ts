@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import type { Config } from '../config/schema.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { sleep } from '../lib/sleep.ts';
+import { sleepUntilTick } from '../lib/sleep.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 
@@ -38,7 +38,7 @@ export async function waitForStaleMount(
       const message = `${path} was recreated on the host, but the peer's container still mounts the old one.`;
       return new CoveyError('unavailable', message, { hint });
     }
-    await sleep(intervalMs, signal);
+    await sleepUntilTick(intervalMs, signal);
   }
   return undefined;
 }

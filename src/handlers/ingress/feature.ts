@@ -21,7 +21,7 @@ const TRACK_INTERVAL_MS = 500;
 
 /** A way to direct clients to the nodes: DNS records or the floating IP. */
 interface IngressMethod {
-  /** Nodes are checked only while a method is configured. */
+  /** Nodes are checked only while a method is configured. Set `watched.memory` after a change. */
   isConfigured(): boolean;
   withdrawal: WithdrawalSource;
 }
@@ -39,7 +39,14 @@ export interface IngressFeature extends Feature {
 }
 
 /** Determines which nodes may receive clients, for DNS records and the floating IP. */
-export function ingressFeature({ config, consul: { kv }, gossip, proxies, cluster }: Core): IngressFeature {
+export function ingressFeature({
+  config,
+  consul: { kv },
+  gossip,
+  proxies,
+  watched,
+  cluster,
+}: Core): IngressFeature {
   const methods: IngressMethod[] = [];
   const isConfigured = (): boolean => methods.some((method) => method.isConfigured());
   const tracked = createWatched<{ startedAt: number; nodes: NodeHealth[] }>({ startedAt: 0, nodes: [] });
@@ -53,24 +60,30 @@ export function ingressFeature({ config, consul: { kv }, gossip, proxies, cluste
       return { member, fact: facts?.ingress, isReached: !gossip.contacts().get(member.name)?.failures };
     });
 
+  async function untilConfigured(signal: AbortSignal): Promise<void> {
+    for await (const _ of watched.memory.changes(signal)) if (isConfigured()) return;
+  }
+
   async function publishProxyChecks(signal: AbortSignal): Promise<void> {
     const check = createProxyCheck(config, proxies);
     while (!signal.aborted && !config.witness) {
-      const result = isConfigured() ? await check() : PROXIES_UNCHECKED;
+      const isNeeded = isConfigured();
+      const result = isNeeded ? await check() : PROXIES_UNCHECKED;
       gossip.publish('ingress', new Map([[undefined, { ...result, addresses: config.publicAddresses }]]));
-      await sleep(CHECK_INTERVAL_MS, signal);
+      await (isNeeded ? sleep(CHECK_INTERVAL_MS, signal) : untilConfigured(signal));
     }
   }
 
   async function trackNodes(signal: AbortSignal): Promise<void> {
     let track: ReturnType<typeof createHealthTracker> | undefined;
     while (!signal.aborted) {
-      const isReady = isConfigured() && withdrawn && gossip.members();
+      const isNeeded = isConfigured();
+      const isReady = isNeeded && withdrawn && gossip.members();
       track = isReady ? (track ?? createHealthTracker(haproxyAccepts, systemClock.now)) : undefined;
       tracked.set(
         track ? { startedAt: systemClock.now(), nodes: await track(reports()) } : { startedAt: 0, nodes: [] },
       );
-      await sleep(TRACK_INTERVAL_MS, signal);
+      await (isNeeded ? sleep(TRACK_INTERVAL_MS, signal) : untilConfigured(signal));
     }
   }
 

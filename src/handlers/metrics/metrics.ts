@@ -1,7 +1,8 @@
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { OPERATION_KINDS, type OperationObserver } from '../../engine/operations/log.ts';
 import type { GossipContact, GossipRequestMessage } from '../../gossip/gossip.ts';
 import type { WatchCall } from '../../rpc/handler.ts';
+import { addProcessMetrics } from './process-metrics.ts';
 
 export interface PeerMetrics {
   registry: Registry;
@@ -13,8 +14,7 @@ export interface PeerMetrics {
 /** Creates the registry with the peer's counters. `registerNodeGauges` adds the node's state. */
 export function createMetrics(version: string): PeerMetrics {
   const registry = new Registry();
-  // The metrics of the Node.js process: CPU, memory, garbage collection and event loop lag.
-  collectDefaultMetrics({ register: registry });
+  addProcessMetrics(registry);
   new Gauge({
     name: 'covey_build_info',
     help: 'Always 1. The version label contains the version of covey that the peer runs.',

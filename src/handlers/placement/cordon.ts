@@ -62,7 +62,7 @@ export async function removeDepartedCordons(
   };
   const onError = ({ message }: Error) =>
     logger.warn(`Cannot delete the cordon of a removed node: ${message}`);
-  await poll(remove, { intervalMs: CLEANUP_INTERVAL_MS, onError }, signal);
+  await poll(remove, { intervalMs: CLEANUP_INTERVAL_MS, isAligned: true, onError }, signal);
 }
 
 export const cordonNoticeSource: ProblemSource = ({ nodes }) => [

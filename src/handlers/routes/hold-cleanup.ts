@@ -1,13 +1,13 @@
 import { formatHold, type Hold, isHoldFinished, parseHold } from '../../app/hold.ts';
 import { HOLD_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
-import type { Kv, KvEntry } from '../../consul/kv.ts';
+import { type Kv, type KvEntry, untilKeyExists } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 
 export interface HoldCleanupDeps {
-  kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove'>;
+  kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove' | 'watch'>;
   locks: Pick<Locks, 'holder'>;
   logger: Logger;
   /** The polling interval, in milliseconds. */
@@ -71,6 +71,7 @@ export async function cleanUpHolds(
           logger.debug(`Cannot clean up the hold ${entry.key}: ${asCoveyError(thrown).message}`);
       });
     }
+    if (entries.length === 0) await untilKeyExists(kv, HOLD_PREFIX, signal);
     await sleep(every, signal);
   }
 }

@@ -195,7 +195,10 @@ export async function openNodeTlsNegotiation(deps: {
       };
       const onError = ({ message }: Error) =>
         logger.warn(`Cannot publish the TLS state of HAProxy: ${message}`);
-      await Promise.all([watch(), poll(sync, { intervalMs: POLL_INTERVAL_MS, onError }, signal)]);
+      await Promise.all([
+        watch(),
+        poll(sync, { intervalMs: POLL_INTERVAL_MS, isAligned: true, onError }, signal),
+      ]);
     },
   };
 }

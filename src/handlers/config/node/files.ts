@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -10,7 +11,8 @@ import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/secret-files.ts';
  * Errors: `refused` if the file would be on a disk.
  */
 export async function setCredentialFile(path: string, text: string | undefined): Promise<void> {
-  if (text === undefined) return await rm(path, { force: true });
+  // This runs every few seconds, and the check costs much less than a failing removal.
+  if (text === undefined) return existsSync(path) ? await rm(path, { force: true }) : undefined;
   if ((await readIfExists(path)) === `${text}\n`) return;
   const directory = dirname(path);
   await mkdir(directory, { recursive: true, mode: 0o700 });

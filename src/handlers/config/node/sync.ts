@@ -88,6 +88,7 @@ export function createSettingsSync(deps: {
       const polling = poll(
         () => locked('', () => update(false, signal), signal),
         {
+          isAligned: true,
           intervalMs: RECHECK_MS,
           onError: ({ message }) => logger.error(`Cannot check the settings: ${message}`),
         },

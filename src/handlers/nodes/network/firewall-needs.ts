@@ -1,16 +1,16 @@
 // The nodes and ports that this node's firewall has to allow. node/firewall reads them on the host.
-import { stat } from 'node:fs/promises';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Config } from '../../../config/schema.ts';
-import { ifExists, readIfExists, writeIfChanged } from '../../../lib/files.ts';
+import { readIfExists, writeIfChanged } from '../../../lib/files.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { PUBLIC_PORTS } from '../../../lib/node-ports.ts';
 import { poll } from '../../../lib/retry.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../../../lib/state-file.ts';
 import { proxyPathsOf } from '../../../proxy/paths.ts';
 import { parseBindPorts } from '../../../render/haproxy/line.ts';
-import { includesNode, type NodeAddress, nodeAddressSchema } from '../recovery/record.ts';
+import { type NodeAddress, nodeAddressSchema } from '../recovery/record.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 /** A node that Consul has dropped calls every few seconds until it is a member again. */
@@ -31,6 +31,12 @@ export function publicAppPorts(haproxyConfig: string): string[] {
     .map(parseBindPorts)
     .flatMap((parsed) => (typeof parsed === 'string' ? [] : parsed));
   return [...new Set(ranges.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)))];
+}
+
+/** Identifies a file's content. It is synchronous, because waking the thread pool costs much more. */
+function fileVersion(path: string): string {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  return `${stats?.ino} ${stats?.mtimeMs}`;
 }
 
 export interface FirewallNeeds {
@@ -56,8 +62,7 @@ export function createFirewallNeeds({ config, nodes, logger }: FirewallNeedsDeps
   /** Reads the configuration in force, which differs from the records for a quarantined app. */
   async function appPorts(): Promise<string[]> {
     const path = proxyPathsOf(config).config;
-    const stats = await ifExists(stat(path));
-    const version = `${stats?.ino} ${stats?.mtimeMs}`;
+    const version = fileVersion(path);
     if (version !== cached.version)
       cached = { version, ports: publicAppPorts((await readIfExists(path)) ?? '') };
     return cached.ports;
@@ -80,15 +85,22 @@ export function createFirewallNeeds({ config, nodes, logger }: FirewallNeedsDeps
       empty: [],
       loss: logStateLoss(logger, 'a former member has to be admitted to the firewall manually'),
     });
+    const path = join(config.state, 'firewall-needs');
+    let written = { text: '', version: '' };
     const update = async () => {
       const members = nodes();
       if (members.length === 0) return;
-      const former = stored.value().filter(({ name }) => !includesNode(members, name));
+      const names = new Set(members.map(({ name }) => name));
+      const former = stored.value().filter(({ name }) => !names.has(name));
       const lines = [
         ...[...members, ...former.filter(isReturning)].map(({ address }) => `node ${address}\n`),
         ...(await publicPorts()).map((port) => `tcp ${port}\n`),
       ];
-      await writeIfChanged(join(config.state, 'firewall-needs'), [...new Set(lines)].toSorted().join(''));
+      const text = [...new Set(lines)].toSorted().join('');
+      if (text !== written.text || fileVersion(path) !== written.version) {
+        await writeIfChanged(path, text);
+        written = { text, version: fileVersion(path) };
+      }
       const byName = new Map([...members, ...former].map(({ name, address }) => [name, { name, address }]));
       const all = [...byName.values()].slice(0, MAX_STORED_NODES);
       if (JSON.stringify(all) !== JSON.stringify(stored.value()))
@@ -96,7 +108,7 @@ export function createFirewallNeeds({ config, nodes, logger }: FirewallNeedsDeps
     };
     const onError = ({ message }: Error) =>
       logger.warn(`Cannot list the nodes and ports for the firewall: ${message}`);
-    await poll(update, { intervalMs: POLL_INTERVAL_MS, onError }, signal);
+    await poll(update, { intervalMs: POLL_INTERVAL_MS, isAligned: true, onError }, signal);
   }
 
   return {

@@ -120,6 +120,7 @@ export async function manageVoters(deps: VoterManagerDeps, signal: AbortSignal):
   await poll(
     step,
     {
+      isAligned: true,
       intervalMs: POLL_INTERVAL_MS,
       onError: ({ message }) => logger.warn(`Cannot maintain Consul's voters: ${message}`),
     },

@@ -133,6 +133,16 @@ it('gossip rounds, exchanges and messages are counted', async () => {
   ]);
 });
 
+it('the event loop is sampled only from the first scrape, which still reports all CPU time', async () => {
+  const { registry } = metricsFor(() => emptyState);
+  expect(registry.getSingleMetric('nodejs_eventloop_lag_seconds')).toBeUndefined();
+  const usedSeconds = process.cpuUsage().user / 1e6;
+  const text = await registry.metrics();
+  const sample = (name: string) => Number(new RegExp(`^${name} (.*)`, 'm').exec(text)?.[1]);
+  expect(sample('process_cpu_user_seconds_total')).toBeGreaterThanOrEqual(usedSeconds);
+  expect(sample('nodejs_eventloop_lag_mean_seconds')).toBeGreaterThan(0);
+});
+
 it('the Node.js process metrics are exported, including the event loop lag', async () => {
   expect(
     await scrape(

@@ -3,6 +3,7 @@ import { formatHold, type Hold, parseHold } from '../../../../src/app/hold.ts';
 import { cleanUpHolds } from '../../../../src/handlers/routes/hold-cleanup.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 
 const KEY = 'covey/hold/shop';
 const move = { node: 'n2', from: 'n1', operation: 'r' };
@@ -33,6 +34,10 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
       polls += 1;
       onPoll();
       return entry === undefined ? [] : [entry];
+    },
+    // Always reports a key, so that the polls continue.
+    async *watch() {
+      yield { index: 1, entries: [{ key: KEY, value, modifyIndex: 3, createIndex: 3 }] };
     },
     get: async () => {
       if (failures-- > 0) throw new CoveyError('unavailable', 'no leader');
@@ -101,4 +106,26 @@ it('retries while Consul is unavailable', async () => {
   const { states, waitForPolls } = peer(hold({ node: 'n1' }), { fails: 2 });
   await waitForPolls(6);
   expect(states).toEqual(['returned', 'gone']);
+});
+
+it('does not poll Consul until a hold exists', async () => {
+  stop = new AbortController();
+  const store = fakeKv();
+  const calls: string[] = [];
+  const kv = {
+    ...store,
+    list: (prefix: string) => {
+      if (calls.push('list') > 1) stop.abort();
+      return store.list(prefix);
+    },
+    async *watch() {
+      yield { index: 1, entries: [] };
+      calls.push('hold');
+      await store.put(KEY, hold({ state: 'open' }));
+      yield { index: 2, entries: await store.list(KEY) };
+    },
+  };
+  const locks = { holder: async () => undefined };
+  await cleanUpHolds({ kv, locks, logger: createLogger({ level: 'silent' }), every: 1 }, stop.signal);
+  expect(calls).toEqual(['list', 'hold', 'list']);
 });
