@@ -32,6 +32,19 @@ const withoutSsh: Plugin = {
 };
 
 /**
+ * Loads `node:http` with `require`. An `import` evaluates all of its exports, and `WebSocket` loads
+ * the complete implementation of `fetch`.
+ */
+const lazyHttpExports: Plugin = {
+  name: 'lazy-http-exports',
+  resolveId: {
+    filter: { id: /^(node:)?http$/ },
+    handler: (_, __, { kind }) => (kind === 'import-statement' ? '\0http' : null),
+  },
+  load: { filter: { id: /^\0http$/ }, handler: () => "module.exports = require('node:http');" },
+};
+
+/**
  * Rewrites `import.meta.url` and `__dirname`, so that bundled modules still find the files that
  * they read. covey's modules resolve paths as if they were still in `src`, and packages resolve
  * them under `dist/packages`.
@@ -119,7 +132,7 @@ const program = defineConfig({
   input: { covey: 'src/cli/main.ts', peer: 'src/peer/main.ts' },
   platform: 'node',
   transform: { target: 'node20', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
-  plugins: [withoutSsh, modulePaths, ascii, licences],
+  plugins: [withoutSsh, lazyHttpExports, modulePaths, ascii, licences],
   output: { dir: 'dist', cleanDir: true, comments: false },
 });
 

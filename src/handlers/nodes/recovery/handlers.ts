@@ -13,7 +13,6 @@ import { peerMethods } from '../../../rpc/proto.ts';
 import { isMachineReachable } from '../../../rpc/reachability.ts';
 import { recoveryBackupDirectory } from '../consul-agent.ts';
 import { describeRecoveredApp } from './app-effects.ts';
-import { generateConsulKeys } from './consul-keys.ts';
 import type { NodeRecovery } from './node-recovery.ts';
 import {
   includesNode,
@@ -94,7 +93,8 @@ async function createRecoveryRecord(
     survivors,
     lost: [...new Map(everLost.map((each) => [each.name, each])).values()],
     voters,
-    ...(await generateConsulKeys()),
+    // Imported lazily, because the X.509 library is large.
+    ...(await (await import('./consul-keys.ts')).generateConsulKeys()),
   });
 }
 
