@@ -9,6 +9,7 @@ import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import type { Quorum__Output as Quorum } from '../generated/covey/v1/Quorum.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
+import { appContainersIn, currentReportOf, nodeReportOf } from './node-reports.ts';
 import type { ExistingRecord } from './records.ts';
 import { type StatusReason, statusProblem } from './status-reasons.ts';
 import { recordedAppsIn, type ViewedApp } from './view.ts';
@@ -62,14 +63,14 @@ function isFailing(container: ContainerStatus): boolean {
  * recorded. With a stop, the remaining services may all be finished tasks.
  */
 export function isDownOnMaster({ name, record }: ExistingRecord, nodes: readonly NodeStatus[]): boolean {
-  const containers = nodes.find((node) => node.name === record.master)?.containers;
+  const containers = nodeReportOf(nodes, record.master)?.containers;
   return !record.stopped && !containersOf(name, containers).some(({ state }) => state === 'running');
 }
 
 /** Returns whether a reachable node reports a failed service or container of the app. */
 export function hasServiceFaults(app: ExistingRecord, nodes: readonly NodeStatus[]): boolean {
   const appNodes = [app.record.master, ...additionalNodes(app.record)];
-  const reachableNodes = nodes.filter(({ name = '', reachable }) => reachable && appNodes.includes(name));
+  const reachableNodes = appNodes.flatMap((node) => currentReportOf(nodes, node) ?? []);
   return (
     serviceProblems(app, reachableNodes).length > 0 ||
     reachableNodes.some(({ containers }) => containersOf(app.name, containers).some(isFailing))
@@ -112,7 +113,7 @@ export function containerProblems(nodes: readonly NodeStatus[]): Problem[] {
 export function serviceProblems(app: ExistingRecord, nodes: readonly NodeStatus[]): Problem[] {
   const { name, record } = app;
   return [record.master, ...additionalNodes(record)].flatMap((node) => {
-    const status = nodes.find((each) => each.name === node);
+    const status = nodeReportOf(nodes, node);
     if (status?.reachable !== true) return [];
     const appContainers = containersOf(name, status.containers);
     const fix = `Run \`covey logs ${name} --node ${node}\` to find the cause, then deploy the app again.`;
@@ -211,7 +212,7 @@ export function quorumProblems(app: ExistingRecord, nodes: readonly NodeStatus[]
 
 /** Returns the app's containers, without one-off containers that a user has started manually. */
 const containersOf = (app: string, containers: readonly ContainerStatus[] = []): readonly ContainerStatus[] =>
-  containers.filter((container) => container.app === app && container.oneOff !== true);
+  appContainersIn(containers, app).filter(({ oneOff }) => oneOff !== true);
 
 /**
  * Returns the health of a service, which is that of its healthiest container, because an old
@@ -267,7 +268,7 @@ export function balancedRows(app: ExistingRecord, nodes: readonly NodeStatus[] |
   return [record.master, ...additional].map((node) => {
     const services = record.balanced?.services ?? [];
     const row = { app: name, node, services, members: [] };
-    const status = nodes?.find((each) => each.name === node);
+    const status = nodes && nodeReportOf(nodes, node);
     // An unreachable member is still in `nodes`, so a node that is missing from it has left.
     if (nodes !== undefined && status === undefined) return { ...row, state: 'left', faults: [] };
     if (status?.reachable !== true) return { ...row, state: 'unknown', faults: [] };

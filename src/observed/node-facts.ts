@@ -1,5 +1,6 @@
 import type { GossipEntry, NodeState } from '../gossip/node-state.ts';
 import { readJson } from '../lib/json.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import { type Fact, type FactKind, factKeyOf, factSchemas } from './facts.ts';
 
 /** All facts that a node has published and that this version can parse, sorted by name. */
@@ -7,8 +8,9 @@ export type PublishedFacts = ReturnType<typeof parseFacts>;
 
 function parseFacts({ entries }: NodeState) {
   const sorted = entries.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-  const all = <K extends FactKind>(kind: K): Fact<K>[] =>
-    sorted.flatMap((entry) => parseFact(kind, entry) ?? []);
+  const byKind = Map.groupBy(sorted, kindOf);
+  const all = <K extends FactKind>(kind: K) =>
+    (byKind.get(kind) ?? []).flatMap((entry) => parseFact(entry) ?? []) as Fact<K>[];
   return {
     peer: all('peer')[0],
     serving: all('serving')[0],
@@ -33,13 +35,7 @@ function parseFacts({ entries }: NodeState) {
 }
 
 /** States are immutable, so each is parsed only once. */
-const cache = new WeakMap<NodeState, PublishedFacts>();
-
-export function publishedFactsOf(state: NodeState): PublishedFacts {
-  const facts = cache.get(state) ?? parseFacts(state);
-  cache.set(state, facts);
-  return facts;
-}
+export const publishedFactsOf: (state: NodeState) => PublishedFacts = memoizeByObject(parseFacts);
 
 /** Publishes all facts of one kind, by name, and deletes those that are no longer present. */
 export interface FactPublisher {
@@ -48,24 +44,34 @@ export interface FactPublisher {
 
 /** @param write sets one of this node's gossip entries, or deletes it for undefined */
 export function createFactPublisher(write: (key: string, value: string | undefined) => void): FactPublisher {
-  const publishedKeys = new Map<FactKind, Set<string>>();
+  const published = new Map<FactKind, Map<string, string>>();
   return {
     publish: (kind, facts) => {
-      const before = publishedKeys.get(kind) ?? new Set();
-      const current = new Set<string>();
+      const values = published.get(kind) ?? new Map<string, string>();
+      published.set(kind, values);
+      const removed = new Set(values.keys());
       for (const [name, fact] of facts) {
         const key = factKeyOf(kind, name);
-        current.add(key);
-        write(key, JSON.stringify(factSchemas[kind].parse(fact)));
+        const value = JSON.stringify(factSchemas[kind].parse(fact));
+        removed.delete(key);
+        // Each write searches all of the node's entries.
+        if (values.get(key) !== value) write(key, value);
+        values.set(key, value);
       }
-      publishedKeys.set(kind, current);
-      for (const key of before) if (!current.has(key)) write(key, undefined);
+      for (const key of removed) {
+        write(key, undefined);
+        values.delete(key);
+      }
     },
   };
 }
 
-/** Parses an entry as a fact. Returns undefined if it has another kind or an unsupported format. */
-function parseFact<K extends FactKind>(kind: K, { key, value }: GossipEntry): Fact<K> | undefined {
-  if (value === undefined || (key !== kind && !key.startsWith(`${kind}/`))) return undefined;
-  return readJson<unknown>(value, factSchemas[kind]) as Fact<K> | undefined;
-}
+const kindOf = ({ key }: GossipEntry) => key.split('/', 1)[0] as FactKind;
+
+/**
+ * Parses an entry of a supported kind. Returns undefined if it is deleted or has an unsupported
+ * format. The states of a node share their unchanged entries, which are therefore parsed only once.
+ */
+const parseFact = memoizeByObject((entry: GossipEntry) =>
+  entry.value === undefined ? undefined : readJson<unknown>(entry.value, factSchemas[kindOf(entry)]),
+);

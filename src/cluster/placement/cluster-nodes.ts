@@ -7,6 +7,7 @@ import type { Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { type AppNeeds, candidatesOf, type NodeCandidate } from '../../placement/candidates.ts';
 import { chooseSlave, type NodeChoice } from '../../placement/choose-nodes.ts';
+import { nodeReportOf } from '../node-reports.ts';
 
 /** One reading of the cluster: Consul's members, `Memory.nodes()` and the readable records. */
 export interface PlacementState {
@@ -39,9 +40,12 @@ export function appNeeds(size: AppSize | undefined, owner: Tenant | undefined): 
 /** Returns the rows of the `Nodes` call. */
 export function nodeRows({ members, nodes, apps }: PlacementState): Node[] {
   const sizes = appSizes(nodes);
+  const byMaster = Map.groupBy(apps, ({ record }) => record.master);
+  const bySlave = Map.groupBy(apps, ({ record }) => record.slave);
+  const balanced = apps.filter(({ record }) => record.balanced);
   return members.map(({ name, address, state, server }) => {
-    const status = nodes.find((each) => each.name === name) ?? {};
-    const replicated = apps.filter(({ record }) => record.slave === name);
+    const status = nodeReportOf(nodes, name) ?? {};
+    const replicated = bySlave.get(name) ?? [];
     const arrived = new Set(status.volumes?.flatMap(({ volume, newest }) => (newest ? [volume] : [])));
     const incoming = replicated.filter(({ record }) => !record.volumes.some((each) => arrived.has(each)));
     return {
@@ -50,9 +54,9 @@ export function nodeRows({ members, nodes, apps }: PlacementState): Node[] {
       state,
       version: status.version ?? '',
       commit: status.commit ?? '',
-      masters: apps.filter(({ record }) => record.master === name).length,
+      masters: byMaster.get(name)?.length ?? 0,
       slaves: replicated.length,
-      servicesOf: apps.filter(({ record }) => balancedServicesOn(name, record).length > 0).length,
+      servicesOf: balanced.filter(({ record }) => balancedServicesOn(name, record).length > 0).length,
       silent: status.reachable !== true,
       load: status.load ?? null,
       witness: status.witness === true,

@@ -1,6 +1,7 @@
 import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import { currentReportOf, memberStateOf, nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows, hasServiceFaults, isDownOnMaster } from '../../cluster/services.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -43,17 +44,15 @@ export function clusterHealth(memory: Memory): ClusterHealth {
 }
 
 const isReachable = ({ nodes }: ClusterHealth, node: string): boolean =>
-  nodes.some(({ name, reachable }) => name === node && reachable);
+  currentReportOf(nodes, node) !== undefined;
 
 const isAlive = ({ members }: ClusterHealth, node: string): boolean =>
-  members.some(({ name, state }) => name === node && state === 'alive');
+  memberStateOf(members, node) === 'alive';
 
 /** A node whose peer or Consul agent still responds may well be running its apps. */
 function isDead(health: ClusterHealth, node: string): boolean {
   if (!health.isConsulReachable || isAlive(health, node) || isReachable(health, node)) return false;
-  return !health.nodes.some(
-    ({ reachable, reach = [] }) => reachable && reach.some((each) => each.node === node && each.reached),
-  );
+  return nodesReaching(health.nodes, node).length === 0;
 }
 
 /** Returns the problem of the local Consul agent or of the Consul cluster, if there is one. */

@@ -1,12 +1,13 @@
 import { protectionGoalOf } from '../../app/protection-goal.ts';
 import { parseDeployDate } from '../../app/record.ts';
+import { currentReportOf, memberStateOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { NodeCandidate } from '../../placement/candidates.ts';
 import { chooseSlave } from '../../placement/choose-nodes.ts';
 import { type ClusterHealth, hasLostSlave, lostSlaveFix, moveCommand } from './outages.ts';
-import { type AssessedApp, volumeOn } from './risks.ts';
+import type { AssessedApp } from './risks.ts';
 
 /** After a record has changed, the lease, the first replica and the nodes' reports get this long. */
 const SETTLING_MS = 60_000;
@@ -24,12 +25,12 @@ export function protectionProblems(
   return apps.flatMap((app) => {
     const { slave, revision, deploy_date: date } = app.record;
     if (slave === null) return noSlaveProblems(app, health, candidates);
-    if (!health.nodes.some(({ name, reachable }) => name === slave && reachable)) return [];
+    if (!currentReportOf(health.nodes, slave)) return [];
     const isSettling = Math.abs(now - (revision ?? parseDeployDate(date) ?? 0)) < SETTLING_MS;
     return [
       ...blockedFailoverProblems(app, health, isSettling),
       ...(isSettling ? [] : [...vanishedReplicaProblems(app, health), ...capacityProblems(app)]),
-      ...sameZoneNotices(app, candidates),
+      ...sameZoneNotices(app, health, candidates),
     ];
   });
 }
@@ -69,7 +70,7 @@ function blockedFailoverProblems(
 ): Problem[] {
   const { app, master, slave, failover, reason } = risk;
   if (failover === 'automatic' || protectionGoalOf(record).failover !== 'automatic') return [];
-  const isMasterAlive = members.some(({ name, state }) => name === master && state === 'alive');
+  const isMasterAlive = memberStateOf(members, master) === 'alive';
   const isPending = isSettling && isMasterAlive && hasLeader !== false;
   return [
     statusProblem(isPending ? 'failover-pending' : 'failover-blocked', {
@@ -87,7 +88,7 @@ function blockedFailoverProblems(
 function vanishedReplicaProblems({ record, risk }: AssessedApp, { nodes }: ClusterHealth): Problem[] {
   const { app, master, slave, atRiskSeconds } = risk;
   if (atRiskSeconds >= 0) return [];
-  const [sender, receiver] = [master, slave].map((node) => nodes.find(({ name }) => name === node));
+  const [sender, receiver] = [master, slave].map((node) => nodeReportOf(nodes, node));
   return record.volumes.flatMap((volume) => {
     const { replicatedTo, replicatedAt, intervalMs } = volumeOn(sender, volume) ?? {};
     const wasSent = replicatedTo === slave && Number(replicatedAt) > 0 && Number(intervalMs) > 0;
@@ -117,9 +118,13 @@ function capacityProblems({ risk: { app, master, slave, capacity } }: AssessedAp
   ];
 }
 
-function sameZoneNotices(app: AssessedApp, candidates: readonly NodeCandidate[]): Problem[] {
+function sameZoneNotices(
+  app: AssessedApp,
+  { nodes }: ClusterHealth,
+  candidates: readonly NodeCandidate[],
+): Problem[] {
   const { master, slave } = app.risk;
-  const zoneOf = (node: string | undefined) => candidates.find(({ name }) => name === node)?.zone;
+  const zoneOf = (node: string | undefined) => nodeReportOf(nodes, node ?? null)?.zone || undefined;
   const zone = zoneOf(master);
   if (zone === undefined || zone !== zoneOf(slave)) return [];
   const { node: better } = chooseSlave(master, candidates, app.needs);

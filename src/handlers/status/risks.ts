@@ -1,12 +1,14 @@
 import { balancedServicesOn, majorityOf } from '../../app/definition/balanced.ts';
 import { type FailoverSuspension, protectionGoalOf, unreplicatedDataOf } from '../../app/protection-goal.ts';
 import type { Memory } from '../../cluster/memory.ts';
+import { appContainersIn, currentReportOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { AppRisk__Output as AppRisk } from '../../generated/covey/v1/AppRisk.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { failoverObstacle } from '../../lease/decision.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { type AppNeeds, MIN_FREE_DISK_BYTES } from '../../placement/candidates.ts';
 import { CLOCK_TOLERANCE_MS, failoverSituationOf, replicaAgeOf } from '../failover/readiness.ts';
 import type { ClusterHealth } from './outages.ts';
@@ -30,9 +32,13 @@ const SUSPENSION_REASONS: Record<FailoverSuspension, string> = {
   importing: 'the import has not finished',
 };
 
+const votersIn = memoizeByObject((members: readonly Member[]) =>
+  members.filter(({ server, state }) => server && state !== 'left'),
+);
+
 /** Counts Consul's voters, and those that would be alive without the node. */
 export function votersWithout(node: string, members: readonly Member[]) {
-  const all = members.filter(({ server, state }) => server && state !== 'left');
+  const all = votersIn(members);
   const votersLeft = all.filter(({ name, state }) => name !== node && state === 'alive').length;
   return { voters: all.length, votersLeft, keepsMajority: votersLeft >= majorityOf(all.length) };
 }
@@ -53,7 +59,7 @@ export function assessApps(
   const sizes = appSizes(nodes);
   const pairs = Map.groupBy(apps, ({ record }) => `${record.master} ${record.slave ?? ''}`);
   const assessed = [...pairs.values()].flatMap((group) => {
-    const slave = nodes.find(({ name, reachable }) => name === group[0]?.record.slave && reachable);
+    const slave = currentReportOf(nodes, group[0]?.record.slave ?? null);
     const demandBytes = group
       .filter((app) => !isRunningOn(slave, app))
       .reduce((sum, { name }) => sum + (sizes.get(name)?.memoryBytes ?? 0), 0);
@@ -88,8 +94,8 @@ export function assessApps(
 /** During a move or a failover, the slave's free memory already accounts for the app. */
 function isRunningOn(node: NodeStatus | undefined, { name, record }: ExistingRecord): boolean {
   const shared = balancedServicesOn(node?.name ?? '', record);
-  return (node?.containers ?? []).some(
-    ({ app, service = '', state }) => app === name && state === 'running' && !shared.includes(service),
+  return appContainersIn(node?.containers, name).some(
+    ({ service = '', state }) => state === 'running' && !shared.includes(service),
   );
 }
 
@@ -100,9 +106,6 @@ function capacityOf({ load }: NodeStatus, size: AppRisk['size'], demandBytes: nu
   if (!size) return 'unknown';
   return size.memoryBytes > 0 && demandBytes > Number(load.memoryAvailableBytes) ? 'no-memory' : 'ok';
 }
-
-export const volumeOn = (node: NodeStatus | undefined, volume: string) =>
-  node?.volumes?.find((each) => each.volume === volume);
 
 /** @param slave the report of the app's slave, if it is reachable */
 function failoverOf(
@@ -144,7 +147,7 @@ function secondsAtRisk(
   now: number,
 ): number {
   if (record.volumes.length === 0) return 0;
-  const master = memory.nodes().find(({ name }) => name === record.master);
+  const master = nodeReportOf(memory.nodes(), record.master);
   const ages = record.volumes.map((volume) => {
     const { unchangedSince, unchangedAt = 0, troubleReason } = volumeOn(master, volume) ?? {};
     const age = replicaAgeOf(memory, { master: record.master, slave: slave.name ?? '' }, volume, now);

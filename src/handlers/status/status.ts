@@ -5,6 +5,7 @@ import { ifAvailable } from '../../cluster/memory.ts';
 import { type AppRecords, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, containerProblems, quorumProblems, serviceProblems } from '../../cluster/services.ts';
 import { STATUS_REASONS, statusProblem } from '../../cluster/status-reasons.ts';
+import { appIn } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -97,7 +98,7 @@ function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
     risks: assessed.map(({ risk }) => risk),
     ...(lostNode && { ifLost: simulateNodeLoss(lostNode, assessed, health, deps.trafficSources()) }),
     balanced: apps.flatMap((app) => balancedRows(app, nodes)),
-    proofs: verifications().filter(({ app }) => view.apps.some(({ name }) => name === app)),
+    proofs: verifications().filter(({ app = '' }) => appIn(view, app)),
     backedUpAt: Object.fromEntries(
       apps.map(({ name }) => [name, deps.backedUpAt(name)]).filter(([, at]) => at),
     ),

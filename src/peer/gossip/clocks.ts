@@ -1,6 +1,7 @@
 import { CLOCK_ERROR_MS } from '../../handlers/doctor/checks/peers.ts';
 import { type Clock, sinceBootClock } from '../../lib/clock.ts';
 import { formatDuration } from '../../lib/durations.ts';
+import { memoizeUntilAwait } from '../../lib/memoize.ts';
 import type { ClockComparison } from '../../volumes/purge.ts';
 
 /** Tracks the clocks of the other nodes, which include their time in each gossip reply. */
@@ -36,7 +37,8 @@ const TOLERANCE_MS = 2_000;
 export function createPeerClocks({
   node: self,
   now = Date.now,
-  time = sinceBootClock,
+  // The uptime is read from a file, which is too slow to repeat for each volume of the cluster.
+  time = { now: memoizeUntilAwait(sinceBootClock.now) },
 }: {
   node: string;
   now?: () => number;

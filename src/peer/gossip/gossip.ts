@@ -15,7 +15,9 @@ import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { programCommit } from '../../lib/commit.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { memoizeUntilAwait } from '../../lib/memoize.ts';
 import { sleep } from '../../lib/sleep.ts';
+import { withTimeout } from '../../lib/timeout.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import {
@@ -100,10 +102,13 @@ export function createNodeGossip(deps: {
   const transport: GossipTransport = {
     send: async (name, request, signal) => {
       const peer = await connectionTo({ ...deps, address }, name);
-      const until = AbortSignal.any([signal, AbortSignal.timeout(EXCHANGE_TIMEOUT_MS)]);
-      const options = { signal: until, deadline: EXCHANGE_TIMEOUT_MS };
       const startedAt = performance.now();
-      const reply = await peer.call(peerMethods.Gossip, encodeGossipRequest(request), options);
+      const reply = await withTimeout(EXCHANGE_TIMEOUT_MS, signal, (until) =>
+        peer.call(peerMethods.Gossip, encodeGossipRequest(request), {
+          signal: until,
+          deadline: EXCHANGE_TIMEOUT_MS,
+        }),
+      );
       clocks.recordReply(name, gossipReplyTime(reply), performance.now() - startedAt);
       return parseGossipReply(reply);
     },
@@ -200,10 +205,10 @@ export function createNodeGossip(deps: {
     contacts: contacts.all,
     toLocalTime: clocks.toLocalTime,
     // Until Consul has listed the members, assume that there are other nodes.
-    clock: () => ({
+    clock: memoizeUntilAwait(() => ({
       ...clocks.compare(),
       hasOthers: !peers.members() || [...peers.others().keys()].some(clocks.reportsTime),
-    }),
+    })),
     publish,
     leave: () => {
       replica.leave();

@@ -7,9 +7,17 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import type { LeaseObserver } from '../../lease/observer.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { type PublishedFacts, publishedFactsOf } from '../../observed/node-facts.ts';
+
+/** Cached, because the reports are requested several times per second and rarely change. */
+const containersOf = memoizeByObject((apps: ClusterView['apps']) =>
+  memoizeByObject(({ containers }: PublishedFacts) =>
+    containers.map((each) => withExitReason(each, recordOf({ apps }, each.app))),
+  ),
+);
 
 export function createClusterMemory(deps: {
   node: string;
@@ -59,11 +67,10 @@ export function createClusterMemory(deps: {
   function withLocalTimes(name: string, volume: Fact<'volume'>): Fact<'volume'> {
     const master = recordOf(deps.view(), volume.app)?.master ?? name;
     const eventKey = `${name} ${volume.volume}`;
-    return {
-      ...volume,
-      newestAt: gossip.toLocalTime(master, `${eventKey} newest`, volume.newestAt),
-      replicatedAt: gossip.toLocalTime(name, `${eventKey} replicated`, volume.replicatedAt),
-    };
+    const newestAt = gossip.toLocalTime(master, `${eventKey} newest`, volume.newestAt);
+    const replicatedAt = gossip.toLocalTime(name, `${eventKey} replicated`, volume.replicatedAt);
+    const isSame = newestAt === volume.newestAt && replicatedAt === volume.replicatedAt;
+    return isSame ? volume : { ...volume, newestAt, replicatedAt };
   }
 
   function volumesOf(name: string, { volumes, unchanged, compared }: PublishedFacts): VolumeStatus[] {
@@ -71,7 +78,8 @@ export function createClusterMemory(deps: {
     const unchangedAt = compared ? gossip.toLocalTime(name, `${name} compared`, compared.at) : 0;
     return volumes.map((each) => {
       const unchangedSince = snapshots.get(each.volume);
-      return { ...withLocalTimes(name, each), ...(unchangedSince && { unchangedSince, unchangedAt }) };
+      const volume = withLocalTimes(name, each);
+      return unchangedSince ? { ...volume, unchangedSince, unchangedAt } : volume;
     });
   }
 
@@ -88,9 +96,7 @@ export function createClusterMemory(deps: {
       version: facts?.peer?.version ?? '',
       commit: facts?.peer?.commit ?? '',
       ...(facts?.serving && { generation: facts.serving.generation }),
-      containers: (facts?.containers ?? []).map((each) =>
-        withExitReason(each, recordOf(deps.view(), each.app)),
-      ),
+      containers: facts ? containersOf(deps.view()?.apps ?? [])(facts) : [],
       quarantines: facts?.quarantines ?? [],
       volumes: facts ? volumesOf(name, facts) : [],
       lacking: facts?.lacking ?? [],
