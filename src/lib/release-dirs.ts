@@ -23,10 +23,15 @@ export async function listReleaseDirs(root: string, name: string): Promise<strin
 /** Reads `root` once, and returns a function that works like `listReleaseDirs` for any app. */
 export async function scanReleaseDirs(root: string): Promise<(name: string) => string[]> {
   const dirs = (await entriesOf(root)).filter((entry) => entry.isDirectory());
+  // The app's name may end at any separator.
+  const candidates = dirs.flatMap(({ name: dir }) =>
+    [...dir.matchAll(/[-@]/g)].map(({ index }) => ({ app: dir.slice(0, index), dir })),
+  );
+  const byApp = Map.groupBy(candidates, ({ app }) => app);
   return (name) =>
-    dirs
-      .filter((dir) => isReleaseOf(name, dir.name))
-      .map((dir) => path.join(root, dir.name))
+    (byApp.get(name) ?? [])
+      .filter(({ dir }) => isReleaseOf(name, dir))
+      .map(({ dir }) => path.join(root, dir))
       .sort();
 }
 

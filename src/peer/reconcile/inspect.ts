@@ -52,8 +52,10 @@ export type ReconcileLoopState = Pick<ReconcileSituation, 'isBoot' | 'isCurrent'
 export async function scanLocalResources(
   { node, engine, store, deployments }: ReconcileInspectDeps,
   { view, signal, project }: { view: ClusterView; signal: AbortSignal; project?: string },
+  cachedContainers?: readonly Container[],
 ): Promise<LocalAppResources> {
-  const containers = await engine.containers({ signal, ...(project === undefined ? {} : { project }) });
+  const containers =
+    cachedContainers ?? (await engine.containers({ signal, ...(project === undefined ? {} : { project }) }));
   return {
     containers: Map.groupBy(containers, (container) => container.project),
     volumes: new Set(await store.list()),

@@ -43,6 +43,8 @@ export interface ReconcileLoopDeps extends ReconcileInspectDeps, BringUpDeps {
   follow(app: string, signal: AbortSignal): Promise<void>;
   releases: StandbyReleases;
   view(): ClusterView | undefined;
+  /** Returns the containers as of Docker's last event. Listing them costs a call per container. */
+  cachedContainers?(): readonly Container[];
   /** Returns true once the records have been read from Consul since the peer started. */
   isCurrent(): boolean;
   /** Set when the records or containers change. The loop also sets it to request another pass. */
@@ -334,7 +336,9 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
 
   async function runPass(view: ClusterView, signal: AbortSignal): Promise<void> {
     releases.begin(view, signal);
-    const local = await scanLocalResources(deps, { view, signal });
+    // Outdated containers are harmless unless an app is due, because `recheck` precedes all work.
+    const cached = startupPasses.has(true) && due.size === 0 ? deps.cachedContainers?.() : undefined;
+    const local = await scanLocalResources(deps, { view, signal }, cached);
     const isCurrent = deps.isCurrent();
     const names = appNamesToReconcile(view, local).filter((name) => !deps.isUnrecorded(name));
     if (!startupPasses.has(isCurrent)) {
@@ -354,7 +358,9 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     const starts: Promise<boolean>[] = [];
     for (const name of names) {
       const decision = await decideOrWait(view, local, name, false);
-      if (!isWorkDecision(decision)) handleNoWork(view, name, decision);
+      // The app became due during this pass, and its containers may only appear to be running.
+      if (cached && due.has(name) && decision.verdict === 'settled') wake();
+      else if (!isWorkDecision(decision)) handleNoWork(view, name, decision);
       else if (decision.verdict === 'start') starts.push(enqueue('start', name, signal));
       else void enqueue(decision.verdict, name, signal);
     }

@@ -43,6 +43,7 @@ export function createReconciler(
     compose,
     regainImage,
     changes: watched.apps,
+    cachedContainers: watched.containers.get,
     kv,
     lease: guards.lease.keeper,
     remembered: proxies.remembered,

@@ -44,6 +44,8 @@ export function createStandbyReleases(deps: {
   const { node, deployRoot, engine } = deps;
   /** For each app, the index of its record when the release was found to be complete. */
   const complete = new Map<string, number>();
+  /** For each app, the last release whose images were found to run here. A release's images never change. */
+  const runnable = new Map<string, string>();
   let recheckAt = 0;
   const missing = new Map<string, string>();
   let retainedImages: Promise<ReadonlySet<string>> | undefined;
@@ -58,10 +60,13 @@ export function createStandbyReleases(deps: {
       .then((names) => new Set(names));
     const names = await retainedImages;
     if (!images.every((name) => names.has(name))) return false;
+    const release = [directory, ...images].join(' ');
+    if (runnable.get(app) === release) return true;
     // Earlier versions accepted the images of a master with another CPU architecture.
     for (const { pinned: sealed, platform } of Object.values(declaredImagesOf(model, '')))
       if (sealed && (await foreignArchitecture(engine, sealed, { platform, signal: passSignal })))
         return !isOtherArchitecture(await deps.sourceArchitecture(app, passSignal));
+    runnable.set(app, release);
     return true;
   }
 
@@ -81,6 +86,7 @@ export function createStandbyReleases(deps: {
         recheckAt = performance.now() + RECHECK_INTERVAL_MS;
       }
       const names = new Set(apps.map(({ name }) => name));
+      for (const name of runnable.keys()) if (!names.has(name)) runnable.delete(name);
       for (const name of missing.keys()) if (!names.has(name)) setMissing(name, undefined);
     },
     async isHere({ name, index, record }) {

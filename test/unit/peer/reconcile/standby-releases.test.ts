@@ -48,7 +48,7 @@ async function slave(
   if (has('folder')) await make();
   if (!has('.git')) await rm(join(directory, '.git'), { recursive: true });
   if (has('images')) names.push(IMAGE);
-  const queries = { docker: 0 };
+  const queries = { docker: 0, inspections: 0 };
   const fetched: string[] = [];
   const published: Record<string, string>[] = [];
   const warnings: string[] = [];
@@ -56,11 +56,10 @@ async function slave(
     node: 'n2',
     deployRoot: root,
     engine: {
-      image: async (id) => ({
-        id,
-        layers: [],
-        architecture: has('architecture') ? NODE_ARCHITECTURE : 's390x',
-      }),
+      image: async (id) => {
+        queries.inspections++;
+        return { id, layers: [], architecture: has('architecture') ? NODE_ARCHITECTURE : 's390x' };
+      },
       imageNames: async (repository) => {
         expect(repository).toBe('covey-kept/*');
         queries.docker++;
@@ -115,6 +114,12 @@ it('a slave with a complete release fetches nothing, and queries Docker once in 
   const other = viewWith();
   await reconcile([viewWith(), { ...other, maintenance: new Set(['shop']) }, other]);
   expect([fetched, queries.docker]).toEqual([[], 1]);
+});
+
+it('a slave inspects the images of its two services only once per release', async () => {
+  const { reconcile, queries } = await slave();
+  await reconcile([viewWith(), viewWith({}, 2)]);
+  expect(queries).toEqual({ docker: 2, inspections: 2 });
 });
 
 it.each<[string, object]>([
