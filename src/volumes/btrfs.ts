@@ -1,23 +1,13 @@
-import { lstat, realpath, statfs } from 'node:fs/promises';
+import { lstat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { type CommandResult, runCommand } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { ifExists, readMounts } from '../lib/files.ts';
+import { ifExists } from '../lib/files.ts';
+import { btrfsIoctl, type SubvolumeEntry, type SubvolumeMetadata } from './btrfs-ioctl.ts';
 
-/** The BTRFS metadata of a subvolume. UUIDs are in lower case, with dashes. */
-export interface Subvolume {
+export interface Subvolume extends SubvolumeMetadata {
   /** The subvolume's path, based on the path that the caller passed. */
   path: string;
-  id: number;
-  uuid: string;
-  /** The UUID of the subvolume that this one is a snapshot of. */
-  parentUuid: string | null;
-  /** The UUID of the subvolume on the sending machine, if this one was received completely. */
-  receivedUuid: string | null;
-  /** Increases with every transaction that changes the subvolume. */
-  generation: number;
-  createdAtGeneration: number;
-  readonly: boolean;
 }
 
 export interface BtrfsOptions {
@@ -28,6 +18,8 @@ export interface BtrfsOptions {
 export const BTRFS_MAGIC = 0x9123683e;
 /** The root of every subvolume has this inode number, and no other directory on BTRFS does. */
 const SUBVOLUME_INODE = 256;
+/** A long list is read in batches, so that it does not delay the queries of a move. */
+const DESCRIBE_BATCH_SIZE = 250;
 
 /** Creates an empty, writable subvolume. Errors: `failed` if `target` exists. */
 export async function createSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
@@ -39,13 +31,12 @@ export async function createSubvolume(target: string, options: BtrfsOptions = {}
  * subvolume.
  */
 export async function deleteSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
-  await assertSubvolume(target);
   if (await hasNestedSubvolumes(target, options)) await deleteNested(target, options);
   await btrfs(['subvolume', 'delete', target], options);
 }
 
 export async function hasNestedSubvolumes(target: string, options: BtrfsOptions = {}): Promise<boolean> {
-  return (await btrfs(['subvolume', 'list', '-o', target], options)).stdout !== '';
+  return (await showSubvolume(target, options)).hasNested;
 }
 
 /**
@@ -104,27 +95,38 @@ export async function assertSubvolume(target: string): Promise<void> {
 /** Errors: those of `assertSubvolume`. */
 export async function showSubvolume(target: string, options: BtrfsOptions = {}): Promise<Subvolume> {
   await assertSubvolume(target);
-  return parseSubvolumeShow((await btrfs(['subvolume', 'show', target], options)).stdout, target);
+  const [metadata] = await btrfsIoctl('show', target, [], options.signal);
+  if (!metadata) throw new CoveyError('not-found', `${target} does not exist.`);
+  return { ...metadata, path: target };
 }
 
 /** Returns the subvolumes directly inside `directory`, in the order of their creation. */
 export async function subvolumesIn(directory: string, options: BtrfsOptions = {}): Promise<Subvolume[]> {
-  // `-o` omits nested subvolumes, whose names are controlled by any container that writes to a
-  // volume.
-  const columns = ['subvolume', 'list', '-o', '-u', '-q', '-R', '-c', '-g'];
-  const [all, readonly, prefix] = await Promise.all([
-    btrfs([...columns, directory], options),
-    btrfs([...columns, '-r', directory], options),
-    pathInFilesystem(directory),
-  ]);
-  const readonlyIds = new Set(parseSubvolumeList(readonly.stdout).map(({ id }) => id));
-  return parseSubvolumeList(all.stdout)
-    .filter((entry) => path.posix.dirname(`/${entry.path}`) === prefix)
-    .map((entry) => ({
-      ...entry,
-      path: path.join(directory, path.posix.basename(entry.path)),
-      readonly: readonlyIds.has(entry.id),
-    }));
+  return describeSubvolumes(directory, await listSubvolumeEntries(directory, '', options), options);
+}
+
+/** Like `subvolumesIn`, but returns only IDs and names, and only the names with the prefix. */
+export function listSubvolumeEntries(
+  directory: string,
+  prefix: string,
+  { signal }: BtrfsOptions = {},
+): Promise<SubvolumeEntry[]> {
+  return btrfsIoctl('entries', directory, [prefix], signal);
+}
+
+/** Returns the metadata of a directory's entries. Omits the subvolumes that were deleted since. */
+export async function describeSubvolumes(
+  directory: string,
+  entries: readonly SubvolumeEntry[],
+  { signal }: BtrfsOptions = {},
+): Promise<Subvolume[]> {
+  const found: Subvolume[] = [];
+  for (let start = 0; start < entries.length; start += DESCRIBE_BATCH_SIZE) {
+    const names = new Map(entries.slice(start, start + DESCRIBE_BATCH_SIZE));
+    for (const metadata of await btrfsIoctl('describe', directory, [...names.keys()], signal))
+      found.push(Object.assign(metadata, { path: path.join(directory, names.get(metadata.id) ?? '') }));
+  }
+  return found;
 }
 
 /**
@@ -142,7 +144,7 @@ export async function setSubvolumeReadonly(
 
 /** Commits all pending writes of the file system that contains `directory`. */
 export async function syncFilesystem(directory: string, options: BtrfsOptions = {}): Promise<void> {
-  await btrfs(['filesystem', 'sync', directory], options);
+  await btrfsIoctl('sync', directory, [], options.signal);
 }
 
 /** Errors: `refused`, with a hint, if `directory` is not on a BTRFS file system. */
@@ -163,79 +165,6 @@ export async function assertBtrfs(directory: string): Promise<void> {
     throw new CoveyError('refused', `The volume store ${directory} does not exist.`, { hint });
   if (type !== BTRFS_MAGIC)
     throw new CoveyError('refused', `The volume store ${directory} is not on BTRFS.`, { hint });
-}
-
-/** Parses the output of `btrfs subvolume show`. Exported for its test. */
-export function parseSubvolumeShow(output: string, target: string): Subvolume {
-  const fields = new Map<string, string>();
-  // The output ends with the names of snapshots, which may contain anything.
-  const [header = ''] = output.split(/^\s+Snapshot\(s\):/m);
-  for (const line of header.split('\n')) {
-    const match = /^\s+([A-Za-z ]+):\s+(.*)$/.exec(line);
-    if (match?.[1] !== undefined && match[2] !== undefined)
-      fields.set(match[1].toLowerCase(), match[2].trim());
-  }
-  const uuid = orNull(fields.get('uuid'));
-  if (uuid === null)
-    throw new CoveyError('internal', `The output of \`btrfs subvolume show ${target}\` contains no UUID.`);
-  return {
-    path: target,
-    id: Number(fields.get('subvolume id')),
-    uuid,
-    parentUuid: orNull(fields.get('parent uuid')),
-    receivedUuid: orNull(fields.get('received uuid')),
-    generation: Number(fields.get('generation')),
-    createdAtGeneration: Number(fields.get('gen at creation')),
-    readonly: (fields.get('flags') ?? '').split(/[ ,]+/).includes('readonly'),
-  };
-}
-
-const LIST_ENTRY =
-  /^ID (\d+) gen (\d+) cgen (\d+) top level \d+ parent_uuid (\S+)\s+received_uuid (\S+)\s+uuid (\S+)\s+path (.*)$/s;
-
-/** Parses `btrfs subvolume list -uqRcg`. Names may contain line breaks. Exported for its test. */
-export function parseSubvolumeList(output: string): Omit<Subvolume, 'readonly'>[] {
-  if (output === '') return [];
-  const entries = output.replace(/\n$/, '').split(/\n(?=ID \d+ gen )/);
-  const subvolumes = entries.flatMap((entry) => {
-    const [match, id, generation, created, parent, received, uuid = '', name = ''] =
-      LIST_ENTRY.exec(entry) ?? [];
-    if (match === undefined) return [];
-    return {
-      path: name,
-      id: Number(id),
-      uuid,
-      parentUuid: orNull(parent),
-      receivedUuid: orNull(received),
-      generation: Number(generation),
-      createdAtGeneration: Number(created),
-    };
-  });
-  if (subvolumes.length > 0) return subvolumes;
-  throw new CoveyError(
-    'internal',
-    `Cannot parse the output of \`btrfs subvolume list\`: ${JSON.stringify(entries[0])}.`,
-  );
-}
-
-/**
- * Returns the path of `directory` from the top of its file system, as `btrfs subvolume list` prints
- * it.
- */
-async function pathInFilesystem(directory: string): Promise<string> {
-  const real = await realpath(directory);
-  let best: { root: string; point: string } | null = null;
-  for (const mount of await readMounts()) {
-    const contains = real === mount.point || real.startsWith(mount.point === '/' ? '/' : `${mount.point}/`);
-    // `>=` because the later of two mounts on the same point hides the earlier one.
-    if (contains && mount.point.length >= (best?.point.length ?? 0)) best = mount;
-  }
-  if (!best) throw new CoveyError('internal', `Cannot find the mount that contains ${real}.`);
-  return path.posix.join(best.root, path.posix.relative(best.point, real));
-}
-
-function orNull(field: string | undefined): string | null {
-  return field === undefined || field === '-' || field === '' ? null : field;
 }
 
 export async function lstatOrNull(target: string) {

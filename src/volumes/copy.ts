@@ -14,6 +14,7 @@ import {
   snapshotSubvolume,
   subvolumesIn,
 } from './btrfs.ts';
+import { btrfsIoctl } from './btrfs-ioctl.ts';
 import { disableCopyOnWrite } from './transfer/copy-on-write.ts';
 
 /** The inode number of the empty directory that stands in for a nested subvolume in a snapshot. */
@@ -128,20 +129,10 @@ export async function copyDirectoryToSubvolume(
 
 /** Maps the name of each volume that has nested subvolumes to their paths in the volume. */
 export async function listNestedSubvolumes(directory: string): Promise<Map<string, string[]>> {
-  const list = async (...args: string[]) =>
-    (await runCommand('btrfs', ['subvolume', 'list', ...args])).stdout;
-  const parentIds = new Set(
-    [...(await list(directory)).matchAll(/^ID \d+ gen \d+ top level (\d+) /gm)].map(([, id]) => Number(id)),
-  );
   const found = new Map<string, string[]>();
-  for (const { id, path: volumePath } of await subvolumesIn(directory)) {
-    if (!parentIds.has(id)) continue;
-    // A subvolume's name could imitate a line of the full list, so the volume is queried directly.
-    const names = (await list('-o', volumePath)).split(/(?:^|\n)ID \d+ gen \d+ top level \d+ path /).slice(1);
-    const inside = `/${path.basename(directory)}/${path.basename(volumePath)}/`;
-    const nested = names.map((name) => `/${name}`.split(inside).slice(1).join(inside));
-    if (nested.length > 0) found.set(path.basename(volumePath), nested);
-  }
+  for (const { hasNested, path: volumePath } of await subvolumesIn(directory))
+    if (hasNested)
+      found.set(path.basename(volumePath), await btrfsIoctl('nested', volumePath, [], undefined));
   return found;
 }
 

@@ -7,6 +7,7 @@ import { selectExpiredLabeledSnapshots } from './labeled-retention.ts';
 import type { ReplicationStates } from './replicas.ts';
 import { selectExpiredSnapshots } from './retention.ts';
 import { type SetRetention, selectExpiredSetMembers } from './set-retention.ts';
+import { snapshotsOfVolumes } from './snapshot-list.ts';
 import { newestSnapshotOf, type SnapshotName } from './snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from './store.ts';
 import type { VolumeGuard } from './transfer/guard.ts';
@@ -93,7 +94,12 @@ export function createPurger(deps: {
     const isProtected = (name: string) => referenced.has(name) || pins.isPinned(name);
     const options = { ages, now: Date.now(), isProtected };
     const remove = sets
-      ? selectExpiredSetMembers(await store.snapshots(), volume, sets, options)
+      ? selectExpiredSetMembers(
+          await snapshotsOfVolumes(store, [volume, ...sets.replicated, ...sets.alike]),
+          volume,
+          sets,
+          options,
+        )
       : selectExpiredSnapshots(all, options);
     return { snapshots: all.length, remove, held: null };
   }

@@ -12,7 +12,6 @@ import {
   type Subvolume,
   showSubvolume,
   snapshotSubvolume,
-  subvolumesIn,
 } from './btrfs.ts';
 import {
   copyDirectoryToSubvolume,
@@ -33,6 +32,7 @@ import {
   volumeStagingPath,
 } from './replace.ts';
 import { setStampFrom } from './sets.ts';
+import { createSnapshotList } from './snapshot-list.ts';
 import {
   assertSnapshotLabel,
   assertSnapshotName,
@@ -41,8 +41,6 @@ import {
   bySnapshotDate,
   DIVERGED_LABEL,
   formatSnapshotName,
-  newestSnapshotOf,
-  parseSnapshotName,
   precedingSnapshotsOf,
   type SnapshotName,
 } from './snapshot-name.ts';
@@ -103,7 +101,10 @@ export interface VolumeStore {
    * Makes the kernel write out the cached data of all volumes, which shortens the next snapshot.
    */
   flush(options?: BtrfsOptions): Promise<void>;
-  /** Returns the snapshots of one or all volumes, oldest first. `parts` is meant for transfers. */
+  /**
+   * Returns the snapshots of one or all volumes, oldest first. `parts` is meant for transfers. The
+   * list of all volumes has current names but cached metadata, so do not delete data based on it.
+   */
   snapshots(volume?: string, options?: { parts: boolean }): Promise<VolumeSnapshot[]>;
   /** Returns the latest plain snapshot that is complete and has a valid date. */
   newest(volume: string): Promise<VolumeSnapshot | null>;
@@ -151,6 +152,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
   const volumesDir = path.join(root, 'volumes');
   const snapshotsDir = path.join(root, 'snapshots');
   for (const directory of [volumesDir, snapshotsDir]) await mkdir(directory, { recursive: true });
+  const snapshotList = createSnapshotList(snapshotsDir);
   const replacer = await openVolumeReplacer(volumesDir, (volume, leftover) =>
     snapshotPathAs(volume, leftover, BEFORE_RESTORE_LABEL),
   );
@@ -186,7 +188,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     sources: ReadonlyMap<string, string>,
     { signal, isForReplication = false, around = (snapshot) => snapshot() }: SnapshotSetOptions,
   ): Promise<Record<string, string>> {
-    const own = (await snapshots()).filter(({ volume }) => sources.has(volume));
+    const own = (await Promise.all([...sources.keys()].map(snapshotList.namesOf))).flat();
     // The old master may still have a diverged snapshot as a plain one.
     const preceding = [undefined, DIVERGED_LABEL].flatMap((label) => precedingSnapshotsOf(own, label));
     const members: Record<string, string> = {};
@@ -218,7 +220,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     label: string | undefined,
     signal?: AbortSignal,
   ) {
-    const preceding = precedingSnapshotsOf(await snapshots(volume), label);
+    const preceding = precedingSnapshotsOf(await snapshotList.namesOf(volume), label);
     const name = formatSnapshotName(volume, nextSnapshotStamp(preceding), label);
     await snapshotWithNested(source, path.join(snapshotsDir, name), volumeStagingPath(volumesDir, volume), {
       signal,
@@ -228,18 +230,14 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
 
   async function snapshots(volume?: string, { parts } = { parts: false }): Promise<VolumeSnapshot[]> {
     if (volume !== undefined) assertVolumeName(volume);
-    const found: VolumeSnapshot[] = [];
-    for (const subvolume of await subvolumesIn(snapshotsDir)) {
-      const name = parseSnapshotName(path.basename(subvolume.path));
-      if (!name || (name.kind === 'part' && !parts)) continue;
-      if (volume === undefined || name.volume === volume) found.push({ ...name, subvolume });
-    }
-    return found.sort(bySnapshotDate);
+    const found = await (volume === undefined ? snapshotList.all() : snapshotList.of(volume));
+    return parts ? found : found.filter(({ kind }) => kind !== 'part');
   }
 
-  // Buttervolume received directly into this directory, so a writable snapshot is incomplete.
-  const newest = async (volume: string) =>
-    newestSnapshotOf((await snapshots(volume)).filter(({ subvolume }) => subvolume.readonly));
+  async function newest(volume: string): Promise<VolumeSnapshot | null> {
+    assertVolumeName(volume);
+    return snapshotList.newestOf(volume);
+  }
 
   async function resolveSnapshot(volume: string, snapshot: string | null): Promise<string> {
     const name = snapshot ?? (await newest(volume))?.name;
@@ -295,7 +293,6 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
 
     provisional: () => listProvisionalVolumes(volumesDir),
 
-    // This runs no `btrfs` command, because the node's loop calls it whenever a record changes.
     async list() {
       const names = (await readdir(volumesDir)).filter((name) => !/^\.|@/.test(name)).sort();
       const areVolumes = await Promise.all(names.map((name) => isSubvolume(path.join(volumesDir, name))));

@@ -1,18 +1,9 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
-import {
-  type BtrfsOptions,
-  hasNestedSubvolumes,
-  type Subvolume,
-  showSubvolume,
-  subvolumesIn,
-  syncFilesystem,
-} from './btrfs.ts';
+import { type BtrfsOptions, type Subvolume, showSubvolume, subvolumesIn, syncFilesystem } from './btrfs.ts';
 import { lastVolumeStateOf, newestSnapshotOf, REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
-import { startBtrfsSend } from './transfer/btrfs-process.ts';
-import { invalidSendStreamError, readLastTransaction } from './transfer/stream-head.ts';
 
 /**
  * Whether the live volume is unchanged since `snapshot` was created from it. True is certain, but
@@ -28,17 +19,12 @@ export async function isVolumeUnchangedSince(
   const live = () => showSubvolume(store.volumePath(volume), options);
   const before = await live();
   const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
-  if (
-    snapshotInfo === null ||
-    !isStateOf(snapshotInfo, before) ||
-    !(await isSnapshotUnmodified(snapshotInfo, options))
-  )
-    return false;
+  if (snapshotInfo === null) return false;
+  const matches = (state: Subvolume) => isStateOf(snapshotInfo, state) && hasStateOf(snapshotInfo, state);
+  if (!matches(before)) return false;
   // A write that is only in the page cache has not advanced the generation yet.
   await syncFilesystem(store.root, options);
-  if (!isStateOf(snapshotInfo, await live())) return false;
-  // Nested subvolumes have their own generations, so their changes are not detected.
-  return !(await hasNestedSubvolumes(store.volumePath(volume), options));
+  return matches(await live());
 }
 
 /**
@@ -86,12 +72,12 @@ export async function snapshotIfOnlyCopy(
   if ((await stat(store.volumePath(volume))).size === 0) return null;
   await syncFilesystem(store.root, options);
   const live = await showSubvolume(store.volumePath(volume), options);
-  const all = (await store.snapshots()).filter(({ subvolume }) => subvolume.readonly);
-  const last = label === REMOVED_LABEL ? lastVolumeStateOf(all.filter((one) => one.volume === volume)) : null;
+  const own = (await store.snapshots(volume)).filter(({ subvolume }) => subvolume.readonly);
+  const last = label === REMOVED_LABEL ? lastVolumeStateOf(own) : null;
   // For a removed volume, only the last snapshot qualifies: a restore uses it, and older ones may
   // be purged.
-  for (const { subvolume } of last ? [last] : all)
-    if (await hasStateOf(subvolume, live, options)) return null;
+  for (const { subvolume } of last ? [last] : await store.snapshots())
+    if (await hasStateOfListed(subvolume, live, options)) return null;
   return store.snapshot(volume, { ...options, label });
 }
 
@@ -109,15 +95,15 @@ export async function isVolumeAtSnapshot(
   const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
   if (snapshotInfo === null) return false;
   await syncFilesystem(store.root, options);
-  return hasStateOf(snapshotInfo, await showSubvolume(store.volumePath(volume), options), options);
+  return hasStateOf(snapshotInfo, await showSubvolume(store.volumePath(volume), options));
 }
 
 /**
- * Returns the name of the newest snapshot of each volume that certainly still has that state. The
- * number of commands does not grow with the number of volumes.
+ * Returns the name of the newest snapshot of each volume that certainly still has that state. All
+ * volumes share one sync.
  */
 export async function findUnchangedVolumes(
-  store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshots' | 'subvolumes'>,
+  store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshots'>,
   volumes: readonly string[],
   options: BtrfsOptions = {},
 ): Promise<Map<string, string>> {
@@ -130,17 +116,16 @@ export async function findUnchangedVolumes(
   const findMatching = async () => {
     const listed = await subvolumesIn(dirname(store.volumePath(first)), options);
     const byPath = new Map(listed.map((each) => [each.path, each]));
-    return newest.filter(({ volume, subvolume }) => {
-      const live = byPath.get(store.volumePath(volume));
-      return live !== undefined && isStateOrOriginOf(subvolume, live);
+    return newest.flatMap((snapshot) => {
+      const live = byPath.get(store.volumePath(snapshot.volume));
+      return live && hasStateOf(snapshot.subvolume, live) ? { ...snapshot, live } : [];
     });
   };
   if ((await findMatching()).length === 0) return unchanged;
   // A write that is only in the page cache has not advanced the generation yet.
   await syncFilesystem(store.root, options);
-  const nested = await store.subvolumes();
-  for (const { volume, name, subvolume } of await findMatching())
-    if (!nested.has(volume) && (await isSnapshotUnmodified(subvolume, options))) unchanged.set(volume, name);
+  for (const { volume, name, subvolume, live } of await findMatching())
+    if (await hasStateOfListed(subvolume, live, options)) unchanged.set(volume, name);
   return unchanged;
 }
 
@@ -195,14 +180,16 @@ function isStateOrOriginOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
 
 /**
  * Like `isStateOrOriginOf`, but also checks that the snapshot was not made writable and modified,
- * and that the volume has no nested subvolumes, which older versions did not copy.
+ * and that the volume has no nested subvolumes, whose changes do not advance its generation.
  */
-async function hasStateOf(snapshotInfo: Subvolume, live: Subvolume, options: BtrfsOptions): Promise<boolean> {
-  return (
-    isStateOrOriginOf(snapshotInfo, live) &&
-    (await isSnapshotUnmodified(snapshotInfo, options)) &&
-    !(await hasNestedSubvolumes(live.path, options))
-  );
+function hasStateOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
+  return isStateOrOriginOf(snapshotInfo, live) && isUnmodified(snapshotInfo) && !live.hasNested;
+}
+
+/** Like `hasStateOf`, for metadata that may come from a cache. A match is read again. */
+async function hasStateOfListed(listed: Subvolume, live: Subvolume, options: BtrfsOptions): Promise<boolean> {
+  const current = hasStateOf(listed, live) ? await showIfExists(listed.path, options) : null;
+  return current !== null && hasStateOf(current, live);
 }
 
 async function showIfExists(target: string, options: BtrfsOptions): Promise<Subvolume | null> {
@@ -216,47 +203,19 @@ async function showIfExists(target: string, options: BtrfsOptions): Promise<Subv
 
 /**
  * Whether a read-only snapshot was never made writable and modified. A modification does not change
- * its UUID, but removes its received UUID, so a snapshot that has one is unmodified. Errors: those
- * of `btrfs send`.
+ * its UUID, but removes its received UUID, so a snapshot that has one is unmodified.
  */
-export async function isSnapshotUnmodified(
-  snapshot: Subvolume,
-  { signal }: BtrfsOptions = {},
-): Promise<boolean> {
-  const { uuid, receivedUuid, generation, createdAtGeneration, path } = snapshot;
+function isUnmodified({
+  receivedUuid,
+  generation,
+  createdAtGeneration,
+  changedAtGeneration,
+}: Subvolume): boolean {
   // The generation can also advance when a snapshot is created from this one, as in a restore.
-  if (receivedUuid !== null || generation === createdAtGeneration) return true;
-  const key = `${uuid} ${generation}`;
-  const isUnmodified = unmodifiedCache.get(key) ?? (await changedAt(path, signal)) <= createdAtGeneration;
-  unmodifiedCache.set(key, isUnmodified);
-  return isUnmodified;
-}
-
-/** The results of `isSnapshotUnmodified` by UUID and generation, for which they never change. */
-const unmodifiedCache = new Map<string, boolean>();
-
-/**
- * Returns the transaction that last changed a snapshot. Only the head of a send stream contains it.
- */
-async function changedAt(snapshot: string, signal: AbortSignal | undefined): Promise<number> {
-  const stop = new AbortController();
-  const child = startBtrfsSend(
-    snapshot,
-    null,
-    1,
-    AbortSignal.any([stop.signal, ...(signal ? [signal] : [])]),
+  return (
+    receivedUuid !== null || generation === createdAtGeneration || changedAtGeneration <= createdAtGeneration
   );
-  try {
-    let head = Buffer.alloc(0);
-    for await (const chunk of child.stream) {
-      head = Buffer.concat([head, chunk as Buffer]);
-      const found = readLastTransaction(head);
-      if (found !== undefined) return found;
-    }
-    await child.done;
-    throw invalidSendStreamError();
-  } finally {
-    stop.abort();
-    await child.done.catch(() => undefined); // already thrown above, or caused by the abort
-  }
 }
+
+export const isSnapshotUnmodified = async (snapshot: Subvolume, _options?: BtrfsOptions) =>
+  isUnmodified(snapshot);

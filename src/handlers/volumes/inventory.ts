@@ -48,10 +48,11 @@ export function volumeInventory(input: {
       kept: kept.map(({ name }) => name),
     };
   };
+  const saved = volumesWithSavedData(input.snapshots);
   const appVolumes = (view?.apps ?? []).flatMap((app) => {
     if (!('record' in app)) return [];
     const { name, record } = app;
-    const withSavedData = volumesWithSavedData(projectOf(name), input.snapshots);
+    const withSavedData = saved.filter((volume) => volume.startsWith(`${projectOf(name)}_`));
     return [...new Set([...snapshottedVolumes(record), ...withSavedData])].flatMap(
       (volume): Fact<'volume'>[] => {
         const snapshots = byVolume.get(volume) ?? [];
@@ -131,12 +132,11 @@ const WITHOUT_APP = {
 };
 
 /**
- * Returns the project's volumes that have an only-copy or diverged snapshot. The current release
+ * Returns the volumes that have an only-copy or diverged snapshot. The current release
  * may no longer declare them.
  */
-function volumesWithSavedData(project: string, snapshots: readonly VolumeSnapshot[]): string[] {
+function volumesWithSavedData(snapshots: readonly VolumeSnapshot[]): string[] {
   return snapshots
     .filter((one) => isOnlyCopy(one) || (one.kind === 'aside' && one.mark === DIVERGED_LABEL))
-    .filter(({ volume }) => volume.startsWith(`${project}_`))
     .map(({ volume }) => volume);
 }

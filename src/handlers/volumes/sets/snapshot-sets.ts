@@ -10,6 +10,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
+import { snapshotsOfVolumes } from '../../../volumes/snapshot-list.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../../volumes/store.ts';
 import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
 import { setRecordIn } from './members.ts';
@@ -101,12 +102,14 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     async createdVolumes(volumes) {
       const live = await store.list();
       if (volumes.every((volume) => live.includes(volume))) return [...volumes];
-      const snapshotted = (await store.snapshots()).map(({ volume }) => volume);
+      const snapshotted = (await snapshotsOfVolumes(store, volumes)).map(({ volume }) => volume);
       return volumes.filter((volume) => live.includes(volume) || snapshotted.includes(volume));
     },
 
     async findCurrent(app, volumes, { signal, accepts = () => true }) {
-      const all = (await store.snapshots()).filter((each) => each.subvolume.readonly && accepts(each));
+      const all = (await snapshotsOfVolumes(store, volumes)).filter(
+        (each) => each.subvolume.readonly && accepts(each),
+      );
       const members = newestCompleteSet(all, volumes);
       if (members.length < volumes.length) return null;
       for (const { volume, name } of members) {

@@ -1,0 +1,93 @@
+# Makes the BTRFS ioctls that Node.js cannot make. See btrfs-ioctl.ts. It changes no subvolume.
+#
+# A request is one line: an operation, a directory in hex, and arguments, separated by spaces.
+# A response is one line of JSON: an array, or {"errno", "message"}.
+# The structures are those of linux/btrfs.h and linux/btrfs_tree.h.
+use strict;
+
+my ($SYNC, $TREE_SEARCH_V2, $INO_LOOKUP) = (0x9408, 0xc0709411, 0xd0009412);
+my ($ROOT_TREE, $TOP_LEVEL, $ROOT_INODE, $ROOT_ITEM, $ROOT_BACKREF, $ROOT_REF) = (1, 5, 256, 132, 144, 156);
+
+sub quoted { '"' . ($_[0] =~ s/(["\\\x00-\x1f])/sprintf '\\u%04x', ord $1/ger) . '"' }
+
+sub fail { die { errno => $! + 0, message => "$!" } }
+
+# Returns the ID of a subvolume, and the path of a directory in it. ID 0 is the handle's subvolume.
+sub look_up {
+  my ($handle, $id, $inode) = @_;
+  my $args = pack 'Q Q x4080', $id, $inode;
+  ioctl $handle, $INO_LOOKUP, $args or fail;
+  return unpack 'Q Z*', $args;
+}
+
+# Returns the offset, type and data of a subvolume's items in the root tree, from the given key up
+# to its last ROOT_REF, as far as they fit into $bytes.
+sub search {
+  my ($handle, $id, $type, $offset, $bytes) = @_;
+  my $args = pack "Q7 L3 x36 Q x$bytes", $ROOT_TREE, $id, $id, $offset, ~0, 0, ~0, $type, $ROOT_REF, $bytes, $bytes;
+  ioctl $handle, $TREE_SEARCH_V2, $args or fail;
+  my $count = unpack 'x64 L', $args;
+  return unpack "x112 (x16 Q L L/a)$count", $args;
+}
+
+# Calls $visit with the ID, directory inode and name of each child whose name has the prefix.
+sub each_child {
+  my ($handle, $prefix, $visit) = @_;
+  my ($parent) = look_up $handle, 0, $ROOT_INODE;
+  my $next = 0;
+  while (my @items = search $handle, $parent, $ROOT_REF, $next, 32768) {
+    for (my $at = 2; $at < @items; $at += 3) {
+      $visit->($items[$at - 2], unpack 'Q< x10 a*', $items[$at]) if substr($items[$at], 18, length $prefix) eq $prefix;
+    }
+    $next = $items[-3] + 1;
+  }
+}
+
+sub uuid { $_[0] =~ /[^\0]/ ? '"' . join('-', unpack 'H8 H4 H4 H4 H12', $_[0]) . '"' : 'null' }
+
+# Returns the metadata of a subvolume, or nothing if it has been deleted.
+sub describe {
+  my ($handle, $id) = @_;
+  # This has room for the ROOT_ITEM, the ROOT_BACKREF and at least one ROOT_REF.
+  my @items = search $handle, $id, $ROOT_ITEM, 0, 2048;
+  # A deleted subvolume loses its ROOT_BACKREF at once, and its ROOT_ITEM much later.
+  return if $id != $TOP_LEVEL && ($items[4] // 0) != $ROOT_BACKREF;
+  my ($generation, $flags, $uuid, $parent, $received, $changed, $created) =
+    unpack '@160 Q< @208 Q< @247 a16 a16 a16 Q< Q<', $items[2];
+  return sprintf '{"id":%u,"uuid":%s,"parentUuid":%s,"receivedUuid":%s,"generation":%u,'
+    . '"createdAtGeneration":%u,"changedAtGeneration":%u,"readonly":%s,"hasNested":%s}',
+    $id, uuid($uuid), uuid($parent), uuid($received), $generation, $created, $changed,
+    map { $_ ? 'true' : 'false' } $flags & 1, $items[-2] == $ROOT_REF;
+}
+
+my %operations = (
+  show => sub { describe $_[0], (look_up $_[0], 0, $ROOT_INODE)[0] },
+  describe => sub {
+    my ($handle, @ids) = @_;
+    return map { describe $handle, $_ } @ids;
+  },
+  entries => sub {
+    my ($handle, $prefix) = @_;
+    my ($inode, @found) = (stat $handle)[1];
+    each_child $handle, pack('H*', $prefix), sub { push @found, "[$_[0]," . quoted($_[2]) . ']' if $_[1] == $inode };
+    return @found;
+  },
+  nested => sub {
+    my ($handle, @found) = @_;
+    each_child $handle, '', sub { push @found, quoted((look_up $handle, 0, $_[1])[1] . $_[2]) };
+    return @found;
+  },
+  sync => sub { ioctl $_[0], $SYNC, 0 or fail; return },
+);
+
+$| = 1;
+while (my $line = <STDIN>) {
+  my ($operation, $directory, @arguments) = split ' ', $line;
+  my $response = eval {
+    # With the dot, only a directory can be opened. A named pipe would block.
+    open my $handle, '<', pack('H*', $directory) . '/.' or fail;
+    '[' . join(',', $operations{$operation}->($handle, @arguments)) . ']';
+  };
+  my $error = ref $@ ? $@ : { errno => 0, message => $@ };
+  print $response // qq({"errno":$error->{errno},"message":) . quoted($error->{message}) . '}', "\n";
+}

@@ -1,0 +1,65 @@
+// `btrfs subvolume show` and `list` read every subvolume of the file system, even to describe one.
+// The kernel can look up a single one, but only through ioctls, which btrfs-ioctl.pl makes.
+import { constants } from 'node:os';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { CoveyError } from '../lib/errors.ts';
+import { createCoprocess } from './coprocess.ts';
+
+/** The BTRFS metadata of a subvolume. UUIDs are in lower case, with dashes. */
+export interface SubvolumeMetadata {
+  id: number;
+  uuid: string;
+  /** The UUID of the subvolume that this one is a snapshot of. */
+  parentUuid: string | null;
+  /** The UUID of the subvolume on the sending machine, if this one was received completely. */
+  receivedUuid: string | null;
+  /** Increases with every transaction that changes the subvolume. */
+  generation: number;
+  createdAtGeneration: number;
+  /** The last transaction that changed a file. Creating a snapshot does not advance it. */
+  changedAtGeneration: number;
+  readonly: boolean;
+  /** Whether the subvolume contains other subvolumes. */
+  hasNested: boolean;
+}
+
+export type SubvolumeEntry = [id: number, name: string];
+
+/** The type of the items that each operation returns. */
+interface IoctlResults {
+  /** The subvolume that contains the directory. */
+  show: SubvolumeMetadata;
+  /** The subvolumes with the given IDs, without deleted ones. */
+  describe: SubvolumeMetadata;
+  /** The subvolumes directly inside the directory whose names have the given prefix. */
+  entries: SubvolumeEntry;
+  /** The relative paths of the subvolume's children. */
+  nested: string;
+  sync: never;
+}
+
+const PROGRAM = fileURLToPath(new URL('./btrfs-ioctl.pl', import.meta.url));
+
+const queries = createCoprocess('perl', [PROGRAM]);
+/** A sync can take seconds, and must not delay the queries. */
+const syncs = createCoprocess('perl', [PROGRAM]);
+
+/** Errors: `not-found` if the directory does not exist, `failed`, and those of `Coprocess`. */
+export async function btrfsIoctl<Operation extends keyof IoctlResults>(
+  operation: Operation,
+  directory: string,
+  args: readonly (string | number)[],
+  signal: AbortSignal | undefined,
+): Promise<IoctlResults[Operation][]> {
+  const words = [resolve(directory), ...args].map((each) =>
+    typeof each === 'string' ? Buffer.from(each).toString('hex') : each,
+  );
+  const isSync = operation === 'sync';
+  const label = `${isSync ? 'Syncing' : 'Reading the BTRFS metadata of'} ${directory}`;
+  const line = await (isSync ? syncs : queries)([operation, ...words].join(' '), { label, signal });
+  const response: IoctlResults[Operation][] | { errno: number; message: string } = JSON.parse(line);
+  if (Array.isArray(response)) return response;
+  const code = response.errno === constants.errno.ENOENT ? 'not-found' : 'failed';
+  throw new CoveyError(code, `${label} failed: ${response.message}.`);
+}
