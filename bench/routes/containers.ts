@@ -28,7 +28,13 @@ export interface NodeProxies extends ProxyContainers {
   address: string;
 }
 
-export async function startNodeProxies(node: string, parent: string, cleanup: Cleanup): Promise<NodeProxies> {
+/** Starts both proxies. `options` are passed to `docker run`. */
+export async function startNodeProxies(
+  node: string,
+  parent: string,
+  cleanup: Cleanup,
+  options: readonly string[] = [],
+): Promise<NodeProxies> {
   const directory = join(parent, node);
   await mkdir(directory);
   const inside = {
@@ -41,6 +47,7 @@ export async function startNodeProxies(node: string, parent: string, cleanup: Cl
     inside,
     prefix: `${PREFIX}-${node}`,
     suffix: SUFFIX,
+    more: { haproxy: options, caddy: options },
   });
   cleanup.add(proxies.remove);
   return { ...proxies, node, directory, address: await addressOf(proxies.names.haproxy) };
@@ -55,34 +62,31 @@ export async function startHaproxy(
   options: readonly string[],
   cleanup: Cleanup,
 ): Promise<{ name: string; address: string }> {
-  const full = `${PREFIX}-${name}-${SUFFIX}`;
+  const file = join(directory, 'haproxy.cfg');
   await mkdir(directory, { recursive: true });
-  await writeFile(join(directory, 'haproxy.cfg'), config);
+  await writeFile(file, config);
+  const program = ['--entrypoint', 'haproxy', images.haproxy, '-W', '-db', '-f', file];
+  return startContainer(name, ['--volume', `${directory}:${directory}`, ...options, ...program], cleanup);
+}
+
+/** Starts a container as root. `args` are the arguments of `docker run`, including the image. */
+export async function startContainer(
+  name: string,
+  args: readonly string[],
+  cleanup: Cleanup,
+): Promise<{ name: string; address: string }> {
+  const full = `${PREFIX}-${name}-${SUFFIX}`;
   cleanup.add(() => createDockerEngine().removeContainer(full, { force: true }));
-  await run([
-    ...[
-      'docker',
-      'run',
-      '--detach',
-      '--name',
-      full,
-      '--user',
-      'root',
-      '--volume',
-      `${directory}:${directory}`,
-    ],
-    ...[
-      ...options,
-      '--entrypoint',
-      'haproxy',
-      images.haproxy,
-      '-W',
-      '-db',
-      '-f',
-      join(directory, 'haproxy.cfg'),
-    ],
-  ]);
+  await run(['docker', 'run', '--detach', '--name', full, '--user', 'root', ...args]);
   return { name: full, address: await addressOf(full) };
+}
+
+/** Creates a Docker network that has no route beyond this machine, and returns its name. */
+export async function createInternalNetwork(cleanup: Cleanup): Promise<string> {
+  const name = `${PREFIX}-${SUFFIX}`;
+  await run(['docker', 'network', 'create', '--internal', name]);
+  cleanup.add(() => run(['docker', 'network', 'rm', name]));
+  return name;
 }
 
 /**
@@ -146,5 +150,11 @@ export function controlsOf({ node, directory, names }: NodeProxies) {
 }
 
 async function addressOf(container: string): Promise<string> {
-  return run(['docker', 'inspect', '--format', '{{.NetworkSettings.IPAddress}}', container]);
+  return run([
+    'docker',
+    'inspect',
+    '--format',
+    '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}',
+    container,
+  ]);
 }

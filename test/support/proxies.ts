@@ -32,6 +32,7 @@ interface Compose {
       stop_signal?: string;
       stop_grace_period: string;
       extra_hosts?: string[];
+      environment?: Record<string, string>;
     }
   >;
 }
@@ -98,6 +99,10 @@ export async function startProxyContainers({
       ...(signal ? ['--stop-signal', signal] : []),
     ];
   };
+  const environmentFlags = (which: ProxyName) =>
+    Object.entries(services.services[which].environment ?? {}).map(
+      ([name, value]) => `--env=${name}=${value}`,
+    );
   /** Returns the `docker run` arguments for the image and command that a node uses. */
   const commandArgs = (which: ProxyName) => {
     const { entrypoint, command, extra_hosts: hosts = [] } = services.services[which];
@@ -133,15 +138,14 @@ export async function startProxyContainers({
     container(
       names.haproxy,
       ...mount('haproxy', `${inside.haproxy}:ro`),
-      ...[...stopFlags('haproxy'), ...(more.haproxy ?? [])],
+      ...[...stopFlags('haproxy'), ...environmentFlags('haproxy'), ...(more.haproxy ?? [])],
       ...commandArgs('haproxy'),
     ),
     container(
       names.caddy,
       ...[...mount('config', '/config'), ...mount('data', '/data'), ...mount('srv', `${inside.srv}:ro`)],
       ...[...mount('Caddyfile', '/etc/covey/Caddyfile:ro'), ...mount('acme', '/etc/covey/acme:ro')],
-      ...[...stopFlags('caddy'), ...(more.caddy ?? [])],
-      ...['--env', 'XDG_CONFIG_HOME=/config', '--env', 'XDG_DATA_HOME=/data'],
+      ...[...stopFlags('caddy'), ...environmentFlags('caddy'), ...(more.caddy ?? [])],
       ...commandArgs('caddy'),
     ),
   ]);
