@@ -25,11 +25,11 @@ export function createCleanup(): Cleanup {
 
 /**
  * Returns a signal that aborts on the first SIGINT or SIGTERM, so that the benchmark stops and
- * cleans up.
+ * cleans up. Further signals are ignored, because `timeout` and npm deliver each signal twice.
  */
 export function stopSignal(): AbortSignal {
   const stopping = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM'] as const)
-    process.once(name, () => stopping.abort(new Error(`stopped by ${name}`)));
+    process.on(name, () => stopping.abort(new Error(`stopped by ${name}`)));
   return stopping.signal;
 }
