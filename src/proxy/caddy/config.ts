@@ -14,6 +14,7 @@ import { withPermissionServer } from './permission.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { withUnreachablePage } from './unreachable.ts';
+import { DEFAULT_UPSTREAM_POOL } from './upstream-pool.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
 
 /** The response of `/adapt`, ignoring its `warnings`. */
@@ -59,11 +60,14 @@ const isProxy = (value: Record<string, unknown>): value is Proxy => value.handle
  * Makes a proxy's default transport explicit. Caddy closes an explicit transport with its
  * configuration, but keeps the idle connections of the default one for two minutes, and a drain
  * waits for them. A Caddyfile cannot specify this, because the adapter omits default values.
+ * An HTTP transport without keep-alive options also gets covey's connection pool.
  */
 function completeProxy({ transport = { protocol: 'http' }, ...proxy }: Proxy): object {
-  const explicit = { ...proxy, transport };
+  if (transport.protocol !== 'http') return { ...proxy, transport };
+  const pooled = { keep_alive: DEFAULT_UPSTREAM_POOL, ...transport };
+  const explicit = { ...proxy, transport: pooled };
   const limitsRetries = isDeepStrictEqual(proxy.load_balancing?.retry_match, MATCH_NO_REQUEST);
-  return limitsRetries && transport.protocol === 'http' ? withSafeRetry(explicit) : explicit;
+  return limitsRetries ? withSafeRetry(explicit) : explicit;
 }
 
 /** An `lb_retry_match` that matches no request (`app/replace-upstreams.ts`). */

@@ -4,6 +4,7 @@ import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/ha
 import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
+import type { ConditionalRoute } from './config-schema.ts';
 import {
   accessCheckRoute,
   isProtectedSitesHandler,
@@ -145,14 +146,19 @@ export const isDivertHandler = ({ handler, name }: JsonObject): boolean =>
  * keeps its credentials until it reaches the node that serves it.
  */
 function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonObject {
-  const routes = [
+  const routes: ConditionalRoute[] = [
     restoreForwardedHeaders,
     { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
     { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
     ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
     ...stripCredentialsRoutes,
   ];
-  return { handle: [{ handler: 'subroute', routes }] };
+  // Caddy compiles a subroute for every request that enters it. Most requests match none of these
+  // routes, so they skip the subroute.
+  return {
+    match: [...new Set(routes.flatMap(({ match }) => match))],
+    handle: [{ handler: 'subroute', routes }],
+  };
 }
 
 /** The placeholder for the hold ID of the site's app. */
@@ -230,7 +236,7 @@ const stripForwardingHeaders: JsonObject[] = [
 
 const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
 
-const restoreForwardedHeaders = {
+const restoreForwardedHeaders: ConditionalRoute = {
   match: [wasForwarded],
   handle: [{ handler: 'subroute', routes: stripForwardingHeaders }],
 };

@@ -2,6 +2,7 @@ import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
 import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import { EVERY_SITE, PROTECTED_SITES_VARIABLE, splitProtectedSite } from '../../render/protection.ts';
+import type { ConditionalRoute } from './config-schema.ts';
 
 /** Returns the socket on which the peer decides whether a request may reach a protected site. */
 export const siteAccessSocket = (run: string): string => `${run}/site-access.sock`;
@@ -62,7 +63,7 @@ function matchSite(site: string): JsonObject {
 const NO_STORE = { 'Cache-Control': ['no-store'] };
 
 /** Returns the route that asks the peer about a protected request, as `forward_auth` does. */
-export function accessCheckRoute(run: string): JsonObject {
+export function accessCheckRoute(run: string): ConditionalRoute {
   const { app, host, method, uri, client } = ACCESS_REQUEST_HEADERS;
   const sessionCookie = '{http.reverse_proxy.header.Set-Cookie}';
   const admit = [
@@ -157,7 +158,7 @@ export function withUncheckedRequestErrors(errors: unknown): JsonObject {
  * Remove covey's credentials from a request. They run for public sites too: a browser also sends
  * the credentials to other apps on the same host, and after a site has become public.
  */
-export const stripCredentialsRoutes: readonly JsonObject[] = [
+export const stripCredentialsRoutes: readonly ConditionalRoute[] = [
   {
     match: [{ header_regexp: { Authorization: { pattern: `^(?i:basic) +${btoa(`${SITE_LOGIN_NAME}:`)}` } } }],
     ...deleteAuthorization,

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { isAppMarkerHandler, isDivertHandler } from './hold-routes.ts';
+import { DEFAULT_UPSTREAM_POOL } from './upstream-pool.ts';
 
 /** The Caddy variable with the upstream address of a shared proxy. */
 const UPSTREAM_VARIABLE = 'covey_upstream';
@@ -168,15 +170,20 @@ function withHeaders(handler: JsonObject, change: (value: unknown) => unknown): 
 function shareableDial(handler: JsonObject): string | undefined {
   const { upstreams, transport } = handler;
   if (handler.handler !== 'reverse_proxy' || !hasOnlyKeys(handler, SHAREABLE_PROXY_KEYS)) return undefined;
-  if (
-    isJsonObject(transport) &&
-    !(transport.protocol === 'http' && hasOnlyKeys(transport, SHAREABLE_TRANSPORT_KEYS))
-  )
-    return undefined;
+  if (isJsonObject(transport) && !isShareableTransport(transport)) return undefined;
   const [only, ...more] = Array.isArray(upstreams) ? upstreams : [];
   if (more.length > 0 || !isJsonObject(only) || !hasOnlyKeys(only, new Set(['dial']))) return undefined;
   return typeof only.dial === 'string' && ADDRESS.test(only.dial) ? only.dial : undefined;
 }
+
+/** The default pool can be shared, because its limit applies to each upstream separately. */
+const isShareableTransport = ({
+  keep_alive: pool = DEFAULT_UPSTREAM_POOL,
+  ...options
+}: JsonObject): boolean =>
+  options.protocol === 'http' &&
+  hasOnlyKeys(options, SHAREABLE_TRANSPORT_KEYS) &&
+  isDeepStrictEqual(pool, DEFAULT_UPSTREAM_POOL);
 
 const hasOnlyKeys = (object: JsonObject, allowed: ReadonlySet<string>): boolean =>
   Object.keys(object).every((key) => allowed.has(key));

@@ -63,7 +63,9 @@ async function transports(): Promise<unknown[]> {
 
 it('a plain reverse proxy has no timeouts', async () => {
   await serve(`reverse_proxy ${web.address}\nhandle /x {\n reverse_proxy http://${unresponsive.address}\n}`);
-  expect(await transports()).toEqual(Array.from({ length: 4 }, () => ({ protocol: 'http' })));
+  expect(await transports()).toEqual(
+    Array.from({ length: 4 }, () => ({ protocol: 'http', keep_alive: { max_idle_conns_per_host: 100 } })),
+  );
   expect((await node.visit(host)).status).toBe(200);
 });
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, get } from 'node:http';
+import { createServer, get, type ServerResponse } from 'node:http';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
@@ -63,6 +63,25 @@ it.each([
     const [response] = await head.finally(() => request.destroy());
     expect(response.statusCode).toBe(200);
   }
+});
+
+it.each([
+  [64, 'by default', []],
+  [128, 'with `keepalive off`', ['transport http {', 'keepalive off', '}']],
+])('opens %i upstream connections for two bursts of 64 requests %s', async (expected, _, lines) => {
+  const burstSize = 64;
+  const waiting: ServerResponse[] = [];
+  let connections = 0;
+  const server = createServer({ keepAliveTimeout: 0 }, (_, response) => {
+    if (waiting.push(response) === burstSize) for (const each of waiting.splice(0)) each.end('ok');
+  });
+  const app = await listening(server.on('connection', () => connections++));
+  onTestFinished(() => app.close());
+  await serve(`reverse_proxy ${app.address} {`, ...lines, '}');
+  const burst = () => Promise.all(Array.from({ length: burstSize }, () => visit('/')));
+  await burst();
+  await burst();
+  expect(connections).toBe(expected);
 });
 
 it("does not verify an upstream's certificate unless the app configures TLS itself", async () => {

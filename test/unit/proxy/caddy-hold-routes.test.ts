@@ -50,6 +50,14 @@ describe('the diversion route of a site', () => {
     );
   });
 
+  it.each([false, true])('has the condition of each of its routes (protected sites: %s)', (isProtected) => {
+    const { match, handle } = JSON.parse(
+      JSON.stringify(namedHoldRoutes('https', paths, isProtected)['covey-aside']),
+    );
+    expect(match).toHaveLength(isProtected ? 5 : 4);
+    for (const route of handle[0].routes) expect(match).toEqual(expect.arrayContaining(route.match));
+  });
+
   it('defines each handler once, because Caddy provisions all of them on each load', () => {
     const text = JSON.stringify(namedHoldRoutes('https', paths));
     const parts = ['hold-{', 'pass-{', '"file_server"', 'This site is under maintenance.'];

@@ -37,6 +37,15 @@ it('shares one route, including the preceding encoder, between proxies that diff
   expect(sites).toEqual([proxyCall('a:80'), proxyCall('b{http.vars.covey_stream}:81')]);
 });
 
+it('shares one route between proxies with the default connection pool', () => {
+  const transport = { protocol: 'http', keep_alive: { max_idle_conns_per_host: 100 } };
+  const { named } = shared(site(proxy('a:80', { transport })), site(proxy('b:80', { transport })));
+  expect(Object.values(named)).toEqual([
+    {},
+    { handle: [proxy('{http.vars.covey_upstream}', { transport })] },
+  ]);
+});
+
 it('does not share a route between proxies with different options', () => {
   const headers = (name: string) => ({ headers: { request: { set: { Host: [name] } } } });
   const { named } = shared(site(proxy('a:80', headers('a'))), site(proxy('a:80', headers('b'))));
@@ -52,6 +61,10 @@ it.each([
   ['TLS', proxy('a:443', { transport: { protocol: 'http', tls: {} } })],
   ['another protocol', proxy('a:9000', { transport: { protocol: 'fastcgi' } })],
   ['a connection limit', proxy('a:80', { transport: { protocol: 'http', max_conns_per_host: 3 } })],
+  [
+    'its own connection pool',
+    proxy('a:80', { transport: { protocol: 'http', keep_alive: { max_idle_conns: 3 } } }),
+  ],
   ['a socket as its upstream', proxy('unix//run/a.sock')],
   ['an upstream that depends on the request', proxy('{http.request.host}:80')],
 ])('does not share a proxy that has %s', (_, own) => {

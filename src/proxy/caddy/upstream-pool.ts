@@ -1,0 +1,7 @@
+/**
+ * The `keep_alive` option of a proxy that has none. Caddy's default is 32 idle connections per
+ * upstream, so a busier site keeps closing connections, resolving the container and reconnecting.
+ * The limit stays below the 150 workers of Apache's prefork MPM on Debian, where each idle
+ * connection occupies a worker.
+ */
+export const DEFAULT_UPSTREAM_POOL = { max_idle_conns_per_host: 100 } as const;
