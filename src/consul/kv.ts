@@ -1,8 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { type BlockingQueryOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient, ConsulErrorCause } from './client.ts';
+import { createEmptyWatchDamper } from './empty-watch.ts';
 
 /** A key and its UTF-8 value. The indexes increase with every write to the cluster. */
 export interface KvEntry {
@@ -53,7 +55,8 @@ export interface Kv {
   ): AsyncIterable<{ index: number; entries: KvEntry[] }>;
 }
 
-export function createKv(consul: ConsulClient): Kv {
+/** @param options.dampsEmptyWatches lets watches write tombstones. See `createEmptyWatchDamper`. */
+export function createKv(consul: ConsulClient, { dampsEmptyWatches = false } = {}): Kv {
   const { kv } = consul.raw;
 
   const get: Kv['get'] = async (key, { signal, consistent } = {}) => {
@@ -112,7 +115,20 @@ export function createKv(consul: ConsulClient): Kv {
     const run = (o: BlockingQueryOptions) => kv.get({ ...o, key: pathSafePrefix(prefix), recurse: true });
     const read = (body: unknown) => parseEntries(body, prefix);
     const responses = blockingQuery(consul, run, read, signal, callbacks);
+    const damp = createEmptyWatchDamper(() => {
+      // No reader ever sees this key, because a transaction is atomic.
+      const key = `${prefix}${randomUUID()}`;
+      return transact(
+        consul,
+        [
+          { op: 'set', key, value: '' },
+          { op: 'delete', key },
+        ],
+        signal,
+      );
+    });
     for await (const { value: current, index } of responses) {
+      if (dampsEmptyWatches) damp({ index, isEmpty: current.length === 0 });
       if (last && sameKvEntries(last, current)) continue;
       last = current;
       yield { index: Number(index), entries: current };

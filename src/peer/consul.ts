@@ -14,7 +14,7 @@ export function createNodeConsul({ consul }: Pick<Config, 'consul'>) {
   const client = createConsulClient(consul);
   return {
     client,
-    kv: createKv(client),
+    kv: createKv(client, { dampsEmptyWatches: true }),
     /**
      * A KV store whose requests go ahead of all others, because a lease that is renewed late is
      * lost.
