@@ -220,10 +220,15 @@ export function createNodeObserver(deps: {
       publishServing();
     },
     records: (newest) => {
+      // A deploy changes the routes many times, and unchanged records keep their identity.
+      const hasSameRecords =
+        view?.apps.length === newest?.apps.length && newest?.apps.every((app, at) => app === view?.apps[at]);
       view = newest;
-      quorumServices = quorumServicesIn(newest);
-      publishContainers();
-      publishVolumes();
+      if (!hasSameRecords) {
+        quorumServices = quorumServicesIn(newest);
+        publishContainers();
+        publishVolumes();
+      }
       publishServing();
     },
     volumes: publishVolumes,
