@@ -50,5 +50,6 @@ ENV IN_COVEY_IMAGE=1
 # Fill the compile cache at build time instead of at every start. Exit status 78 means that the
 # modules were loaded and the settings file is missing.
 ENV NODE_COMPILE_CACHE=/app/.compiled
-RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 dist/peer.js; [ $? -eq 78 ]
-ENTRYPOINT ["tini", "--", "node", "--max-semi-space-size=1", "dist/peer.js"]
+RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 --expose-gc dist/peer.js; [ $? -eq 78 ]
+# --expose-gc lets an idle peer shrink its heap (src/peer/idle-gc.ts).
+ENTRYPOINT ["tini", "--", "node", "--max-semi-space-size=1", "--expose-gc", "dist/peer.js"]

@@ -11,11 +11,14 @@ import { SELF } from './records.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
+/** The Node.js options of the Dockerfile. */
+export const PEER_NODE_OPTIONS = ['--max-semi-space-size=1', '--expose-gc'];
+
 /**
  * Runs the bundled peer as the Dockerfile does. The options of this process, such as `--cpu-prof`,
  * are passed on.
  */
-const OPTIONS = ['--max-semi-space-size=1', ...process.execArgv, join(ROOT, 'dist/peer.js')];
+const OPTIONS = [...PEER_NODE_OPTIONS, ...process.execArgv, join(ROOT, 'dist/peer.js')];
 
 /**
  * The exit status of a peer without settings. By then it has loaded and compiled all of its

@@ -11,6 +11,7 @@ this page from \`src/handlers/metrics\`.
 
 - A peer also exports the default Node.js metrics of \`prom-client\`: \`process_…\` (CPU, memory and open files) and
   \`nodejs_…\` (garbage collection, handles, and the event loop lag in \`nodejs_eventloop_lag_seconds\`).
+  Garbage collection and lag are measured from the first scrape after the peer starts.
 - The series of a histogram have the suffixes \`_bucket\`, \`_sum\` and \`_count\`.
 - A metric about the node's state is absent until the peer has first measured it.
 

@@ -11,6 +11,7 @@ import { version } from '../lib/version.ts';
 import { serveRpc } from '../rpc/server.ts';
 import { assembleFeatures } from './assemble.ts';
 import type { PeerCore } from './core.ts';
+import { collectGarbageWhileIdle } from './idle-gc.ts';
 import { runScheduler } from './scheduler.ts';
 
 export interface RunningPeer {
@@ -49,6 +50,7 @@ export async function runPeer(
 
   const coreTasks: Feature['tasks'] = {
     gossip: gossip.run,
+    'garbage collection': () => collectGarbageWhileIdle(watched.view.get, signal),
     scheduler: async () => {
       await proxies.waitForView(signal);
       const kinds = features.flatMap(({ jobs }) => jobs?.() ?? []);
