@@ -94,6 +94,7 @@ export async function listContainers(
   docker: Docker,
   { project, volume, name }: { project?: string; volume?: string; name?: string },
   abortSignal: AbortSignal,
+  unchanged?: ReadonlyMap<string, Container>,
 ): Promise<Container[]> {
   const filters: Record<string, string[]> = {
     ...(project === undefined ? {} : { label: [`com.docker.compose.project=${project}`] }),
@@ -103,7 +104,9 @@ export async function listContainers(
   };
   const listed = await docker.listContainers({ all: true, filters, abortSignal });
   const containers = await Promise.all(
-    listed.map(async ({ Id }) => {
+    listed.map(async ({ Id, State }) => {
+      const cached = unchanged?.get(Id);
+      if (cached?.state === State) return cached;
       try {
         return parseContainer(await docker.getContainer(Id).inspect({ abortSignal }));
       } catch (error) {
@@ -238,7 +241,8 @@ const RETRY_BACKOFF = { first: 100, longest: 5_000 };
 export async function* watchContainers(deps: {
   docker: Docker;
   socket: string;
-  list: (options: { signal: AbortSignal }) => Promise<Container[]>;
+  /** Lists the containers. Those in `unchanged`, by ID, need not be inspected again. */
+  list: (signal: AbortSignal, unchanged: ReadonlyMap<string, Container>) => Promise<Container[]>;
   signal: AbortSignal;
   onError?: (error: CoveyError) => void;
 }): AsyncGenerator<Container[]> {
@@ -256,12 +260,25 @@ export async function* watchContainers(deps: {
         abortableUntilStarted(abortSignal, subscribe),
       )) as Readable;
       const closedError = new CoveyError('unavailable', `Docker on ${socket} closed its event stream.`);
-      events.on('data', () => changed.set(undefined));
+      /** The events since the last listing started. Each contains the ID of its container. */
+      let eventText = '';
+      let containers: Container[] = [];
+      events.on('data', (chunk) => {
+        eventText += chunk;
+        changed.set(undefined);
+      });
       events
         .on('error', (error) => streamClosed.abort(error))
         .on('close', () => streamClosed.abort(closedError));
       for await (const _ of changed.changes(AbortSignal.any([signal, streamClosed.signal]))) {
-        yield await list({ signal });
+        const changedIds = new Set(eventText.match(/[0-9a-f]{64}/g));
+        eventText = eventText.slice(eventText.lastIndexOf('\n') + 1);
+        // The output of a health check changes without an event.
+        const unchanged = containers.filter(
+          ({ id, health, member }) => !changedIds.has(id) && !member && ['none', 'healthy'].includes(health),
+        );
+        containers = await list(signal, new Map(unchanged.map((each) => [each.id, each])));
+        yield containers;
         failures = 0;
       }
       streamClosed.signal.throwIfAborted();

@@ -119,7 +119,10 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
       watchContainers({
         docker,
         socket,
-        list: ({ signal }) => containers({ signal, ...(project === undefined ? {} : { project }) }),
+        list: (signal, unchanged) =>
+          call('list containers', { signal }, (abortSignal) =>
+            listContainers(docker, project === undefined ? {} : { project }, abortSignal, unchanged),
+          ),
         ...options,
       }),
 

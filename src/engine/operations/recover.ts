@@ -2,6 +2,7 @@ import { withRecoveredOperation } from '../../app/history.ts';
 import { APP_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
+import { untilKeyExists } from '../../consul/kv.ts';
 import type { Lock, Locks } from '../../consul/lock.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -188,6 +189,7 @@ export async function recoverAbandonedOperations(
     const entries = await deps.kv.list(JOURNAL_PREFIX, { signal });
     const apps = entries.map(({ key }) => key.slice(JOURNAL_PREFIX.length));
     for (const app of lastAttempts.keys()) if (!apps.includes(app)) lastAttempts.delete(app);
+    if (apps.length === 0) await untilKeyExists(deps.kv, JOURNAL_PREFIX, signal);
     for (const app of apps) {
       const last = lastAttempts.get(app);
       if (last !== undefined && performance.now() - last < intervals.retryMs) continue;

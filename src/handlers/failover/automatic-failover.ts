@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { type Memory, withFixedNodes } from '../../cluster/memory.ts';
+import { nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -20,9 +21,13 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { failoverSituationOf, nodesThatReach } from './readiness.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { failoverSituationOf } from './readiness.ts';
 
 const CHECK_INTERVAL_MS = 500;
+
+const MAX_UNBATCHED_LEASES = 10;
+const LEASE_BATCH_MS = 100;
 
 /** The retry delay if the app is locked. The lock of a lost node is released after 15 to 30 s. */
 const RETRY_LOCKED_MS = 2_000;
@@ -61,7 +66,12 @@ export async function watchLeases(
   { kv, signs }: Pick<FailoverDeps, 'kv' | 'signs'>,
   signal: AbortSignal,
 ): Promise<void> {
-  for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) signs.updateLeases(entries);
+  for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) {
+    signs.updateLeases(entries);
+    // Each response contains all leases, so a response per renewal would be quadratic work. Seeing
+    // a renewal later is safe: see src/lease/timing.ts.
+    if (entries.length > MAX_UNBATCHED_LEASES) await sleep(LEASE_BATCH_MS, signal);
+  }
 }
 
 /** Fails over this slave's apps when their master is lost. Runs until the signal aborts. */
@@ -171,7 +181,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
 function recordSignsOfLife({ memory, signs, time }: FailoverDeps, master: string): void {
   const isAlive = memory.members().some(({ name, state }) => name === master && state === 'alive');
   if (isAlive && memory.isConsulReachable()) signs.markAlive(master, time.now() - CONSUL_DETECTION_LAG_MS);
-  if (nodesThatReach(memory, master).length > 0)
+  if (nodesReaching(memory.nodes(), master).length > 0)
     signs.markAlive(master, time.now() - GOSSIP_DETECTION_LAG_MS);
 }
 

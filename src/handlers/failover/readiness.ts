@@ -1,6 +1,7 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
 import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '../../app/protection-goal.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import { memberStateOf, nodeReportOf, nodesReaching, volumeOn } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
@@ -8,15 +9,6 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { FailoverSituation } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
-
-/** Returns the other reachable nodes whose peers can reach the peer of `node`. */
-export function nodesThatReach(memory: Pick<Memory, 'nodes'>, node: string): string[] {
-  return memory
-    .nodes()
-    .filter(({ name, reachable }) => reachable && name !== node)
-    .filter(({ reach }) => reach?.some((it) => it.node === node && it.reached))
-    .map(({ name = '' }) => name);
-}
 
 /**
  * Returns the facts on which an app's slave decides whether to fail over, as this node sees them.
@@ -36,8 +28,8 @@ export function failoverSituationOf(
     master,
     ...limits,
     isConsulReachable: memory.isConsulReachable(),
-    state: memory.members().find((member) => member.name === master)?.state,
-    reachedBy: nodesThatReach(memory, master),
+    state: memberStateOf(memory.members(), master),
+    reachedBy: nodesReaching(memory.nodes(), master),
     lease: lease && {
       covers: lease.lease.apps.includes(name),
       guarded: lease.lease.guarded,
@@ -48,7 +40,7 @@ export function failoverSituationOf(
     unfinishedOn: undefined,
     volumes: record.volumes.map((volume) => ({
       volume,
-      age: replicaAgeOf(memory, { ...record, slave }, volume, now),
+      age: replicaAgeOf(memory, { master, slave }, volume, now),
     })),
   };
 }
@@ -70,14 +62,10 @@ export function replicaAgeOf(
   volume: string,
   now: number,
 ): number | null | 'unknown' {
-  const volumeOn = (node: string) =>
-    memory
-      .nodes()
-      .find(({ name }) => name === node)
-      ?.volumes?.find((each) => each.volume === volume);
-  const replica = volumeOn(slave);
+  const nodes = memory.nodes();
+  const replica = volumeOn(nodeReportOf(nodes, slave), volume);
   if (!replica?.newest) return null;
-  const sent = volumeOn(master);
+  const sent = volumeOn(nodeReportOf(nodes, master), volume);
   const at = Number((sent?.replicatedTo === slave ? sent.replicatedAt : replica.newestAt) ?? 0);
   // A future date comes from a wrong clock, whose error is unknown.
   return at === 0 || at > now + CLOCK_TOLERANCE_MS ? 'unknown' : Math.max(0, now - at);

@@ -1,4 +1,5 @@
 import { parseDeployDate } from '../../app/record.ts';
+import { currentReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -24,9 +25,9 @@ export function replicationProblems(
   const deployed = new Map(records.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
   const withSets = new Set(records.filter(({ record }) => record.settings).map(({ name }) => name));
   return rows.flatMap(({ app, volume, master, slave, intervalMs, lastReplicatedAt, error }) => {
-    const report = nodes.find(({ name, reachable }) => name === master && reachable);
+    const report = currentReportOf(nodes, master);
     if (intervalMs <= 0 || report === undefined) return [];
-    const status = report.volumes?.find((each) => each.volume === volume);
+    const status = volumeOn(report, volume);
     if (wasNeverCreated(status)) return [];
     const never = lastReplicatedAt === 0;
     // A record without a readable date is an old one.
@@ -115,9 +116,15 @@ export function safetySnapshotNotices(
   records: readonly ExistingRecord[],
   nodes: readonly NodeStatus[],
 ): Problem[] {
+  const owners = Map.groupBy(
+    records.flatMap(({ name, record }) =>
+      record.volumes.map((volume) => ({ name, key: `${record.master} ${volume}` })),
+    ),
+    ({ key }) => key,
+  );
   return perVolume(nodes, (node, status) => {
     const { volume = '', live, newest = '', kept = [], trouble } = status;
-    const mastered = records.find(({ record }) => record.master === node && record.volumes.includes(volume));
+    const mastered = owners.get(`${node} ${volume}`)?.[0];
     const app = mastered?.name ?? (status.app || undefined);
     const fixFor = (snapshot: string) =>
       mastered

@@ -1,9 +1,11 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
+import { currentReportOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { type ExistingRecord, findApp, recordsOf } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { ProblemSource } from '../feature.ts';
@@ -46,6 +48,10 @@ export function volumeRows(
   return records.flatMap((app) => app.record.volumes.map((volume) => rowOf(app, volume, nodes, now)));
 }
 
+const withDivergedData = memoizeByObject((nodes: readonly NodeStatus[]) =>
+  nodes.filter(({ volumes }) => volumes?.some(({ diverged }) => diverged?.length)),
+);
+
 function rowOf(
   { name, record }: ExistingRecord,
   volume: string,
@@ -53,12 +59,12 @@ function rowOf(
   now: number,
 ): VolumeRow {
   const { master, slave } = record;
-  const statusOn = (node: string | null) => volumeStatusOf(nodes, node, volume);
-  const isMasterUnreachable = !isReachable(nodes, master);
+  const statusOn = (node: string | null) => volumeOn(nodeReportOf(nodes, node), volume);
+  const isMasterUnreachable = !currentReportOf(nodes, master);
   const last = statusOn(isMasterUnreachable ? slave : master);
   const sending = replicationTo(statusOn(master), slave);
   // A slave that has lost its snapshots has no replica, whatever the master has sent.
-  const slaveVolumes = nodes.find((node) => node.name === slave && node.reachable)?.volumes;
+  const slaveVolumes = currentReportOf(nodes, slave)?.volumes;
   const isLost = slaveVolumes !== undefined && !statusOn(slave)?.newest;
   const reportedAt = isMasterUnreachable ? last?.newestAt : sending?.replicatedAt;
   const replicatedAt = slave === null || isLost ? 0 : Number(reportedAt ?? 0);
@@ -79,7 +85,7 @@ function rowOf(
     lagMs: replicatedAt === 0 ? -1 : Math.max(0, now - replicatedAt),
     intervalMs: blocker ? 0 : replicationIntervalMs(record, volume),
     error: blocker || (sending?.replicationError ?? ''),
-    diverged: nodes.flatMap(({ name: node = '' }) =>
+    diverged: withDivergedData(nodes).flatMap(({ name: node = '' }) =>
       (statusOn(node)?.diverged ?? []).map((snapshot) => ({ node, snapshot })),
     ),
   };
@@ -88,18 +94,6 @@ function rowOf(
 /** Ignores the report of a master that has an outdated record and therefore names another slave. */
 function replicationTo(onMaster: VolumeStatus | undefined, slave: string | null): VolumeStatus | undefined {
   return onMaster?.replicatedTo === slave ? onMaster : undefined;
-}
-
-function volumeStatusOf(
-  nodes: readonly NodeStatus[],
-  node: string | null,
-  volume: string,
-): VolumeStatus | undefined {
-  return nodes.find(({ name }) => name === node)?.volumes?.find((each) => each.volume === volume);
-}
-
-function isReachable(nodes: readonly NodeStatus[], node: string): boolean {
-  return nodes.some(({ name, reachable }) => name === node && reachable === true);
 }
 
 export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => [

@@ -104,6 +104,20 @@ describe('containers', () => {
 });
 
 describe('watchContainers', () => {
+  it('inspects only the containers that an event names', async () => {
+    const ids = [await startSleeper(), await startSleeper()];
+    const watch = engine.watchContainers({ signal: AbortSignal.timeout(30_000), project });
+    const before = (await watch.next()).value;
+    await runCommand('docker', ['rename', ids[0] ?? '', `${project}-renamed`]);
+    for await (const containers of watch) {
+      if (!containers.some(({ name }) => name === `${project}-renamed`)) continue;
+      expect(before).toContain(containers.find(({ id }) => id === ids[1]));
+      break;
+    }
+    for (const id of ids) await engine.removeContainer(id, { force: true });
+    expect.assertions(1);
+  });
+
   it('yields container changes, also after the connection to Docker was interrupted', async () => {
     const dir = await mkdtemp(path.join(tmpdir(), 'covey-watch-'));
     const socket = path.join(dir, 'docker.sock');
