@@ -77,6 +77,12 @@ my %operations = (
     each_child $handle, '', sub { push @found, quoted((look_up $handle, 0, $_[1])[1] . $_[2]) };
     return @found;
   },
+  changed => sub {
+    my ($handle, $generation) = @_;
+    my $args = pack 'Q7 L3 x36 Q x65536', 0, 0, ~0, 0, ~0, $generation + 1, ~0, 0, 255, 1, 65536;
+    ioctl $handle, $TREE_SEARCH_V2, $args or fail;
+    return unpack('x64 L', $args) ? 'true' : 'false';
+  },
   sync => sub { ioctl $_[0], $SYNC, 0 or fail; return },
 );
 

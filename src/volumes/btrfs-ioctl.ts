@@ -36,6 +36,8 @@ interface IoctlResults {
   entries: SubvolumeEntry;
   /** The relative paths of the subvolume's children. */
   nested: string;
+  /** Whether the subvolume's tree has a leaf that is newer than the given generation. */
+  changed: boolean;
   sync: never;
 }
 

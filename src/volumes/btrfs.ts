@@ -100,6 +100,18 @@ export async function showSubvolume(target: string, options: BtrfsOptions = {}):
   return { ...metadata, path: target };
 }
 
+/**
+ * Whether a transaction after `generation` has changed a subvolume, even one that is not committed
+ * yet. Writes that are only in the page cache are not detected.
+ */
+export async function hasChangesAfter(
+  target: string,
+  generation: number,
+  { signal }: BtrfsOptions = {},
+): Promise<boolean> {
+  return (await btrfsIoctl('changed', target, [generation], signal)).includes(true);
+}
+
 /** Returns the subvolumes directly inside `directory`, in the order of their creation. */
 export async function subvolumesIn(directory: string, options: BtrfsOptions = {}): Promise<Subvolume[]> {
   return describeSubvolumes(directory, await listSubvolumeEntries(directory, '', options), options);

@@ -7,13 +7,14 @@ import { selectExpiredLabeledSnapshots } from './labeled-retention.ts';
 import type { ReplicationStates } from './replicas.ts';
 import { selectExpiredSnapshots } from './retention.ts';
 import { type SetRetention, selectExpiredSetMembers } from './set-retention.ts';
+import { isReplicationSnapshot } from './sets.ts';
 import { snapshotsOfVolumes } from './snapshot-list.ts';
-import { newestSnapshotOf, type SnapshotName } from './snapshot-name.ts';
+import { assertSnapshotName, newestSnapshotOf, type SnapshotName } from './snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from './store.ts';
 import type { VolumeGuard } from './transfer/guard.ts';
 import type { SnapshotPins } from './transfer/pins.ts';
 
-interface PurgeRequest {
+export interface PurgeRequest {
   volume: string;
   /**
    * The ages of the retention pattern, in milliseconds, ascending. If empty, nothing is removed.
@@ -25,6 +26,8 @@ interface PurgeRequest {
   releases: readonly string[] | null;
   /** Present if the volume's snapshots are members of sets. */
   sets?: SetRetention;
+  /** Removes only the expired snapshots that replication or a schedule created. */
+  isOnlyPeriodic?: boolean;
 }
 
 interface PurgePlan {
@@ -48,6 +51,8 @@ interface PurgeResult {
 export interface Purger {
   /** Returns the snapshots that a purge would remove now, without removing any. */
   plan(request: PurgeRequest): Promise<PurgePlan>;
+  /** Returns whether a purge would remove anything, or null while a transfer pins the snapshots. */
+  hasExpired(request: PurgeRequest): Promise<boolean | null>;
   /**
    * Removes the snapshots that `plan` selects, and calls `removed` after each one. Errors: `failed`
    * from BTRFS, `cancelled`.
@@ -79,6 +84,7 @@ export function createPurger(deps: {
     partner,
     releases,
     sets,
+    isOnlyPeriodic = false,
   }: PurgeRequest): Promise<PurgePlan & { isDoubted?: boolean }> {
     const all = await store.snapshots(volume);
     const held = (reason: string) => ({ snapshots: all.length, remove: [], held: reason });
@@ -93,7 +99,7 @@ export function createPurger(deps: {
     const referenced = new Set([...replicated, ...releases]);
     const isProtected = (name: string) => referenced.has(name) || pins.isPinned(name);
     const options = { ages, now: Date.now(), isProtected };
-    const remove = sets
+    const expired = sets
       ? selectExpiredSetMembers(
           await snapshotsOfVolumes(store, [volume, ...sets.replicated, ...sets.alike]),
           volume,
@@ -101,6 +107,9 @@ export function createPurger(deps: {
           options,
         )
       : selectExpiredSnapshots(all, options);
+    const remove = isOnlyPeriodic
+      ? expired.filter((name) => isReplicationSnapshot(assertSnapshotName(name)))
+      : expired;
     return { snapshots: all.length, remove, held: null };
   }
 
@@ -109,6 +118,8 @@ export function createPurger(deps: {
       const { snapshots, remove, held } = await computePlan(request);
       return { snapshots, remove, held };
     },
+    hasExpired: (request) =>
+      guard.purge(request.volume, async () => (await computePlan(request)).remove.length > 0),
     purge: async (request, { signal, removed }) => {
       const outcome = await guard.purge(request.volume, async (yieldSignal): Promise<PurgeResult> => {
         const { remove, held, isDoubted = false } = await computePlan(request);
@@ -161,7 +172,7 @@ export async function openPurgeTimes(stateDir: string, logger: Pick<Logger, 'err
   });
   const times = () => new Map(Object.entries(file.value()));
   return {
-    of: (volume) => times().get(volume),
+    of: (volume) => (Object.hasOwn(file.value(), volume) ? file.value()[volume] : undefined),
     set: (volume, at) => file.set({ ...file.value(), [volume]: at }),
     retain: (volumes) => file.set(Object.fromEntries([...times()].filter(([volume]) => volumes.has(volume)))),
   };

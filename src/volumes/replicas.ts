@@ -31,6 +31,9 @@ export interface ReplicationStates {
   snapshots(volume: string): string[];
   /** Records that `peer` has the state that the volume had at the time `at`. */
   recordInSync(volume: string, peer: string, state: { at: number; snapshot: string }): Promise<void>;
+  /** Advances the time of the last sync in memory. The next write or `flush` stores it. */
+  recordStillInSync(volume: string, peer: string, at: number): void;
+  flush(): Promise<void>;
   recordPending(volume: string, peer: string, pending: { snapshot: string; at: number }): Promise<void>;
   /**
    * Resets the time of the last sync, because it cannot be correct. The common snapshot is
@@ -60,42 +63,50 @@ export async function openReplicationStates(
     empty: {},
     loss: logStateLoss(logger, 'every volume will be replicated again, incrementally'),
   });
-  const current = file.value;
-  const of = (volume: string, peer: string) => current()[volume]?.[peer] ?? INITIAL_STATE;
+  let current = file.value();
+  const of = (volume: string, peer: string) => current[volume]?.[peer] ?? INITIAL_STATE;
 
   function save(replications: z.output<typeof fileSchema>): Promise<void> {
+    current = replications;
     const writing = file.set(replications);
     onChange();
     return writing;
   }
 
-  function set(volume: string, peer: string, change: Partial<ReplicationState>): Promise<void> {
-    return save({
-      ...current(),
-      [volume]: { ...current()[volume], [peer]: { ...of(volume, peer), ...change } },
-    });
-  }
+  const changed = (volume: string, peer: string, change: Partial<ReplicationState>) => ({
+    ...current,
+    [volume]: { ...current[volume], [peer]: { ...of(volume, peer), ...change } },
+  });
+  const set = (volume: string, peer: string, change: Partial<ReplicationState>) =>
+    save(changed(volume, peer, change));
 
   return {
     of,
     snapshots: (volume) =>
-      Object.values(current()[volume] ?? {}).flatMap(({ snapshot, pending }) =>
+      Object.values(current[volume] ?? {}).flatMap(({ snapshot, pending }) =>
         [snapshot, pending?.snapshot].filter((name) => name != null),
       ),
     recordInSync: (volume, peer, { at, snapshot }) =>
       set(volume, peer, { equalAt: at, snapshot, failure: null, pending: null }),
+    recordStillInSync(volume, peer, at) {
+      current = changed(volume, peer, { equalAt: at });
+      onChange();
+    },
+    flush: async () => {
+      if (current !== file.value()) await file.set(current);
+    },
     resetSyncTime: (volume, peer) => set(volume, peer, { equalAt: 0 }),
     recordPending: (volume, peer, pending) => set(volume, peer, { pending }),
     recordFailure: (volume, peer, failure) => set(volume, peer, { failure }),
-    peers: () => [...new Set(Object.values(current()).flatMap((peers) => Object.keys(peers)))],
+    peers: () => [...new Set(Object.values(current).flatMap((peers) => Object.keys(peers)))],
     forget: (peer) =>
       save(
         Object.fromEntries(
-          Object.entries(current()).map(([volume, { [peer]: _, ...others }]) => [volume, others]),
+          Object.entries(current).map(([volume, { [peer]: _, ...others }]) => [volume, others]),
         ),
       ),
     retain: async (volumes) => {
-      const all = Object.entries(current());
+      const all = Object.entries(current);
       const retained = all.filter(([volume]) => volumes.has(volume));
       if (retained.length < all.length) await save(Object.fromEntries(retained));
     },

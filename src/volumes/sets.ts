@@ -5,7 +5,8 @@ import type { SnapshotName } from './snapshot-name.ts';
  * members have the same date in their names, so any node recognizes a set without other state.
  *
  * The date of a set that replication created is a multiple of this many microseconds, and the date
- * of any other set is not. Only the former are thinned out early.
+ * of any other set is not. Only the former are thinned out early. Outside of sets, such a date marks
+ * a periodic snapshot, which is purged as soon as it expires instead of once a day.
  */
 const REPLICATION_STAMP_UNIT = 10_000;
 
@@ -22,6 +23,19 @@ export const isReplicationSnapshot = ({ kind, at }: SnapshotName): boolean =>
 export function setStampFrom(earliest: number, isForReplication: boolean): number {
   if (isForReplication) return Math.ceil(earliest / REPLICATION_STAMP_UNIT) * REPLICATION_STAMP_UNIT;
   return earliest % REPLICATION_STAMP_UNIT === 0 ? earliest + 1 : earliest;
+}
+
+/**
+ * Returns the date for a snapshot that is not in a set, close to `next`. A periodic snapshot is left
+ * unmarked after one with a future date, because retention must recognize its date as synthetic.
+ */
+export function singleStampFrom(
+  next: number,
+  preceding: readonly SnapshotName[],
+  isPeriodic: boolean,
+): number {
+  const marked = next - (next % REPLICATION_STAMP_UNIT);
+  return isPeriodic && preceding.every((each) => stampOf(each) < marked) ? marked : setStampFrom(next, false);
 }
 
 /**

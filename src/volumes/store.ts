@@ -31,7 +31,7 @@ import {
   unmarkProvisional,
   volumeStagingPath,
 } from './replace.ts';
-import { setStampFrom } from './sets.ts';
+import { setStampFrom, singleStampFrom } from './sets.ts';
 import { createSnapshotList } from './snapshot-list.ts';
 import {
   assertSnapshotLabel,
@@ -71,10 +71,13 @@ export interface VolumeStore {
   subvolumes(): Promise<Map<string, string[]>>;
   /**
    * Creates a read-only snapshot and returns its name. Nested subvolumes become directories. A
-   * plain snapshot gets a name that sorts last. With `label`, it is a safety snapshot. Errors:
-   * `not-found`.
+   * plain snapshot gets a name that sorts last. With `label`, it is a safety snapshot.
+   * `isPeriodic` is for replication and schedules (see sets.ts). Errors: `not-found`.
    */
-  snapshot(volume: string, options?: BtrfsOptions & { label?: string }): Promise<string>;
+  snapshot(
+    volume: string,
+    options?: BtrfsOptions & { label?: string; isPeriodic?: boolean },
+  ): Promise<string>;
   /**
    * Creates a snapshot set (see sets.ts), and returns its members by volume. After an error, none of
    * them exists. Errors: `not-found`.
@@ -180,9 +183,6 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     return source;
   }
 
-  const snapshotVolume = async (volume: string, label: string | undefined, signal?: AbortSignal) =>
-    snapshotPathAs(volume, await existingVolumePath(volume), label, signal);
-
   /** @param sources the path to snapshot for each volume */
   async function snapshotPathsAsSet(
     sources: ReadonlyMap<string, string>,
@@ -219,9 +219,11 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     source: string,
     label: string | undefined,
     signal?: AbortSignal,
+    isPeriodic = false,
   ) {
     const preceding = precedingSnapshotsOf(await snapshotList.namesOf(volume), label);
-    const name = formatSnapshotName(volume, nextSnapshotStamp(preceding), label);
+    const stamp = singleStampFrom(nextSnapshotStamp(preceding), preceding, isPeriodic);
+    const name = formatSnapshotName(volume, stamp, label);
     await snapshotWithNested(source, path.join(snapshotsDir, name), volumeStagingPath(volumesDir, volume), {
       signal,
     });
@@ -299,10 +301,12 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
       return names.filter((_, index) => areVolumes[index]);
     },
 
-    async snapshot(volume, { label, signal } = {}) {
+    async snapshot(volume, { label, signal, isPeriodic } = {}) {
       assertVolumeName(volume);
       if (label !== undefined) assertSnapshotLabel(label);
-      return locked(volume, () => snapshotVolume(volume, label, signal));
+      return locked(volume, async () =>
+        snapshotPathAs(volume, await existingVolumePath(volume), label, signal, isPeriodic),
+      );
     },
 
     snapshotSet: (volumes, options = {}) =>
@@ -385,7 +389,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
         const needsSafetySnapshot =
           savesOldState && (await subvolumeExists(target)) && !(await isProvisional(volumesDir, to));
         const safetySnapshot = needsSafetySnapshot
-          ? await snapshotVolume(to, BEFORE_RESTORE_LABEL, signal)
+          ? await snapshotPathAs(to, target, BEFORE_RESTORE_LABEL, signal)
           : null;
         await replacer.replace(to, async (staging) => {
           await snapshotSubvolume(snapshotPath(from), staging, { readonly: false, signal });

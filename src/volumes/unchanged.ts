@@ -1,7 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
-import { type BtrfsOptions, type Subvolume, showSubvolume, subvolumesIn, syncFilesystem } from './btrfs.ts';
+import {
+  type BtrfsOptions,
+  hasChangesAfter,
+  type Subvolume,
+  showSubvolume,
+  subvolumesIn,
+  syncFilesystem,
+} from './btrfs.ts';
 import { lastVolumeStateOf, newestSnapshotOf, REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
 
@@ -9,12 +16,13 @@ import type { VolumeStore } from './store.ts';
  * Whether the live volume is unchanged since `snapshot` was created from it. True is certain, but
  * false is not: a read may change an access time, another snapshot may advance the generation, and
  * a restored volume is always treated as changed. Errors: `not-found`.
+ * @param options `sync` replaces the sync of the store. The result is valid for the time of its sync.
  */
 export async function isVolumeUnchangedSince(
   store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshotPath'>,
   volume: string,
   snapshot: string,
-  options: BtrfsOptions = {},
+  options: BtrfsOptions & { sync?: () => Promise<void> } = {},
 ): Promise<boolean> {
   const live = () => showSubvolume(store.volumePath(volume), options);
   const before = await live();
@@ -22,13 +30,16 @@ export async function isVolumeUnchangedSince(
   if (snapshotInfo === null) return false;
   const matches = (state: Subvolume) => isStateOf(snapshotInfo, state) && hasStateOf(snapshotInfo, state);
   if (!matches(before)) return false;
+  // This spares a busy volume the sync.
+  if (await hasChangesAfter(before.path, snapshotInfo.createdAtGeneration, options)) return false;
   // A write that is only in the page cache has not advanced the generation yet.
-  await syncFilesystem(store.root, options);
+  await (options.sync?.() ?? syncFilesystem(store.root, options));
   return matches(await live());
 }
 
 /**
- * Snapshots a volume, or returns null if its newest snapshot has that state. Errors: `not-found`.
+ * Creates a scheduled snapshot, or returns null if the newest snapshot has the volume's state.
+ * Errors: `not-found`.
  */
 export async function snapshotIfChanged(
   store: Parameters<typeof isVolumeUnchangedSince>[0] & Pick<VolumeStore, 'newest' | 'snapshot'>,
@@ -37,7 +48,7 @@ export async function snapshotIfChanged(
 ): Promise<string | null> {
   const newest = await store.newest(volume);
   if (newest !== null && (await isVolumeUnchangedSince(store, volume, newest.name, options))) return null;
-  return store.snapshot(volume, options);
+  return store.snapshot(volume, { ...options, isPeriodic: true });
 }
 
 /** The volumes that covey is removing after it has saved their data. */

@@ -1,5 +1,7 @@
 import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
+import { logFailedWrite } from '../../lib/state-file.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { createPurger, findClockProblem, openPurgeTimes, type Purger } from '../../volumes/purge.ts';
@@ -8,7 +10,10 @@ import type { VolumeSnapshot } from '../../volumes/store.ts';
 import { snapshotIfChanged } from '../../volumes/unchanged.ts';
 import type { Core, Feature } from '../feature.ts';
 import { runDepartedNodeCleanup } from './departed-nodes.ts';
+import { createIdleReplicas, newestSnapshotOn } from './jobs/idle-replicas.ts';
+import { interimPurgeJobs } from './jobs/interim-purge-jobs.ts';
 import { purgeJobs } from './jobs/purge-jobs.ts';
+import { createVolumeReplicator } from './jobs/replicate-volume.ts';
 import { replicationJobs } from './jobs/replication-jobs.ts';
 import { setReplicationJobs } from './jobs/set-replication-jobs.ts';
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
@@ -66,7 +71,13 @@ export async function volumesFeature({
   const replicas = await openReplicationStates(config.state, logger, replicationChanges.set);
   const purgeTimes = await openPurgeTimes(config.state, logger);
   const transfers = await startVolumeTransfers({ ...peers, config, store, fences, kv, logger });
-  const { pins, guard, pace, replicate, handOff, isPinned, isShared } = transfers;
+  const { pins, guard, pace, handOff, isPinned, isShared } = transfers;
+  const idle = createIdleReplicas({
+    store,
+    replicas,
+    newestOn: (slave, volume) => newestSnapshotOn(gossip, slave, volume),
+  });
+  const replication = { node, replicas, replicate: createVolumeReplicator(store, transfers), idle, logger };
   const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, checkClock });
@@ -108,8 +119,10 @@ export async function volumesFeature({
     ],
     streams: transfers,
     jobs: () => [
-      replicationJobs({ node, replicas, replicate, logger }),
-      setReplicationJobs({ node, kv, store, sets, replicas, handOff, logger }),
+      // Short intervals have their own slots, so that they never wait for the many other volumes.
+      replicationJobs(replication, (every) => every < MINUTE_MS),
+      replicationJobs(replication, (every) => every >= MINUTE_MS),
+      setReplicationJobs({ node, kv, store, sets, replicas, handOff, idle, logger }),
       snapshotJobs({
         sets,
         node,
@@ -118,6 +131,7 @@ export async function volumesFeature({
         logger,
       }),
       purgeJobs({ node, times: purgeTimes, kv, purger, logger }),
+      interimPurgeJobs({ node, kv, purger, logger }),
     ],
     tasks: {
       'cleanup after removed nodes': (signal) =>
@@ -125,6 +139,9 @@ export async function volumesFeature({
     },
     periodicChecks: [sets.check],
     problems: volumeProblemSource,
-    close: () => driver.close(),
+    close: async () => {
+      await logFailedWrite(logger, replicas.flush());
+      await driver.close();
+    },
   };
 }

@@ -7,9 +7,9 @@ import type { Kv } from '../../../consul/kv.ts';
 import { parseRetention } from '../../../lib/durations.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
-import type { Purger, PurgeTimes } from '../../../volumes/purge.ts';
+import type { PurgeRequest, Purger, PurgeTimes } from '../../../volumes/purge.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
-import { setRecordIn, setRetentionOn } from '../sets/members.ts';
+import { setRetentionOn } from '../sets/members.ts';
 
 export interface PurgeJobDeps {
   node: string;
@@ -28,15 +28,9 @@ const FIRST_PURGE_DELAY_MS = { after: 10 * 60_000, spread: 50 * 60_000 };
 
 /**
  * The retry delays after a failure or while the clock is suspect. `first` also applies while an
- * operation or a transfer uses the volume.
+ * operation or a transfer uses the volume, so it is not a multiple of the usual intervals.
  */
-const RETRY_MS = { first: 60_000, longest: 60 * 60_000 };
-
-/**
- * Replication creates a set every few seconds, so those volumes are purged more often. Their retry
- * delay does not divide the usual intervals, so that a retry does not meet the next transfer.
- */
-const SET_PURGE_MS = { every: 5 * 60_000, retry: { first: 7_000, longest: 5 * 60_000 } };
+const RETRY_MS = { first: 61_300, longest: 60 * 60_000 };
 
 type VolumeToPurge = { app: string; index: number; volume: string };
 
@@ -50,12 +44,12 @@ export function purgeJobs({
   kv,
   purger,
   logger,
-  every: dailyEvery = PURGE_INTERVAL_MS,
+  every = PURGE_INTERVAL_MS,
 }: PurgeJobDeps): JobKind {
   let retainedFor: ClusterView | undefined;
-  let sweepAt = Date.now() + Math.min(FIRST_PURGE_DELAY_MS.after, dailyEvery);
+  let sweepAt = Date.now() + Math.min(FIRST_PURGE_DELAY_MS.after, every);
 
-  async function dueAt(volume: string, every: number): Promise<number> {
+  async function dueAt(volume: string): Promise<number> {
     const now = Date.now();
     const storedAt = times.of(volume);
     if (storedAt !== undefined && storedAt <= now + every) return storedAt;
@@ -71,31 +65,22 @@ export function purgeJobs({
 
   async function purgeVolume(
     { app, volume }: VolumeToPurge,
-    every: number,
     signal: AbortSignal,
   ): ReturnType<ScheduledJob['run']> {
-    const snapshots: string[] = [];
-    try {
-      const order = await readPurgeOrder(app, volume, signal);
-      const purged =
-        order && (await purger.purge(order, { signal, removed: (name) => snapshots.push(name) }));
-      if (purged?.held) logger.info({ app, volume }, `Skipped purging snapshots: ${purged.held}`);
-      // A volume that is replicated constantly is purged between transfers, a part at a time.
-      if (!purged?.done) return purged?.held ? 'later' : 'soon';
-      const next = purged.held === null ? every : Math.min(every, RETRY_MS.longest);
-      await logFailedWrite(logger, times.set(volume, Date.now() + next));
-      return 'done';
-    } finally {
-      if (snapshots.length > 0)
-        logger.info({ app, volume, count: snapshots.length, snapshots }, 'Purged snapshots');
-    }
+    const request = await readPurgeRequest({ node, kv }, app, volume, signal);
+    const purged = request && (await purgeAndLog({ purger, logger }, app, request, signal));
+    // A volume that is replicated constantly is purged between transfers, a part at a time.
+    if (!purged?.done) return purged?.held ? 'later' : 'soon';
+    const next = purged.held === null ? every : Math.min(every, RETRY_MS.longest);
+    await logFailedWrite(logger, times.set(volume, Date.now() + next));
+    return 'done';
   }
 
   async function sweep(signal: AbortSignal): Promise<'done'> {
     const snapshots: string[] = [];
     try {
       await purger.sweep({ signal, removed: (name) => snapshots.push(name) });
-      sweepAt = Date.now() + dailyEvery;
+      sweepAt = Date.now() + every;
       return 'done';
     } finally {
       if (snapshots.length > 0)
@@ -103,31 +88,8 @@ export function purgeJobs({
     }
   }
 
-  /**
-   * Returns the purge order according to the leader's current record. Returns null if the app has a
-   * journal, because undoing or finishing that operation refers to snapshots by name. Also returns
-   * null if the record no longer gives this node a retention for the volume.
-   */
-  async function readPurgeOrder(app: string, volume: string, signal: AbortSignal) {
-    const read = (key: string) => kv.get(key, { consistent: true, signal });
-    if ((await read(`${JOURNAL_PREFIX}${app}`)) !== undefined) return null;
-    const entry = await read(`${APP_PREFIX}${app}`);
-    const record = entry && parseRecord(app, entry.value);
-    const retention = record && retentionOn(node, record, volume);
-    if (!retention) return null;
-    const { pattern, partner } = retention;
-    const releases = await loadRollbackSnapshots(kv, app, signal);
-    return {
-      volume,
-      ages: parseRetention(pattern),
-      partner,
-      releases,
-      ...setRetentionOn(node, record, volume),
-    };
-  }
-
   const sweepJob = (): ScheduledJob => {
-    sweepAt = Math.min(sweepAt, Date.now() + dailyEvery);
+    sweepAt = Math.min(sweepAt, Date.now() + every);
     return { key: 'parts', subject: {}, due: sweepAt, retry: RETRY_MS, run: sweep };
   };
 
@@ -141,16 +103,14 @@ export function purgeJobs({
       const volumes = volumesToPurge(node, view).map(async (job): Promise<ScheduledJob> => {
         const { app, index, volume } = job;
         const subject = { app, volume };
-        const hasSets = setRecordIn(view, app)?.volumes.includes(volume) ?? false;
-        const every = hasSets ? Math.min(dailyEvery, SET_PURGE_MS.every) : dailyEvery;
-        const run = (signal: AbortSignal) => purgeVolume(job, every, signal);
-        const due = await dueAt(volume, every);
+        const run = (signal: AbortSignal) => purgeVolume(job, signal);
+        const due = await dueAt(volume);
         return {
           key: JSON.stringify([app, volume]),
           subject,
           version: index,
           due,
-          retry: hasSets ? SET_PURGE_MS.retry : RETRY_MS,
+          retry: RETRY_MS,
           run,
         };
       });
@@ -165,4 +125,51 @@ export function volumesToPurge(node: string, view: ClusterView): VolumeToPurge[]
       .filter((volume) => retentionOn(node, record, volume) !== null)
       .map((volume) => ({ app: name, index, volume })),
   );
+}
+
+/**
+ * Returns the purge request according to the leader's current record. Returns null if the app has a
+ * journal, because undoing or finishing that operation refers to snapshots by name. Also returns
+ * null if the record no longer gives this node a retention for the volume.
+ */
+export async function readPurgeRequest(
+  { node, kv }: Pick<PurgeJobDeps, 'node' | 'kv'>,
+  app: string,
+  volume: string,
+  signal: AbortSignal,
+): Promise<PurgeRequest | null> {
+  const read = (key: string) => kv.get(key, { consistent: true, signal });
+  if ((await read(`${JOURNAL_PREFIX}${app}`)) !== undefined) return null;
+  const entry = await read(`${APP_PREFIX}${app}`);
+  const record = entry && parseRecord(app, entry.value);
+  const retention = record && retentionOn(node, record, volume);
+  if (!retention) return null;
+  const { pattern, partner } = retention;
+  const releases = await loadRollbackSnapshots(kv, app, signal);
+  return {
+    volume,
+    ages: parseRetention(pattern),
+    partner,
+    releases,
+    ...setRetentionOn(node, record, volume),
+  };
+}
+
+/** Runs a purge, and logs the deleted snapshots even if it fails. */
+export async function purgeAndLog(
+  { purger, logger }: { purger: Pick<Purger, 'purge'>; logger: Logger },
+  app: string,
+  request: PurgeRequest,
+  signal: AbortSignal,
+): ReturnType<Purger['purge']> {
+  const { volume } = request;
+  const snapshots: string[] = [];
+  try {
+    const purged = await purger.purge(request, { signal, removed: (name) => snapshots.push(name) });
+    if (purged.held) logger.info({ app, volume }, `Skipped purging snapshots: ${purged.held}`);
+    return purged;
+  } finally {
+    if (snapshots.length > 0)
+      logger.info({ app, volume, count: snapshots.length, snapshots }, 'Purged snapshots');
+  }
 }

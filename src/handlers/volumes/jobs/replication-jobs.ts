@@ -8,6 +8,7 @@ import { logFailedWrite } from '../../../lib/state-file.ts';
 import type { ReplicationState, ReplicationStates } from '../../../volumes/replicas.ts';
 import type { Mandate } from '../../../volumes/transfer/send.ts';
 import type { JobKind } from '../../job.ts';
+import type { IdleReplicas } from './idle-replicas.ts';
 
 /** A volume that this node periodically replicates to another node. */
 export interface VolumeToReplicate {
@@ -29,12 +30,14 @@ export type ReplicateIfChanged = (
     pending: ReplicationState['pending'];
   },
   options: { onSnapshot: (made: { snapshot: string; at: number }) => Promise<void>; signal: AbortSignal },
-) => Promise<{ at: number; snapshot: string; bytes: number; parent: string | null; durationMs: number }>;
+) => Promise<{ at: number; snapshot: string; bytes: number; parent?: string | null; durationMs?: number }>;
 
 export interface ReplicationJobDeps {
   node: string;
   replicas: ReplicationStates;
   replicate: ReplicateIfChanged;
+  /** If absent, every round contacts the slave. */
+  idle?: IdleReplicas;
   logger: Logger;
 }
 
@@ -47,8 +50,14 @@ const FIRST_RUN_SPREAD_MS = 10_000;
 /** A sync time further in the future than this shows that the clock has been set back. */
 const CLOCK_TOLERANCE_MS = 2_000;
 
-/** Replicates the volumes of this master's apps to their slaves, each at its own interval. */
-export function replicationJobs({ node, replicas, replicate, logger }: ReplicationJobDeps): JobKind {
+/**
+ * Replicates the volumes of this master's apps to their slaves, each at its own interval.
+ * @param includes selects the volumes by their interval in milliseconds
+ */
+export function replicationJobs(
+  { node, replicas, replicate, idle, logger }: ReplicationJobDeps,
+  includes: (every: number) => boolean = () => true,
+): JobKind {
   /** The start times for volumes that were never replicated. */
   const firstTimes = new Map<string, number>();
   let prunedFor: ClusterView | undefined;
@@ -70,13 +79,16 @@ export function replicationJobs({ node, replicas, replicate, logger }: Replicati
 
   async function replicateOnce(job: VolumeToReplicate, signal: AbortSignal): Promise<'done'> {
     const { app, volume, to, every } = job;
+    const round = { ...job, volumes: [volume] };
     try {
+      if (await idle?.confirm(round, signal)) return 'done';
       const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
       const done = await replicate(
         { volume, to, every, mandate, pending: replicas.of(volume, to).pending },
         { signal, onSnapshot: (made) => logFailedWrite(logger, replicas.recordPending(volume, to, made)) },
       );
       await logFailedWrite(logger, replicas.recordInSync(volume, to, done));
+      idle?.recordTransfer(round);
       const { snapshot, bytes, parent, durationMs } = done;
       if (bytes > 0)
         logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated the volume');
@@ -97,14 +109,16 @@ export function replicationJobs({ node, replicas, replicate, logger }: Replicati
       if (recordedVolumes) await logFailedWrite(logger, replicas.retain(recordedVolumes));
       prunedFor = view;
       return Promise.all(
-        volumesToReplicate(node, view).map(async (job) => {
-          const { app, index, volume, to, every } = job;
-          const key = JSON.stringify([app, volume, to]);
-          const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
-          const subject = { app, volume, to };
-          const run = (signal: AbortSignal) => replicateOnce(job, signal);
-          return { key, subject, version: index, due: await dueAt(job, key), retry, run };
-        }),
+        volumesToReplicate(node, view)
+          .filter(({ every }) => includes(every))
+          .map(async (job) => {
+            const { app, index, volume, to, every } = job;
+            const key = JSON.stringify([app, volume, to]);
+            const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
+            const subject = { app, volume, to };
+            const run = (signal: AbortSignal) => replicateOnce(job, signal);
+            return { key, subject, version: index, due: await dueAt(job, key), retry, run };
+          }),
       );
     },
   };

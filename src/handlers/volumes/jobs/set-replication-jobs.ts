@@ -16,6 +16,7 @@ import type { JobKind } from '../../job.ts';
 import { replicatedSetVolumesOf } from '../sets/members.ts';
 import { mayReplicateNow } from '../sets/replication-gate.ts';
 import type { SnapshotSets } from '../sets/snapshot-sets.ts';
+import type { IdleReplicas } from './idle-replicas.ts';
 
 /** An app whose volumes this node replicates as sets. */
 interface AppToReplicate {
@@ -40,6 +41,8 @@ interface SetReplicationDeps {
   sets: Pick<SnapshotSets, 'create' | 'createdVolumes' | 'findCurrent'>;
   replicas: ReplicationStates;
   handOff: SendVolumeToNode;
+  /** If absent, every round contacts the slave. */
+  idle?: IdleReplicas;
   logger: Logger;
 }
 
@@ -54,7 +57,7 @@ const MAX_PENDING_AGE_MS = HOUR_MS;
 
 /** Replicates the volumes of each app with settings as sets, at their shortest interval. */
 export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
-  const { node, store, sets, replicas, handOff, logger } = deps;
+  const { node, store, sets, replicas, handOff, idle, logger } = deps;
   /** For each app, the time of the last replicated state, and the record's index at that time. */
   const lastRounds = new Map<string, { at: number; index: number }>();
 
@@ -113,14 +116,27 @@ export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
     if (bytes > 0) logger.debug({ app, to, snapshots: set.snapshots, bytes }, 'Replicated the volumes');
   }
 
+  /** Returns null if the round needs a transfer, which includes a newer set of the same state. */
+  async function confirmIdle(job: AppToReplicate, signal: AbortSignal): Promise<number | null> {
+    for (const volume of job.volumes)
+      if ((await store.newest(volume))?.name !== replicas.of(volume, job.to).snapshot) return null;
+    return idle?.confirm(job, signal) ?? null;
+  }
+
   async function replicateOnce(listed: AppToReplicate, signal: AbortSignal): Promise<'done' | 'soon'> {
     const { app, index, to } = listed;
-    if (!(await mayReplicateNow(deps, app, signal))) return 'soon';
     const job = { ...listed, volumes: await sets.createdVolumes(listed.volumes) };
     try {
+      const idleAt = await confirmIdle(job, signal);
+      if (idleAt !== null) {
+        lastRounds.set(app, { at: idleAt, index });
+        return 'done';
+      }
+      if (!(await mayReplicateNow(deps, app, signal))) return 'soon';
       const set = job.volumes.length === 0 ? { snapshots: {}, at: Date.now() } : await chooseSet(job, signal);
       if (set === null) return 'soon';
       await sendSet(job, set, signal);
+      idle?.recordTransfer(job);
       lastRounds.set(app, { at: set.at, index });
       return 'done';
     } catch (thrown) {

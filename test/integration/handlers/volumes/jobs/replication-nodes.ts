@@ -8,6 +8,7 @@ import { loadConfig } from '../../../../../src/config/load.ts';
 import { createKv, type Kv } from '../../../../../src/consul/kv.ts';
 import { createLocks, type Locks } from '../../../../../src/consul/lock.ts';
 import { openFences } from '../../../../../src/engine/guards/fences.ts';
+import { createVolumeReplicator } from '../../../../../src/handlers/volumes/jobs/replicate-volume.ts';
 import { replicationJobs } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
 import {
   startVolumeTransfers,
@@ -117,7 +118,7 @@ export async function setUpReplication() {
       node: 'node1',
       replicas,
       replicate: async (job, options) => {
-        const sent = await transfers.replicate(job, options);
+        const sent = await createVolumeReplicator(store, transfers)(job, options);
         bytes.push(sent.bytes);
         return sent;
       },

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createVolumeReplicator } from '../../../../../src/handlers/volumes/jobs/replicate-volume.ts';
 import type { VolumeTransfers } from '../../../../../src/handlers/volumes/transfers/volume-transfers.ts';
 import { createPurger } from '../../../../../src/volumes/purge.ts';
 import type { ReplicationStates } from '../../../../../src/volumes/replicas.ts';
@@ -88,7 +89,10 @@ describe('replicating a restored volume', () => {
     const replicate = (pending: { snapshot: string; at: number } | null) => {
       const mandate = { app: name, fence: null, operation: 'replicate-x' };
       const onSnapshot = async () => undefined;
-      return transfers.replicate({ ...job, mandate, pending }, { onSnapshot, signal: signal() });
+      return createVolumeReplicator(store, transfers)(
+        { ...job, mandate, pending },
+        { onSnapshot, signal: signal() },
+      );
     };
     await write('good');
     const { snapshot: good } = await replicate(null);
