@@ -1,0 +1,114 @@
+// Checks that idle volumes cost nothing, and that the cost of frequent replication levels off. Runs
+// in the lab. Every second app is created with `covey up` and has a snapshot set of two volumes.
+// Usage: `npm run bench:soak -- [--minutes N] [--apps N] [--idle-seconds N] [--retention PATTERN] [--up]`
+// `--up` also creates the app that is replicated every five seconds with `covey up`.
+// docs/design/benchmarks.md explains the tables that it prints.
+import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import * as lab from '../lab/lab.ts';
+import { until } from '../lab/run.ts';
+import { MINUTE_MS, parseRetention } from '../src/lib/durations.ts';
+import {
+  deployReplicatedApp,
+  integerOption,
+  MASTER,
+  printLine,
+  runOnNode,
+  SLAVE,
+  STORE,
+} from './replication/lab-apps.ts';
+import { createCleanup, stopSignal } from './routes/cleanup.ts';
+import { sampleCluster, startCountingConnections } from './soak/sample.ts';
+import { idleVolumesTable, SOAK_WINDOWS, soakTable } from './soak/tables.ts';
+
+const { values } = parseArgs({
+  options: {
+    // The default pattern retains every snapshot for an hour, and two windows must follow that.
+    minutes: { type: 'string', default: '80' },
+    apps: { type: 'string', default: '50' },
+    'idle-seconds': { type: 'string', default: '180' },
+    retention: { type: 'string', default: '1h:1d:1w:4w:1y' },
+    up: { type: 'boolean', default: false },
+  },
+});
+const minutes = integerOption('minutes', values.minutes, 1, 1_440);
+const apps = integerOption('apps', values.apps, 0, 200);
+const idleSeconds = integerOption('idle-seconds', values['idle-seconds'], 0, 900);
+parseRetention(values.retention);
+
+const SAMPLES_PER_MINUTE = 2;
+
+const cleanup = createCleanup();
+const signal = stopSignal();
+try {
+  await lab.up(3, { log: printLine, signal });
+  await startCountingConnections(cleanup);
+  const containers: string[] = [];
+  for (let index = 0; index < apps; index++) containers.push(await deploy(`${index}`, '1m', index % 2 === 0));
+  containers.push(await deploy('fast', '5s', values.up));
+  await until(async () => (await sampleCluster(signal)).lateReplicas === 0 || undefined, {
+    timeout: 5 * MINUTE_MS,
+    signal,
+    describe: () => 'Some volumes have no current replica.',
+  });
+  if (idleSeconds > 0) await checkIdleVolumes();
+  for (const name of containers)
+    await runOnNode(MASTER, ['docker', 'exec', name, 'touch', '/tmp/write'], { signal });
+  await soak();
+} finally {
+  await cleanup.run();
+}
+
+/** Deploys an app that does not write yet, and returns the name of its container. */
+async function deploy(suffix: string, interval: string, hasSets: boolean): Promise<string> {
+  const name = `bench-soak-${suffix}`;
+  const volumes = hasSets ? ['data', 'files'] : ['data'];
+  const labels = { 'covey.replicate': interval, 'covey.retention': values.retention };
+  const writer = {
+    build: '.',
+    init: true,
+    // Docker's default address pools have room for only about 30 networks.
+    network_mode: 'none',
+    command: volumes.map((each) => `/${each}`),
+    volumes: volumes.map((each) => `${each}:/${each}`),
+  };
+  const project = await deployReplicatedApp(
+    {
+      name,
+      command: hasSets ? 'up' : 'deploy',
+      files: new URL('soak/app/', import.meta.url),
+      services: { writer },
+      volumes: Object.fromEntries(volumes.map((each) => [each, labels])),
+    },
+    cleanup,
+    signal,
+  );
+  printLine(`deployed ${name}`);
+  return `${project}-writer-1`;
+}
+
+async function checkIdleVolumes(): Promise<void> {
+  // BTRFS frees deleted subvolumes in the background, which would be counted as writes.
+  const settle = 'btrfs filesystem sync "$1"; btrfs subvolume sync "$1"; btrfs filesystem sync "$1"';
+  for (const node of [MASTER, SLAVE]) await runOnNode(node, ['sh', '-ec', settle, 'sh', STORE], { signal });
+  const before = await sampleCluster(signal);
+  await pause(idleSeconds * 1000, undefined, { signal }); // the period that is measured
+  printLine(`\n${idleVolumesTable(before, await sampleCluster(signal))}\n`);
+}
+
+async function soak(): Promise<void> {
+  const count = SOAK_WINDOWS * Math.ceil((minutes * SAMPLES_PER_MINUTE) / SOAK_WINDOWS);
+  const startedAt = Date.now();
+  const samples = [];
+  for (let index = 0; index <= count; index++) {
+    const minute = (minutes * index) / count;
+    await pause(Math.max(0, startedAt + minute * MINUTE_MS - Date.now()), undefined, { signal });
+    const sample = await sampleCluster(signal);
+    samples.push(sample);
+    const { master, slave, lateReplicas } = sample;
+    printLine(
+      `minute ${minute.toFixed(1)}: ${master.snapshots} and ${slave.snapshots} snapshots, ${master.memoryKib} and ${slave.memoryKib} KiB, ${lateReplicas} late`,
+    );
+  }
+  printLine(`\n${soakTable(samples, minutes)}`);
+}

@@ -1,0 +1,3 @@
+FROM debian:trixie-slim
+COPY writer.pl /
+ENTRYPOINT ["perl", "/writer.pl"]
