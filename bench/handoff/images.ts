@@ -1,15 +1,14 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { runCommand } from '../../src/lib/command.ts';
 import { initCa, issueCertificate } from '../../src/rpc/ca.ts';
 import { startTestEngine, type TestEngine } from '../../test/support/engines.ts';
 import { startSshd } from '../../test/support/sshd.ts';
-import { MIB } from './data.ts';
 import type { ImageReport } from './image-sides.ts';
-import { type Sample, sideCommand, sideEnvironment } from './methods.ts';
+import type { Sample } from './methods.ts';
+import { MIB } from './options.ts';
+import { startSide } from './side-process.ts';
+import { print } from './sides.ts';
 import type { MediumResult } from './table.ts';
 
 /** The sizes of the base image and of the app's own layer. */
@@ -36,10 +35,10 @@ interface ImageMethod {
  */
 export async function measureImages(
   directory: string,
-  { program, rounds, print }: { program: string; rounds: number; print: (line: string) => void },
+  { rounds, signal }: { rounds: number; signal: AbortSignal },
 ): Promise<{ result: MediumResult; saved: [all: number, own: number] }> {
   const sshd = await startSshd(directory);
-  const methods = [...(sshd ? [bySsh(sshd.config)] : []), byPeers(directory, program)];
+  const methods = [...(sshd ? [bySsh(sshd.config, signal)] : []), byPeers(directory, signal)];
   const samples = new Map(methods.map(({ name }) => [name, [] as Sample[]]));
   const [from, to] = await Promise.all([startTestEngine(), startTestEngine()]);
   try {
@@ -51,14 +50,19 @@ export async function measureImages(
       for (const method of round % 2 === 0 ? methods : methods.toReversed()) {
         const sample = await measure(method, engines);
         print(
-          `images, round ${round + 1}, ${method.name}: ${sample.full.toFixed(2)} + ${sample.increment.toFixed(2)} s`,
+          `images, round ${round + 1}, ${method.name}: ${sample.full.toFixed(2)} + ${sample.increment?.toFixed(2)} s`,
         );
         samples.get(method.name)?.push(sample);
       }
     }
     const [all, base] = [await savedBytes(from, engines.app), await savedBytes(from, engines.base)];
     return {
-      result: { name: 'images', size: BASE_MIB + APP_LAYER_MIB, samples: Object.fromEntries(samples) },
+      result: {
+        name: 'images',
+        link: 'loopback',
+        size: BASE_MIB + APP_LAYER_MIB,
+        samples: Object.fromEntries(samples),
+      },
       saved: [all, all - base],
     };
   } finally {
@@ -82,41 +86,27 @@ async function measure(method: ImageMethod, engines: Engines): Promise<Sample> {
 }
 
 /** The manual method: `docker save | ssh | docker load`. */
-function bySsh(config: string): ImageMethod {
+function bySsh(config: string, signal: AbortSignal): ImageMethod {
   const script = 'to=$2; docker --host "$1" save "$3" | ssh -F "$4" bench "docker --host $to load"';
   return {
     name: 'ssh',
     async copy({ from, to }, name) {
       const startedAt = performance.now();
-      await runCommand('bash', ['-c', script, 'ssh', from.host, to.host, name, config]);
+      await runCommand('bash', ['-c', script, 'ssh', from.host, to.host, name, config], { signal });
       return { seconds: (performance.now() - startedAt) / 1000 };
     },
   };
 }
 
 /** covey's method, with one process per peer. */
-function byPeers(directory: string, program: string): ImageMethod {
+function byPeers(directory: string, signal: AbortSignal): ImageMethod {
   return {
     name: 'handoff',
     async copy({ from, to }, name) {
-      const source = spawn(process.execPath, sideCommand(program, 'give', directory, from.host), {
-        stdio: ['pipe', 'pipe', 'inherit'],
-        env: { ...process.env, ...sideEnvironment },
-      });
-      const exited = once(source, 'exit');
-      const { value: port = '' } = await createInterface({ input: source.stdout })
-        [Symbol.asyncIterator]()
-        .next();
-      const { stdout } = await runCommand(
-        process.execPath,
-        sideCommand(program, 'take', directory, to.host, port, name),
-        {
-          env: sideEnvironment,
-        },
-      );
-      source.stdin.end();
-      await exited;
-      return JSON.parse(stdout);
+      await using source = startSide([], ['serve-image', directory, from.host], signal);
+      const port = await source.read<number>();
+      await using target = startSide([], ['fetch-image', directory, to.host, `${port}`, name], signal);
+      return await target.read<ImageReport>();
     },
   };
 }

@@ -1,41 +1,44 @@
-import { spawn } from 'node:child_process';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { runCommand } from '../../src/lib/command.ts';
 import { startSshd } from '../../test/support/sshd.ts';
+import type { Cleanup } from '../routes/cleanup.ts';
+import { median } from '../statistics.ts';
 import type { Stage } from './data.ts';
-import { cpuSeconds, type SideReport } from './sides.ts';
+import type { BenchNetwork } from './network.ts';
+import { startSide } from './side-process.ts';
+import { cpuSeconds, type SideReport, type SideUsage } from './sides.ts';
 
-/** One round of one method: the seconds for the full copy and for the increment. */
+/** One round of one method: the seconds for the full copy and for the median increment. */
 export interface Sample {
   full: number;
-  increment: number;
+  increment?: number;
   /**
    * The CPU seconds of both sides for the full copy, without kernel threads and the ssh server. Not
    * set for images, which the Docker daemons send.
    */
   cpu?: number;
+  /** The same for the average increment. */
+  incrementCpu?: number;
   /** Only for covey's method: the bytes sent, and the peak memory of each side in MiB. */
   details?: { bytes: [full: number, increment: number]; sending?: number; receiving: number };
 }
 
 export interface TransferMethod {
-  name: 'pipe' | 'ssh' | 'handoff';
-  measure(stage: Stage): Promise<Sample>;
-  dispose?(): Promise<void>;
+  name: 'pipe' | 'ssh' | 'tcp' | 'handoff' | 'helper';
+  measure(stage: Stage, signal: AbortSignal): Promise<Sample>;
 }
 
 /** The baseline: `btrfs send | btrfs receive` on one machine. */
 export function pipe(): TransferMethod {
   return {
     name: 'pipe',
-    measure: (stage) =>
+    measure: (stage, signal) =>
       timed(stage, async (snapshot, parent) => {
         // The shell creates the pipe, so that the data does not pass through this process.
-        const script = 'to=$1; shift; btrfs "$@" | btrfs receive -q "$to"; btrfs filesystem sync "$to"';
+        const script = 'to=$1; shift; btrfs "$@" | btrfs receive -q "$to" && btrfs filesystem sync "$to"';
         const args = sendArgs(stage, snapshot, parent);
-        await runCommand('bash', ['-c', script, 'pipe', await target(stage), ...args]);
+        await runCommand('bash', ['-c', script, 'pipe', await target(stage), ...args], { signal });
       }),
   };
 }
@@ -44,94 +47,93 @@ export function pipe(): TransferMethod {
  * The same pipe through ssh with default settings, to a private server. Returns undefined if sshd
  * is not installed.
  */
-export async function ssh(directory: string): Promise<TransferMethod | undefined> {
+export async function ssh(directory: string, cleanup: Cleanup): Promise<TransferMethod | undefined> {
   const server = await startSshd(directory);
   if (!server) return undefined;
+  cleanup.add(server.stop);
   const remoteCommand = 'btrfs receive -q $to && btrfs filesystem sync $to';
   const script = `to=$1 config=$2; shift 2; btrfs "$@" | ssh -F "$config" bench "${remoteCommand}"`;
   return {
     name: 'ssh',
-    measure: (stage) =>
+    measure: (stage, signal) =>
       timed(stage, async (snapshot, parent) => {
         const args = [await target(stage), server.config, ...sendArgs(stage, snapshot, parent)];
-        await runCommand('bash', ['-c', script, 'ssh', ...args]);
+        await runCommand('bash', ['-c', script, 'ssh', ...args], { signal });
       }),
-    dispose: server.stop,
   };
 }
 
-/**
- * Returns the Node.js arguments that start one side like a peer (see the Dockerfile). The options
- * of this process are passed on.
- */
-export const sideCommand = (program: string, ...args: string[]): string[] => [
-  '--max-semi-space-size=1',
-  ...process.execArgv,
-  program,
-  ...args,
-];
-export const sideEnvironment = { MALLOC_ARENA_MAX: '1' };
-
-/** covey's method, with one process per peer. */
-export function handoff(program: string, rate = 0): TransferMethod {
+/** The real rate of a link: the same number of bytes over plain TCP, from memory to memory. */
+export function tcp(network: BenchNetwork, bytes: number): TransferMethod {
   return {
-    name: 'handoff',
-    async measure({ directory, snapshots }) {
-      const receiver = spawn(process.execPath, sideCommand(program, 'receive', directory), {
-        stdio: ['pipe', 'pipe', 'inherit'],
-        env: { ...process.env, ...sideEnvironment },
-      });
-      const lines = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();
-      const { value: port = '' } = await lines.next();
-      const send = async (snapshot: string): Promise<SideReport> => {
-        const { stdout } = await runCommand(
-          process.execPath,
-          sideCommand(program, 'send', directory, port, snapshot, `${rate}`),
-          {
-            env: sideEnvironment,
-          },
-        );
-        return JSON.parse(stdout);
-      };
-      const receiverCpuSeconds = async () => {
-        receiver.stdin.write('\n');
-        return Number((await lines.next()).value);
-      };
-      const before = await receiverCpuSeconds();
-      const full = await send(snapshots[0]);
-      const cpu = full.cpu + (await receiverCpuSeconds()) - before;
-      const increment = await send(snapshots[1]);
-      receiver.stdin.end();
-      const receiving = Number((await lines.next()).value);
-      await rm(join(directory, 'state-a'), { recursive: true, force: true });
-      return {
-        full: full.seconds,
-        increment: increment.seconds,
-        cpu,
-        details: {
-          bytes: [full.bytes, increment.bytes],
-          sending: Math.max(full.memory, increment.memory),
-          receiving,
-        },
-      };
+    name: 'tcp',
+    async measure(_stage, signal) {
+      await using receiver = startSide(network.receiver, ['receive-tcp', network.host], signal);
+      const port = await receiver.read<number>();
+      await using sender = startSide(
+        network.sender,
+        ['send-tcp', network.host, `${port}`, `${bytes}`],
+        signal,
+      );
+      return { full: await sender.read<number>() };
     },
   };
 }
 
-/** Times the full and the incremental transfer. `transfer` performs one of them. */
+/** covey's method, with one process per peer. `handoff` uses only Node.js, and `helper` uses Perl. */
+export function handoff(network: BenchNetwork, name: 'handoff' | 'helper' = 'handoff'): TransferMethod {
+  return {
+    name,
+    async measure({ directory, snapshots }, signal) {
+      for (const state of ['state-a', 'state-b'])
+        await rm(join(directory, state), { recursive: true, force: true });
+      await using receiver = startSide(network.receiver, ['receive', directory, network.host], signal);
+      const port = await receiver.read<number>();
+      await using sender = startSide(
+        network.sender,
+        ['send', directory, network.host, `${port}`, name],
+        signal,
+      );
+      const reports: SideReport[] = [];
+      const memory = { sending: 0, receiving: 0 };
+      for (const snapshot of snapshots) {
+        const sent = await sender.call<SideReport>(snapshot);
+        const received = await receiver.call<SideUsage>('');
+        reports.push({ ...sent, cpu: sent.cpu + received.cpu });
+        [memory.sending, memory.receiving] = [sent.memory, received.memory];
+      }
+      const [full = 0, increment = 0] = reports.map(({ bytes }) => bytes);
+      return { ...summarize(reports), details: { bytes: [full, increment], ...memory } };
+    },
+  };
+}
+
+type TransferCost = Pick<SideReport, 'seconds' | 'cpu'>;
+
+/** Times the full and the incremental transfers. `transfer` performs one of them. */
 async function timed(
-  { snapshots: [first, second] }: Stage,
+  { snapshots }: Stage,
   transfer: (snapshot: string, parent: string | undefined) => Promise<void>,
 ): Promise<Sample> {
-  const clock = async (work: Promise<void>) => {
+  const costs: TransferCost[] = [];
+  for (const [index, snapshot] of snapshots.entries()) {
+    const before = await cpuSeconds();
     const startedAt = performance.now();
-    await work;
-    return (performance.now() - startedAt) / 1000;
+    await transfer(snapshot, snapshots[index - 1]);
+    costs.push({ seconds: (performance.now() - startedAt) / 1000, cpu: (await cpuSeconds()) - before });
+  }
+  return summarize(costs);
+}
+
+function summarize([full, ...increments]: TransferCost[]): Sample {
+  if (!full) throw new Error('No transfer was measured.');
+  return {
+    full: full.seconds,
+    cpu: full.cpu,
+    increment: median(increments.map(({ seconds }) => seconds)),
+    // The kernel reports CPU time in steps of 10 ms, which is too coarse for a median.
+    incrementCpu: increments.reduce((sum, { cpu }) => sum + cpu, 0) / increments.length,
   };
-  const before = await cpuSeconds();
-  const full = await clock(transfer(first, undefined));
-  const cpu = (await cpuSeconds()) - before;
-  return { full, increment: await clock(transfer(second, first)), cpu };
 }
 
 function sendArgs({ directory }: Stage, snapshot: string, parent: string | undefined): string[] {

@@ -1,6 +1,6 @@
-import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { createLogger } from '../../src/lib/logger.ts';
 import { listenOnPeerPort } from '../../src/rpc/listener.ts';
 import { acceptStreams, openPeerStream, volumeProtocol } from '../../src/rpc/streams.ts';
@@ -10,7 +10,6 @@ import { openVolumeStore } from '../../src/volumes/store.ts';
 import { createVolumeGuard } from '../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../src/volumes/transfer/handoff.ts';
 import { openSnapshotPins } from '../../src/volumes/transfer/pins.ts';
-import { createRateLimiter } from '../../src/volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver } from '../../src/volumes/transfer/receive.ts';
 
 // The two nodes of a volume transfer. Each runs in its own process, whose memory is measured, so
@@ -19,78 +18,94 @@ import { openVolumeReceiver } from '../../src/volumes/transfer/receive.ts';
 export const logger = createLogger({ level: 'silent' });
 export const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** The result that the sender prints as JSON. */
-export interface SideReport {
-  seconds: number;
-  bytes: number;
-  /** The peak memory, in MiB. */
+/** The resources that a side has used since its previous report. */
+export interface SideUsage {
+  /** The peak memory since the start, in MiB. */
   memory: number;
   /** The CPU time in seconds, including that of btrfs. */
   cpu: number;
 }
 
+/** The result that the sender prints as JSON. */
+export interface SideReport extends SideUsage {
+  seconds: number;
+  bytes: number;
+}
+
+async function createUsageMeter(): Promise<() => Promise<SideUsage>> {
+  let total = await cpuSeconds();
+  return async () => {
+    const before = total;
+    total = await cpuSeconds();
+    return { cpu: total - before, memory: await peakMemory() };
+  };
+}
+
 /**
- * Runs the receiving node. Prints its port, then its CPU time for each line of input, and its peak
- * memory when the input closes.
+ * Runs the receiving node until its input closes. Prints its port, and then a `SideUsage` for each
+ * line of input, which includes the cleanup after the last transfer.
  */
-export async function receiveSide(directory: string): Promise<void> {
+export async function receiveSide(directory: string, host: string): Promise<void> {
   const store = await openVolumeStore(join(directory, 'b'));
   const pins = await openSnapshotPins(join(directory, 'state-b'), logger);
   const guard = createVolumeGuard();
   const tls = await loadNodeTls(directory, 'node2');
   const admit = async () => undefined;
   const receive = await openVolumeReceiver({ store, pins, guard, log: logger, admit, keys: tls });
-  const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
+  let last: ReturnType<typeof receive> | undefined;
+  const handle: typeof receive = (...args) => {
+    last = receive(...args);
+    return last;
+  };
+  const acceptor = acceptStreams({ name: volumeProtocol, handle, logger });
   const listener = await listenOnPeerPort({
-    host: '127.0.0.1',
+    host,
     port: 0,
     tls,
     logger,
     onGrpc: (socket) => socket.destroy(),
     protocols: { [volumeProtocol]: acceptor.protocol },
   });
+  const usage = await createUsageMeter();
   print(`${listener.port}`);
-  process.stdin.on('data', async () => print(`${await cpuSeconds()}`));
-  await once(process.stdin, 'end');
+  for await (const _line of createInterface({ input: process.stdin })) {
+    await last;
+    print(JSON.stringify(await usage()));
+  }
   listener.close();
   await acceptor.close();
-  print(`${await peakMemory()}`);
 }
 
-/**
- * Runs the sending node. Sends one snapshot at up to `rate` bytes per second (0 means unlimited)
- * and prints a `SideReport`.
- */
+/** Runs the sending node. Sends the snapshot that each line of input names, and prints a `SideReport`. */
 export async function sendSide(
   directory: string,
+  host: string,
   port: number,
-  snapshot: string,
-  rate: number,
+  usesHelper: boolean,
 ): Promise<void> {
   const tls = await loadNodeTls(directory, 'node1');
   const store = await openVolumeStore(join(directory, 'a'));
   const pins = await openSnapshotPins(join(directory, 'state-a'), logger);
-  const before = await cpuSeconds();
-  const startedAt = performance.now();
-  const { bytes } = await handOff({
-    store,
-    pins,
-    log: logger,
-    volume: assertSnapshotName(snapshot).volume,
-    snapshot,
-    to: 'node2',
-    app: 'bench',
-    fence: 1,
-    operation: 'bench',
-    pace: createRateLimiter(rate),
-    keys: tls,
-    open: (name, signal) =>
-      openPeerStream({ host: '127.0.0.1', port, name }, { tls, protocol: volumeProtocol, signal }),
-  });
-  const seconds = (performance.now() - startedAt) / 1000;
-  const cpu = (await cpuSeconds()) - before;
-  const report: SideReport = { seconds, bytes, memory: await peakMemory(), cpu };
-  print(JSON.stringify(report));
+  const usage = await createUsageMeter();
+  for await (const snapshot of createInterface({ input: process.stdin })) {
+    const startedAt = performance.now();
+    const { bytes } = await handOff({
+      store,
+      pins,
+      log: logger,
+      volume: assertSnapshotName(snapshot).volume,
+      snapshot,
+      to: 'node2',
+      app: 'bench',
+      fence: 1,
+      operation: 'bench',
+      keys: usesHelper ? tls : undefined,
+      open: (name, signal) => openPeerStream({ host, port, name }, { tls, protocol: volumeProtocol, signal }),
+    });
+    const seconds = (performance.now() - startedAt) / 1000;
+    const report: SideReport = { seconds, bytes, ...(await usage()) };
+    print(JSON.stringify(report));
+  }
 }
 
 export const loadNodeTls = (directory: string, name: string): Promise<TlsMaterial> =>

@@ -1,59 +1,93 @@
+import { markdown } from '../markdown.ts';
 import { median } from '../statistics.ts';
-import { MIB } from './data.ts';
 import type { Sample, TransferMethod } from './methods.ts';
+import { MIB } from './options.ts';
 
 /**
  * The samples of each method on one medium (disk, tmpfs or images), in the order of measurement.
  */
 export interface MediumResult {
   name: string;
+  /** A number is the rate of a shaped link, in Gbit/s. */
+  link: 'loopback' | number;
   /** The size of the full copy, in MiB. */
   size: number;
   samples: Partial<Record<TransferMethod['name'], Sample[]>>;
 }
 
-const HEAD =
-  'stores on | way | full copy | MiB/s | to pipe | to ssh | CPU | increment | to ssh | sent | memory';
-const ALIGN = '--- | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---:';
+type MethodName = TransferMethod['name'];
+
+const labelOf = ({ name, link }: MediumResult) => (link === 'loopback' ? name : `${name}, ${link} Gbit/s`);
+const format = (value: number, digits: number, unit = '') =>
+  Number.isNaN(value) ? '' : `${value.toFixed(digits)}${unit}`;
 
 /**
- * Returns the results as a Markdown table. Times are medians. A ratio is the median of the ratios
- * within each round, because other load on the machine slows all methods of a round equally.
+ * Returns how many times as fast `method` is as `other`, or NaN if either was not measured. It is
+ * the median of the ratios within each round, because other load slows a round's methods equally.
  */
-export function table(results: readonly MediumResult[]): string {
-  const rows = results.flatMap(({ name: medium, size, samples }) =>
-    Object.entries(samples).map(([method, rounds]) => {
-      const full = median(rounds.map((round) => round.full));
-      const ratio = (to: TransferMethod['name'], field: 'full' | 'increment' = 'full') => {
-        const other = samples[to];
-        if (!other) return '-';
-        return median(rounds.map((round, index) => (other[index]?.[field] ?? 0) / round[field])).toFixed(2);
-      };
-      const cpu = rounds.flatMap((round) => round.cpu ?? []);
+function speedRatio(
+  { samples }: MediumResult,
+  method: MethodName,
+  other: MethodName,
+  field: 'full' | 'increment' = 'full',
+): number {
+  const seconds = (name: MethodName, round: number) => samples[name]?.[round]?.[field] ?? Number.NaN;
+  return median((samples[method] ?? []).map((_, round) => seconds(other, round) / seconds(method, round)));
+}
+
+const HEAD = 'Store,Method,Full copy,MiB/s,vs pipe or tcp,vs ssh,CPU,Increment,vs pipe,CPU,Sent,Memory';
+
+/** Returns the medians of all methods as a Markdown table. */
+export function resultTable(results: readonly MediumResult[]): string {
+  const rows = results.flatMap((result) =>
+    (Object.entries(result.samples) as [MethodName, Sample[]][]).map(([method, rounds]) => {
+      const medianOf = (field: Exclude<keyof Sample, 'details'>) =>
+        median(rounds.flatMap((round) => round[field] ?? []));
       const { details } = rounds[0] ?? {};
-      const memory = (side: 'sending' | 'receiving') =>
-        Math.max(...rounds.map((round) => round.details?.[side] ?? 0));
+      const memory = (['sending', 'receiving'] as const)
+        .map((side) => Math.max(...rounds.map((round) => round.details?.[side] ?? 0)))
+        .filter((peak) => peak > 0);
       return [
-        medium,
+        labelOf(result),
         method,
-        `${full.toFixed(2)} s`,
-        (size / full).toFixed(0),
-        ratio('pipe'),
-        ratio('ssh'),
-        cpu.length === 0 ? '' : `${median(cpu).toFixed(2)} s`,
-        `${median(rounds.map((round) => round.increment)).toFixed(2)} s`,
-        ratio('ssh', 'increment'),
-        details
-          ? details.bytes
-              .map((bytes) => `${(bytes / MIB).toFixed(1)}`)
-              .join(' + ')
-              .concat(' MiB')
-          : '',
-        details
-          ? `${details.sending === undefined ? '' : `${memory('sending')} and `}${memory('receiving')} MiB`
-          : '',
-      ].join(' | ');
+        format(medianOf('full'), 2, ' s'),
+        format(result.size / medianOf('full'), 0),
+        format(speedRatio(result, method, result.link === 'loopback' ? 'pipe' : 'tcp'), 2),
+        format(speedRatio(result, method, 'ssh'), 2),
+        format(medianOf('cpu'), 2, ' s'),
+        format(1000 * medianOf('increment'), 0, ' ms'),
+        format(speedRatio(result, method, 'pipe', 'increment'), 2),
+        format(1000 * medianOf('incrementCpu'), 0, ' ms'),
+        details ? `${details.bytes.map((bytes) => format(bytes / MIB, 1)).join(' + ')} MiB` : '',
+        details ? `${memory.join(', ')} MiB` : '',
+      ];
     }),
   );
-  return [HEAD, ALIGN, ...rows].map((row) => `| ${row} |`).join('\n');
+  return markdown(HEAD.split(','), rows);
+}
+
+/** The minimum speed of a full copy with `handoff`, relative to another method. */
+const TARGETS: { other: MethodName; minimum: number; appliesTo?: (result: MediumResult) => boolean }[] = [
+  { other: 'pipe', minimum: 0.9 },
+  { other: 'ssh', minimum: 1.2, appliesTo: ({ name }) => name !== 'disk' },
+  { other: 'tcp', minimum: 0.9, appliesTo: ({ link }) => link === 1 },
+  { other: 'helper', minimum: 0.8 },
+];
+
+/** Returns the targets that the results cover, and whether they are met, as a Markdown table. */
+export function targetTable(results: readonly MediumResult[]): string {
+  const rows = results.flatMap((result) =>
+    TARGETS.filter(({ other, appliesTo }) => other in result.samples && (appliesTo?.(result) ?? true)).map(
+      ({ other, minimum }) => {
+        const ratio = speedRatio(result, 'handoff', other);
+        return [
+          labelOf(result),
+          `${minimum} times the speed of ${other}`,
+          format(ratio, 2),
+          ratio >= minimum ? 'Met' : 'Missed',
+        ];
+      },
+    ),
+  );
+  return markdown(['Store', 'Target', 'Measured', 'Result'], rows);
 }
