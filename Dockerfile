@@ -3,8 +3,8 @@ FROM node:24-trixie-slim AS deps
 # Debian's Compose (2.26) accepts post_start, pre_stop and gpus, but ignores them.
 COPY --from=docker/compose-bin:v2.40.3 /docker-compose /usr/libexec/docker/cli-plugins/docker-compose
 RUN apt-get update && apt-get install -y --no-install-recommends \
-      btrfs-progs ca-certificates curl docker-buildx docker-cli e2fsprogs git git-lfs libnet-ssleay-perl openssh-client \
-      restic rsync tini util-linux zstd \
+      btrfs-progs ca-certificates curl docker-buildx docker-cli e2fsprogs git git-lfs openssh-client \
+      restic rsync tini util-linux \
       # For the floating IP, RFC 2136 and DNS-01 certificates.
       iproute2 iputils-arping knot-dnsutils lego \
       # The dependencies of Lexicon, which calls the APIs of DNS providers.

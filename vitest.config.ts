@@ -127,6 +127,7 @@ const LONG = [
   'ui/data',
   'ui/drill',
   'volumes/transfer-parts',
+  'volumes/transfer-releases',
 ].map((name) => `test/integration/${name}.test.ts`);
 
 const ISOLATED_UNITS = findIsolatedUnitTests();

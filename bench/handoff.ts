@@ -53,11 +53,11 @@ try {
 async function methodsFor(link: MediumResult['link'], directory: string): Promise<TransferMethod[]> {
   if (link !== 'loopback') {
     const network = await createShapedLink(link, cleanup);
-    return [tcp(network, size * MIB), handoff(network), handoff(network, 'helper')];
+    return [tcp(network, size * MIB), handoff(network)];
   }
   const overSsh = await ssh(directory, cleanup);
   if (!overSsh) print('ssh is not measured: there is no sshd (package openssh-server)');
-  return [pipe(), ...(overSsh ? [overSsh] : []), handoff(LOOPBACK), handoff(LOOPBACK, 'helper')];
+  return [pipe(), ...(overSsh ? [overSsh] : []), handoff(LOOPBACK)];
 }
 
 /**

@@ -25,7 +25,7 @@ export interface Sample {
 }
 
 export interface TransferMethod {
-  name: 'pipe' | 'ssh' | 'tcp' | 'handoff' | 'helper';
+  name: 'pipe' | 'ssh' | 'tcp' | 'handoff';
   measure(stage: Stage, signal: AbortSignal): Promise<Sample>;
 }
 
@@ -80,20 +80,16 @@ export function tcp(network: BenchNetwork, bytes: number): TransferMethod {
   };
 }
 
-/** covey's method, with one process per peer. `handoff` uses only Node.js, and `helper` uses Perl. */
-export function handoff(network: BenchNetwork, name: 'handoff' | 'helper' = 'handoff'): TransferMethod {
+/** covey's method, with one process per peer. */
+export function handoff(network: BenchNetwork): TransferMethod {
   return {
-    name,
+    name: 'handoff',
     async measure({ directory, snapshots }, signal) {
       for (const state of ['state-a', 'state-b'])
         await rm(join(directory, state), { recursive: true, force: true });
       await using receiver = startSide(network.receiver, ['receive', directory, network.host], signal);
       const port = await receiver.read<number>();
-      await using sender = startSide(
-        network.sender,
-        ['send', directory, network.host, `${port}`, name],
-        signal,
-      );
+      await using sender = startSide(network.sender, ['send', directory, network.host, `${port}`], signal);
       const reports: SideReport[] = [];
       const memory = { sending: 0, receiving: 0 };
       for (const snapshot of snapshots) {

@@ -51,7 +51,7 @@ export async function receiveSide(directory: string, host: string): Promise<void
   const guard = createVolumeGuard();
   const tls = await loadNodeTls(directory, 'node2');
   const admit = async () => undefined;
-  const receive = await openVolumeReceiver({ store, pins, guard, log: logger, admit, keys: tls });
+  const receive = await openVolumeReceiver({ store, pins, guard, log: logger, admit });
   let last: ReturnType<typeof receive> | undefined;
   const handle: typeof receive = (...args) => {
     last = receive(...args);
@@ -77,12 +77,7 @@ export async function receiveSide(directory: string, host: string): Promise<void
 }
 
 /** Runs the sending node. Sends the snapshot that each line of input names, and prints a `SideReport`. */
-export async function sendSide(
-  directory: string,
-  host: string,
-  port: number,
-  usesHelper: boolean,
-): Promise<void> {
+export async function sendSide(directory: string, host: string, port: number): Promise<void> {
   const tls = await loadNodeTls(directory, 'node1');
   const store = await openVolumeStore(join(directory, 'a'));
   const pins = await openSnapshotPins(join(directory, 'state-a'), logger);
@@ -99,7 +94,6 @@ export async function sendSide(
       app: 'bench',
       fence: 1,
       operation: 'bench',
-      keys: usesHelper ? tls : undefined,
       open: (name, signal) => openPeerStream({ host, port, name }, { tls, protocol: volumeProtocol, signal }),
     });
     const seconds = (performance.now() - startedAt) / 1000;

@@ -71,7 +71,6 @@ const TARGETS: { other: MethodName; minimum: number; appliesTo?: (result: Medium
   { other: 'pipe', minimum: 0.9 },
   { other: 'ssh', minimum: 1.2, appliesTo: ({ name }) => name !== 'disk' },
   { other: 'tcp', minimum: 0.9, appliesTo: ({ link }) => link === 1 },
-  { other: 'helper', minimum: 0.8 },
 ];
 
 /** Returns the targets that the results cover, and whether they are met, as a Markdown table. */

@@ -4,14 +4,10 @@ import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Caller } from './handler.ts';
-import { createTicketRouter, type IssueConnectionTicket } from './tickets.ts';
 import { certificateIdentity, type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
-/**
- * Takes ownership of a connection. With `issueTicket`, it can let the other side open additional
- * connections, whose data this process does not read.
- */
-export type RawProtocol = (socket: TLSSocket, caller: Caller, issueTicket: IssueConnectionTicket) => void;
+/** Takes ownership of a connection. */
+export type RawProtocol = (socket: TLSSocket, caller: Caller) => void;
 
 /** Warnings about the same address are logged at most once in this interval. */
 const WARN_INTERVAL_MS = 60_000;
@@ -30,6 +26,27 @@ export function createThrottledWarn(logger: Logger): WarnAboutClient {
     lastWarnedAt.set(from, Date.now());
     logger.warn({ ...fields, from }, message);
   };
+}
+
+const HANDSHAKE_TIMEOUT_MS = 10_000;
+
+/**
+ * Calls `onData` once the client has sent data, which stays unread. A port check sends nothing, and
+ * must not be logged as a failed handshake. Exported for its test.
+ */
+export function awaitFirstBytes(socket: Socket, warn: WarnAboutClient, onData: () => void): void {
+  const timer = setTimeout(() => {
+    const why = `no handshake received within ${HANDSHAKE_TIMEOUT_MS / 1000} s`;
+    warn('Rejected a connection', { why }, socket.remoteAddress);
+    socket.destroy();
+  }, HANDSHAKE_TIMEOUT_MS);
+  socket.on('error', () => undefined); // An error closes the socket, which has no owner to notify yet.
+  socket.once('close', () => clearTimeout(timer));
+  socket.once('readable', () => {
+    clearTimeout(timer);
+    if (socket.readableLength > 0) onData();
+    else socket.destroy();
+  });
 }
 
 export interface PeerPortListener {
@@ -72,24 +89,22 @@ export async function listenOnPeerPort(options: {
         requestCert: true,
         rejectUnauthorized,
         ALPNCallback: ({ protocols: offered }) => supportedProtocols.find((each) => offered.includes(each)),
-        handshakeTimeout: 10_000,
+        handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
       });
-      server.on('tlsClientError', (error: Error, socket: TLSSocket) =>
-        warn('A TLS handshake failed', { err: error }, socket.remoteAddress),
-      );
-      server.on('secureConnection', (socket) => dispatch(socket, issueTicket));
+      server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
+        warn('A TLS handshake failed', { err: error }, socket.remoteAddress);
+        socket.destroy(); // Node.js leaves the socket open after a handshake timeout.
+      });
+      server.on('secureConnection', dispatch);
       material.onChange?.(() => server.setSecureContext(tlsOptionsOf(material)));
       return server;
     };
     const [strict, open] = [serverFor(true), serverFor(false)];
-    const { accept, issueTicket } = createTicketRouter(
-      (socket) => (acceptsTokens() ? open : strict).emit('connection', socket),
-      (why, from) => warn('Rejected a connection', { why }, from),
-    );
-    return accept;
+    return (socket) =>
+      awaitFirstBytes(socket, warn, () => (acceptsTokens() ? open : strict).emit('connection', socket));
   }
 
-  function dispatch(socket: TLSSocket, issueTicket: IssueConnectionTicket): void {
+  function dispatch(socket: TLSSocket): void {
     const { alpnProtocol } = socket;
     const handleProtocol = typeof alpnProtocol === 'string' ? protocols[alpnProtocol] : undefined;
     const caller = certificateIdentity(socket.getPeerCertificate());
@@ -101,7 +116,7 @@ export async function listenOnPeerPort(options: {
     } else if ((alpnProtocol === 'http/1.1' || !alpnProtocol) && onBrowser && !hasInvalidCertificate) {
       onBrowser(socket);
     } else if (handleProtocol !== undefined && caller !== undefined && !hasInvalidCertificate) {
-      handleProtocol(socket, caller, issueTicket);
+      handleProtocol(socket, caller);
     } else {
       const why = hasInvalidCertificate
         ? String(socket.authorizationError)

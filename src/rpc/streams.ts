@@ -13,7 +13,6 @@ import {
 } from './dial.ts';
 import type { Caller } from './handler.ts';
 import type { RawProtocol } from './listener.ts';
-import type { IssueConnectionTicket } from './tickets.ts';
 import { type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
 /** The ALPN names of the protocols that share a peer's port with gRPC. */
@@ -114,21 +113,16 @@ export interface StreamAcceptor {
  */
 export function acceptStreams(options: {
   name: string;
-  handle: (
-    socket: TLSSocket,
-    caller: Caller,
-    signal: AbortSignal,
-    issueTicket: IssueConnectionTicket,
-  ) => Promise<unknown>;
+  handle: (socket: TLSSocket, caller: Caller, signal: AbortSignal) => Promise<unknown>;
   logger: Logger;
 }): StreamAcceptor {
   const { name, handle, logger } = options;
   const closing = new AbortController();
   const running = new Set<Promise<void>>();
 
-  async function run(socket: TLSSocket, caller: Caller, issueTicket: IssueConnectionTicket): Promise<void> {
+  async function run(socket: TLSSocket, caller: Caller): Promise<void> {
     try {
-      const outcome = await handle(socket, caller, closing.signal, issueTicket);
+      const outcome = await handle(socket, caller, closing.signal);
       logger.info({ stream: name, from: caller.name, outcome }, 'An incoming data stream finished');
     } catch (thrown) {
       const error = asCoveyError(thrown);
@@ -143,14 +137,14 @@ export function acceptStreams(options: {
   }
 
   return {
-    protocol: (socket, caller, issueTicket) => {
+    protocol: (socket, caller) => {
       // An error without any listener would crash the peer.
       socket.on('error', () => undefined);
       if (closing.signal.aborted) {
         socket.destroy();
         return;
       }
-      const task = run(socket, caller, issueTicket).finally(() => running.delete(task));
+      const task = run(socket, caller).finally(() => running.delete(task));
       running.add(task);
     },
     close: async () => {

@@ -31,17 +31,7 @@ export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
   };
 }
 
-/** Installs the missing Debian packages that are needed to store and transfer volumes. */
+/** Installs btrfs-progs if it is missing. */
 export async function ensureVolumePrograms(): Promise<void> {
-  const programByPackage = { 'btrfs-progs': 'mkfs.btrfs', 'libnet-ssleay-perl': 'perl', zstd: 'zstd' };
-  const probeArgs = { 'mkfs.btrfs': ['--version'], perl: ['-MNet::SSLeay', '-e', '1'], zstd: ['--version'] };
-  const missing: string[] = [];
-  for (const [name, program] of Object.entries(programByPackage)) {
-    const isInstalled = await runCommand(program, probeArgs[program as keyof typeof probeArgs]).then(
-      () => true,
-      () => false, // it is installed below
-    );
-    if (!isInstalled) missing.push(name);
-  }
-  if (missing.length > 0) await aptInstall(missing);
+  await runCommand('mkfs.btrfs', ['--version']).catch(() => aptInstall(['btrfs-progs']));
 }

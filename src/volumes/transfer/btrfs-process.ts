@@ -25,34 +25,9 @@ export function startBtrfsSend(
   version: StreamVersion,
   signal: AbortSignal,
 ): BtrfsProcess<Readable> {
-  return startReading(sendArguments(snapshot, parent, version), 'btrfs send', signal);
-}
-
-/**
- * Like `startBtrfsSend`, but writes directly to `into`, the stdin of another program, and closes
- * this process's end of it. Settles like `BtrfsProcess.done`.
- */
-export async function pipeBtrfsSend(
-  into: Writable,
-  snapshot: string,
-  parent: string | null,
-  version: StreamVersion,
-  signal: AbortSignal,
-): Promise<void> {
-  const child = execa('btrfs', sendArguments(snapshot, parent, version), {
-    ...streamSettings,
-    cancelSignal: signal,
-    stdin: 'ignore',
-    stdout: into,
-  });
-  into.destroy();
-  checkExit(await child, 'btrfs send', signal);
-}
-
-function sendArguments(snapshot: string, parent: string | null, version: StreamVersion): string[] {
   const from = parent === null ? [] : ['-p', parent];
   const format = version === 1 ? [] : ['--proto', '2', '--compressed-data'];
-  return ['send', '-q', ...format, ...from, snapshot];
+  return startReading(['send', '-q', ...format, ...from, snapshot], 'btrfs send', signal);
 }
 
 /**
@@ -74,7 +49,9 @@ function startReading(args: string[], label: string, signal: AbortSignal): Btrfs
     stdin: 'ignore',
     buffer: { stdout: false, stderr: true },
   });
-  return { stream: child.stdout, done: child.then((result) => checkExit(result, label, signal)) };
+  const done = child.then((result) => checkExit(result, label, signal));
+  done.catch(() => undefined); // the caller awaits `done` only after it has read the stream
+  return { stream: child.stdout, done };
 }
 
 /**

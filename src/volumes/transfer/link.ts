@@ -23,7 +23,6 @@ export interface TransferLink {
    * lost or timed out, or the caller aborted.
    */
   readonly signal: AbortSignal;
-  readonly times: LinkTimeouts;
   send(message: Exclude<TransferMessage, { kind: 'error' }>): void;
   /**
    * Returns the next message, which must be of this kind. Data that arrives before it is written to
@@ -40,12 +39,6 @@ export interface TransferLink {
   received(): number;
   /** Closes the link after the last message. Never rejects. */
   close(): Promise<void>;
-  /**
-   * Throws the most specific cause of a failure. If `error` is only a lost connection
-   * (`unavailable`), it waits up to `timeoutMs` for an error from the other side, or for one of
-   * `others` to reject.
-   */
-  explain(error: unknown, timeoutMs: number, ...others: Promise<unknown>[]): Promise<never>;
   /**
    * Closes the link and sends the error to the other side, unless that side has already sent one.
    * Never rejects.
@@ -186,17 +179,8 @@ export function createTransferLink(
 
   if (options.signal?.aborted) onCallerAbort();
 
-  async function explain(error: unknown, timeoutMs: number, ...others: Promise<unknown>[]): Promise<never> {
-    if (asCoveyError(error).code === 'unavailable') {
-      await Promise.race([sleep(timeoutMs, signal), ...others]);
-    }
-    throw signal.aborted ? asCoveyError(signal.reason) : error;
-  }
-
   return {
     signal,
-    times,
-    explain,
     received: () => bytesReceived,
 
     send(message) {

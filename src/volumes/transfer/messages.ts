@@ -6,11 +6,14 @@ import { redactText } from '../../lib/redact.ts';
  * The protocol for volumes. S is the sender and R is the receiver:
  *   S hello   the snapshot, and the parents from which S could send an increment
  *   R answer  R already has the snapshot, or requests it from a parent or in full
- *   S (data)  the `btrfs send` stream, unless R has it; over a data channel if both support one
+ *   S (data)  the `btrfs send` stream, unless R has it
  *   S end     the number of bytes sent, or that the data follows later, in parts (parts.ts)
  *   R verdict the snapshot is complete under this name, and BTRFS confirms its identity
  *   S settled S has pinned it as the common parent, so older ones may be deleted
  * Either side may send `error` at any time, which ends the session.
+ *
+ * Do not reuse the field names `hello.crosses` and `answer.ticket`. Version 0.2.0 negotiates a
+ * second connection with them, and uses this one if either is missing.
  */
 const uuid = z.string().regex(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
 const snapshot = z.string().min(1).max(255);
@@ -52,8 +55,6 @@ const hello = z.object({
   stream: z.int().positive().optional(),
   /** Whether the volume's files use copy-on-write. The default is true. */
   copyOnWrite: z.boolean().optional(),
-  /** Whether S can send over a data channel (crossing.ts). The default is false. */
-  crosses: z.boolean().optional(),
 });
 
 /**
@@ -116,11 +117,6 @@ const message = z.discriminatedUnion('kind', [
      * Whether R accepts an initial copy in parts and deletes them afterwards. The default is false.
      */
     parts: z.boolean().optional(),
-    /** The ticket for the data channel. Without a ticket, the data is sent over this connection. */
-    ticket: z
-      .string()
-      .regex(/^[0-9a-f]{64}$/)
-      .optional(),
   }),
   /** `later` is sent only to a receiver that accepts parts. */
   z.object({ kind: z.literal('end'), bytes: z.int().nonnegative(), later: z.boolean().optional() }),

@@ -2,9 +2,8 @@ import { type Clock, systemClock } from '../../lib/clock.ts';
 
 /**
  * Waits until `bytes` may be sent. Rejects with an `AbortError` if the signal aborts the wait.
- * @param elapsedMs for bytes that were already sent, how long that took
  */
-export type RateLimiter = (bytes: number, signal: AbortSignal, elapsedMs?: number) => Promise<void>;
+export type RateLimiter = (bytes: number, signal: AbortSignal) => Promise<void>;
 
 /** Shorter timers are inaccurate, so a shorter wait is carried over to the next call. */
 const MIN_WAIT_MS = 5;
@@ -16,13 +15,12 @@ const MAX_CATCH_UP_MS = 50;
 export function createRateLimiter(bytesPerSecond: number, clock: Clock = systemClock): RateLimiter {
   /** The time at which the bytes sent so far are within the rate. */
   let nextSendAt: number | undefined;
-  return async (bytes, signal, elapsedMs = 0) => {
+  return async (bytes, signal) => {
     if (bytesPerSecond === 0) return;
     const now = clock.now();
-    nextSendAt ??= now - elapsedMs;
+    nextSendAt ??= now;
     const waitMs = nextSendAt - now;
-    nextSendAt =
-      Math.max(nextSendAt, now - Math.max(elapsedMs, MAX_CATCH_UP_MS)) + (bytes * 1000) / bytesPerSecond;
+    nextSendAt = Math.max(nextSendAt, now - MAX_CATCH_UP_MS) + (bytes * 1000) / bytesPerSecond;
     if (waitMs <= MIN_WAIT_MS) return;
     await clock.sleep(waitMs, signal);
     // The reason alone would change the error code, which is `cancelled` for any reason.

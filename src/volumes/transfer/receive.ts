@@ -7,7 +7,6 @@ import type { VolumeSnapshot, VolumeStore } from '../store.ts';
 import { startBtrfsReceive } from './btrfs-process.ts';
 import { supportsZstd } from './compression.ts';
 import { usesCopyOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
-import { type DataChannelKeys, type IssueDataChannelTicket, receiveOverDataChannel } from './crossing.ts';
 import type { VolumeGuard } from './guard.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
 import type { TransferHello } from './messages.ts';
@@ -30,10 +29,6 @@ export interface VolumeReceiverDeps {
   admit: (request: Mandate & { volume: string; snapshot: string; from: string }) => Promise<void>;
   log: { info(fields: object, message: string): void; warn(fields: object, message: string): void };
   times?: Partial<LinkTimeouts> | undefined;
-  /**
-   * This node's certificates. Without them, the data is received over the link, not a data channel.
-   */
-  keys?: DataChannelKeys | undefined;
 }
 
 /** The result of receiving a snapshot. */
@@ -61,8 +56,6 @@ export type ReceiveVolume = (
   socket: Duplex,
   caller: { name: string; role: string },
   signal?: AbortSignal,
-  /** Enables a data channel for senders that support one. */
-  invite?: IssueDataChannelTicket,
 ) => Promise<Received>;
 
 /**
@@ -70,7 +63,7 @@ export type ReceiveVolume = (
  * Call it once per store, before anything is received.
  */
 export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<ReceiveVolume> {
-  const { store, pins, guard, admit, log, times, keys } = deps;
+  const { store, pins, guard, admit, log, times } = deps;
   for (const { leftover, error } of await sweepSnapshotStaging(store)) {
     if (error) log.warn({ leftover, err: error }, 'Cannot remove the leftovers of an interrupted transfer');
     else log.info({ leftover }, 'Removed the leftovers of an interrupted transfer');
@@ -85,7 +78,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
   let probedVersion: StreamVersion | undefined;
   const locked = createKeyedLock();
 
-  return async (socket, caller, signal, invite) => {
+  return async (socket, caller, signal) => {
     const link = createTransferLink(socket, { other: caller.name, signal, times });
     try {
       if (caller.role !== 'peer') {
@@ -110,7 +103,6 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
             from: caller.name,
             checkAdmission,
             all,
-            invite,
           });
           if (!outcome.later && assertSnapshotName(snapshot).kind !== 'part')
             await removeSnapshotParts(deps, all);
@@ -133,12 +125,10 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       from,
       checkAdmission,
       all,
-      invite,
     }: {
       from: string;
       checkAdmission: () => Promise<void>;
       all: VolumeSnapshot[];
-      invite: IssueDataChannelTicket | undefined;
     },
   ): Promise<Received> {
     probedVersion ??= await newestReceiveStreamVersion();
@@ -148,7 +138,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);
     const common = have || !supportsIncrements ? null : await chooseParent(hello, unmodified, link.signal);
     using _held = pins.hold(common ? [common.mine.name] : []);
-    const answer = (ticket?: string) => {
+    const answer = () => {
       const stream = hello.stream === undefined || hello.stream < newest ? 1 : newest;
       const parent = common?.offered.name ?? null;
       link.send({
@@ -158,19 +148,16 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
         stream,
         unpacks: supportsZstd,
         parts: supportsIncrements,
-        ticket,
       });
     };
     const parent = common?.mine.name ?? null;
     let bytes: number | null = 0;
     if (have) answer();
     else {
-      const dataChannel = hello.crosses && keys && invite ? { other: from, keys, invite } : undefined;
       bytes = await receiveAndPublish(link, hello, {
         answer,
         checkAdmission,
         isFull: common === null,
-        dataChannel,
       });
       if (bytes === null) return { snapshot, from, bytes: 0, parent, later: true };
     }
@@ -231,8 +218,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       answer,
       checkAdmission,
       isFull,
-      dataChannel,
-    }: Pick<StreamOptions, 'answer' | 'dataChannel'> & {
+    }: Pick<StreamOptions, 'answer'> & {
       checkAdmission: () => Promise<void>;
       isFull: boolean;
     },
@@ -243,7 +229,6 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       const bytes = await receiveStream(link, staging.directory, {
         answer,
         disablesCopyOnWrite,
-        dataChannel,
       });
       if (bytes === null) return null;
       await checkAdmission();
@@ -273,11 +258,9 @@ async function chooseParent(
 }
 
 interface StreamOptions {
-  /** Requests the stream. With a ticket, the sender uses a data channel. */
-  answer: (ticket?: string) => void;
+  /** Requests the stream. */
+  answer: () => void;
   disablesCopyOnWrite: boolean;
-  /** The parameters of a data channel, if both sides support one. */
-  dataChannel: { other: string; keys: DataChannelKeys; invite: IssueDataChannelTicket } | undefined;
 }
 
 /**
@@ -287,7 +270,7 @@ interface StreamOptions {
 async function receiveStream(
   link: TransferLink,
   directory: string,
-  { answer, disablesCopyOnWrite, dataChannel }: StreamOptions,
+  { answer, disablesCopyOnWrite }: StreamOptions,
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
@@ -296,28 +279,13 @@ async function receiveStream(
   const earlyExit = child.done.then(() => {
     throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');
   });
-  // Disabling copy-on-write pauses the stream, so the stream must pass through this process.
-  const invitation = disablesCopyOnWrite ? undefined : dataChannel?.invite(signal);
-  const channelBytes = invitation?.socket.then((socket) => {
-    const { other, keys } = dataChannel as NonNullable<typeof dataChannel>;
-    const { idle, linger } = link.times;
-    const options = { other, keys, idle, signal };
-    return receiveOverDataChannel(socket, child.stream, options).catch((error) =>
-      link.explain(error, linger, earlyExit),
-    );
-  });
-  channelBytes?.catch(() => undefined); // thrown below if the stream is awaited
   try {
     const ended = link.receive('end', into);
     // The stream is requested only now, when there is a destination for the data.
-    answer(invitation?.ticket);
-    const { bytes, later } = await Promise.race([
-      ended,
-      earlyExit,
-      ...(channelBytes ? [channelBytes.then(() => ended)] : []),
-    ]);
+    answer();
+    const { bytes, later } = await Promise.race([ended, earlyExit]);
     if (later) return null;
-    const receivedBytes = channelBytes ? await channelBytes : link.received();
+    const receivedBytes = link.received();
     if (bytes !== receivedBytes) {
       throw new CoveyError(
         'failed',
@@ -329,6 +297,6 @@ async function receiveStream(
     return bytes;
   } finally {
     stop.abort();
-    await Promise.allSettled([child.done, channelBytes]);
+    await child.done.catch(() => undefined); // already thrown above, or caused by the abort
   }
 }

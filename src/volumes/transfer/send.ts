@@ -1,11 +1,9 @@
-import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../store.ts';
-import { pipeBtrfsSend, startBtrfsSend } from './btrfs-process.ts';
+import { startBtrfsSend } from './btrfs-process.ts';
 import { usesCopyOnWrite } from './copy-on-write.ts';
-import { type DataChannelKeys, startSending } from './crossing.ts';
 import { type CutPoint, createCutFinder } from './cuts.ts';
 import { estimateSendBytes, listExtents } from './estimate.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
@@ -13,7 +11,7 @@ import { filterUnmodifiedSnapshots, listParentCandidates, snapshotIdentityOf } f
 import { cutPointOf, maySendInParts, removeSnapshotParts } from './parts.ts';
 import type { SnapshotPins } from './pins.ts';
 import type { TransferMeter } from './progress.ts';
-import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
+import type { RateLimiter } from './rate-limiter.ts';
 import { newestSendStreamVersion, type StreamVersion } from './stream-version.ts';
 
 /** The authorization for a transfer. The receiver checks it before anything else. */
@@ -44,10 +42,6 @@ export interface SendVolumeOptions extends Mandate {
   signal?: AbortSignal | undefined;
   times?: Partial<LinkTimeouts> | undefined;
   pace?: RateLimiter | undefined;
-  /**
-   * This node's certificates. Without them, the data is sent over the stream that `open` returns.
-   */
-  keys?: DataChannelKeys | undefined;
   /** Counts the bytes sent. All parts of a copy share one meter. */
   meter: TransferMeter;
   /** If undefined, the snapshot is sent in one piece. */
@@ -121,7 +115,6 @@ async function runSession(
   const offered = listParentCandidates(await filterUnmodifiedSnapshots(all, signal), snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
   const socket = await options.open(to, signal);
-  const supportsDataChannel = options.keys !== undefined && socket instanceof Socket;
   const link = createTransferLink(socket, {
     other: to,
     signal,
@@ -144,10 +137,9 @@ async function runSession(
       parents: offered,
       stream: await newestSendStreamVersion(),
       copyOnWrite: await usesCopyOnWrite(snapshot.subvolume.path, link.signal),
-      crosses: supportsDataChannel,
     });
     const answer = await link.receive('answer');
-    const { have, parent, stream: version = 1, unpacks: canCompress = false, ticket } = answer;
+    const { have, parent, stream: version = 1, unpacks: canCompress = false } = answer;
     if (parent !== null && !offered.some(({ name }) => name === parent)) {
       throw new CoveyError(
         'invalid',
@@ -178,16 +170,7 @@ async function runSession(
         );
       }
       try {
-        const { keys, pace = createRateLimiter(0) } = options;
-        const bytes =
-          ticket && keys && socket instanceof Socket
-            ? await sendOverDataChannel(
-                link,
-                source,
-                { to, socket, ticket, keys, pace, packs: canCompress },
-                meter,
-              )
-            : await sendOverLink(link, source, canCompress, meter);
+        const bytes = await sendStream(link, source, canCompress, meter);
         link.send({ kind: 'end', bytes });
       } finally {
         stop.abort();
@@ -251,49 +234,8 @@ interface Source {
   version: StreamVersion;
 }
 
-/**
- * Sends the stream over a data channel, so that no byte passes through Node.js. Returns its length.
- */
-async function sendOverDataChannel(
-  link: TransferLink,
-  { from, parent, version }: Source,
-  {
-    to,
-    socket,
-    ...channelOptions
-  }: { to: string; socket: Socket; ticket: string; keys: DataChannelKeys; pace: RateLimiter; packs: boolean },
-  meter: Pick<TransferMeter, 'add'>,
-): Promise<number> {
-  const stop = new AbortController();
-  const signal = AbortSignal.any([link.signal, stop.signal]);
-  const { remoteAddress: host = '', remotePort: port = 0 } = socket;
-  const { idle } = link.times;
-  const channel = startSending({
-    ...channelOptions,
-    host,
-    port,
-    other: to,
-    idle,
-    signal,
-    onBytes: meter.add,
-  });
-  const sent = pipeBtrfsSend(channel.input, from, parent, version, signal);
-  sent.catch(() => undefined); // thrown below, unless crossing.pl failed first
-  try {
-    // If btrfs fails, the stream simply ends. If crossing.pl fails, btrfs fails too. The other node
-    // reports the cause only after it has deleted the received data, so this waits for the full
-    // timeout.
-    const bytes = await channel.done.catch((error: unknown) => link.explain(error, idle));
-    await sent;
-    return bytes;
-  } finally {
-    stop.abort();
-    await Promise.allSettled([sent, channel.done]);
-  }
-}
-
-/** Sends the stream over the link, for peers without a data channel. Returns its length. */
-async function sendOverLink(
+/** Sends the output of `btrfs send`. Returns its length. */
+async function sendStream(
   link: TransferLink,
   { from, parent, version }: Source,
   canCompress: boolean,

@@ -125,12 +125,7 @@ describe("the peer's port keeps serving after bad input", () => {
 
   it.each([false, true])('before the TLS handshake (tokens enabled: %s)', async (tokensEnabled) => {
     const { port, expectStillServing } = await startPeerPort(tokensEnabled);
-    const ticket = Buffer.from(`CONNECT ${'0'.repeat(64)}\n`);
-    await sendBadInput(dialLoopback(port), [
-      await clientHello('node1'),
-      ticket,
-      httpRequest('GET /', [HOST]),
-    ]);
+    await sendBadInput(dialLoopback(port), [await clientHello('node1'), httpRequest('GET /', [HOST])]);
     await expectStillServing();
   });
 

@@ -28,7 +28,7 @@ it('compresses a volume if the rate limit is the bottleneck', async () => {
   const port = await startProxy(two.port, (total) => {
     wireBytes = total;
   });
-  const { snapshot, bytes } = await handOver(one, two, { port, pace: createRateLimiter(8 * MB) });
+  const { snapshot, bytes } = await handOver(one, two, { port, pace: createRateLimiter(2 * MB) });
   expect(bytes).toBeGreaterThan(16 * MB);
   expect(wireBytes).toBeLessThan(8 * MB);
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));

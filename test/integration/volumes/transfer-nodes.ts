@@ -40,8 +40,7 @@ export interface Node {
   stop(): Promise<void>;
 }
 
-/** With `isOlder`, the node has no data channel, like a peer of an older version. */
-export async function startNode(name: 'node1' | 'node2', root: string, isOlder = false): Promise<Node> {
+export async function startNode(name: 'node1' | 'node2', root: string, timeouts = times): Promise<Node> {
   await mkdir(root, { recursive: true });
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
   const store = await openVolumeStore(root);
@@ -54,9 +53,8 @@ export async function startNode(name: 'node1' | 'node2', root: string, isOlder =
       store,
       pins,
       guard: createVolumeGuard(),
-      times,
+      times: timeouts,
       log: logger,
-      keys: isOlder ? undefined : tls[name],
       admit: async ({ fence }) => {
         node.admissionChecks += 1;
         if ((fence ?? 0) < node.fence) throw new CoveyError('refused', 'Another operation has begun');
@@ -84,8 +82,6 @@ export async function startPair(): Promise<{ one: Node; two: Node }> {
 interface HandOverOptions {
   port?: number;
   as?: TlsMaterial;
-  /** The certificates for the data channel. If set to undefined, the sender has no data channel. */
-  keys?: TlsMaterial | undefined;
   signal?: AbortSignal;
   snapshot?: string;
   passing?: boolean;
@@ -115,7 +111,6 @@ export function handOver(
     operation: 'op-1',
     times,
     log: logger,
-    keys: own,
     open: (name, signal) =>
       openPeerStream({ host: '127.0.0.1', port, name }, { tls: own, protocol: volumeProtocol, signal }),
     ...overrides,

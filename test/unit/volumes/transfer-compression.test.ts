@@ -106,7 +106,7 @@ describe('a rate-limited stream', () => {
 
   it('is compressed if the other side supports it', async () => {
     const long = Buffer.concat(Array(4).fill(text));
-    const { bytes } = await measureTransfer(long, createRateLimiter(8 * MB), true);
+    const { bytes } = await measureTransfer(long, createRateLimiter(2 * MB), true);
     expect(bytes).toBeLessThan(long.length / 2);
   });
 

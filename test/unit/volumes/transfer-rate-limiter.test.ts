@@ -29,20 +29,6 @@ test('does not let a source that paused catch up on all of the lost time', async
   expect(withPause).toBeGreaterThan(10_000 + 850);
 });
 
-test('credits the time that bytes have already taken to send', async () => {
-  let now = 1_000;
-  const sleep = async (time: number) => {
-    now += time;
-  };
-  const pace = createRateLimiter(1e6, { now: () => now, sleep });
-  for (let part = 0; part < 10; part++) {
-    now += 300;
-    await pace(400_000, signal, 300);
-    await pace(0, signal);
-  }
-  expect(now - 1_000).toBe(4_000);
-});
-
 test('rejects with an AbortError if the signal aborts a wait', async () => {
   const limit = createRateLimiter(1);
   const controller = new AbortController();

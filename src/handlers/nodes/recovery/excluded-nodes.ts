@@ -27,8 +27,8 @@ export function rejectExcludedNodes(
     };
   const guardProtocol =
     (accept: RawProtocol): RawProtocol =>
-    (socket, caller, issueTicket) =>
-      includesNode(excluded(), caller.name) ? socket.destroy() : accept(socket, caller, issueTicket);
+    (socket, caller) =>
+      includesNode(excluded(), caller.name) ? socket.destroy() : accept(socket, caller);
   const guarded = Object.fromEntries(
     Object.entries(handlers.Peer).map(([name, each]) => [name, guardCall(each)]),
   );

@@ -58,7 +58,6 @@ export async function startVolumeTransfers(deps: {
     pins,
     guard,
     log: logger,
-    keys: tls,
     admit: createSnapshotAdmission({ node: config.node, kv, fences }),
   });
   const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
@@ -71,7 +70,7 @@ export async function startVolumeTransfers(deps: {
     );
   };
 
-  const common = { store, pins, log: logger, open, pace, keys: tls };
+  const common = { store, pins, log: logger, open, pace };
   const withLock = createKeyedLock();
   /**
    * Serializes the transfers of a volume to a node. A concurrent one would resend the data that the
