@@ -1,9 +1,9 @@
 import { isIP, type Socket } from 'node:net';
-import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, Client, credentials } from '@grpc/grpc-js';
 import { CoveyError } from '../lib/errors.ts';
 import { CLIENT_WINDOW_BYTES } from './flow-control.ts';
-import { certificateIdentity, type TlsKeys, tlsOptionsOf } from './tls.ts';
+import { certificateIdentity, secureContextOf, type TlsKeys } from './tls.ts';
 
 /** A peer's address. Its certificate must have the name `name`, or else be valid for `host`. */
 export interface PeerTarget {
@@ -102,7 +102,7 @@ export function dialPeer(target: PeerTarget, tls: TlsKeys | undefined, times: Di
 
 function credentialsFor(target: PeerTarget, tls: TlsKeys | undefined): ChannelCredentials {
   if (tls === undefined) return credentials.createInsecure();
-  const context = createSecureContext(tlsOptionsOf(tls));
+  const context = secureContextOf(tls);
   return credentials.createFromSecureContext(context, {
     checkServerIdentity: (_servername, certificate) => checkPeerCertificate(target, certificate),
   });

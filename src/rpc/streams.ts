@@ -13,7 +13,7 @@ import {
 } from './dial.ts';
 import type { Caller } from './handler.ts';
 import type { RawProtocol } from './listener.ts';
-import { type TlsMaterial, tlsOptionsOf } from './tls.ts';
+import { secureContextOf, type TlsMaterial } from './tls.ts';
 
 /** The ALPN names of the protocols that share a peer's port with gRPC. */
 export const volumeProtocol = 'covey-volume/1';
@@ -53,7 +53,7 @@ export async function openPeerStream(
     host: target.host,
     port: target.port,
     servername: target.name ?? (isIP(target.host) === 0 ? target.host : 'covey'),
-    ...tlsOptionsOf(tls),
+    secureContext: secureContextOf(tls),
     ALPNProtocols: [protocol],
     checkServerIdentity: (_servername, certificate) => checkPeerCertificate(target, certificate),
   });

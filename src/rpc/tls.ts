@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import type { PeerCertificate } from 'node:tls';
+import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { readIfExists } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -30,6 +30,18 @@ export interface TlsMaterial extends Caller, TlsKeys {
  */
 export function tlsOptionsOf({ ca, cert, key }: TlsKeys) {
   return { ca: ca === '' ? [] : ca, cert, key, minVersion: 'TLSv1.3' as const };
+}
+
+const secureContexts = new WeakMap<TlsKeys, { pem: string; context: SecureContext }>();
+
+/** Returns a client's TLS context. It is cached until the keys change, because parsing them is slow. */
+export function secureContextOf(keys: TlsKeys): SecureContext {
+  const pem = [keys.ca, keys.cert, keys.key].join('\0');
+  const cached = secureContexts.get(keys);
+  if (cached?.pem === pem) return cached.context;
+  const context = createSecureContext(tlsOptionsOf(keys));
+  secureContexts.set(keys, { pem, context });
+  return context;
 }
 
 export interface TlsPaths {

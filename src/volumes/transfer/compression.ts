@@ -10,7 +10,11 @@ export const COMPRESSION_CHUNK_BYTES = 256 * 1024;
 export const supportsZstd = typeof zlib.zstdCompress === 'function';
 
 const compress = supportsZstd ? promisify(zlib.zstdCompress) : undefined;
-const options = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
+/** Each `chunkSize` of output costs a round trip to the thread pool. The default is 16 KiB. */
+const options = {
+  chunkSize: COMPRESSION_CHUNK_BYTES,
+  params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 },
+};
 
 /** Compresses a chunk in another thread. */
 export async function compressChunk(chunk: Buffer): Promise<Buffer> {

@@ -68,16 +68,16 @@ export function findSnapshotByIdentity(
   return matches.find(({ kind }) => kind === 'plain') ?? matches[0];
 }
 
-/** Returns the sender's best candidate that also exists on this node, or null. */
-export function findCommonParent(
+/** Yields the sender's candidates that also exist on this node, best first. */
+export function* commonParents(
   local: VolumeSnapshot[],
   offered: ParentCandidate[],
-): { offered: ParentCandidate; mine: VolumeSnapshot } | null {
+): Generator<{ offered: ParentCandidate; mine: VolumeSnapshot }, undefined> {
+  const identities = new Set(local.flatMap(({ subvolume }) => [subvolume.uuid, subvolume.receivedUuid]));
   for (const candidate of offered) {
-    const found = findSnapshotByIdentity(local, candidate.identity);
-    if (found) return { offered: candidate, mine: found };
+    const mine = identities.has(candidate.identity) && findSnapshotByIdentity(local, candidate.identity);
+    if (mine) yield { offered: candidate, mine };
   }
-  return null;
 }
 
 /** Enough for years of snapshots, and few enough to fit into one message. */

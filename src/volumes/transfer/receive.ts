@@ -10,7 +10,7 @@ import { usesCopyOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
 import type { VolumeGuard } from './guard.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
 import type { TransferHello } from './messages.ts';
-import { filterUnmodifiedSnapshots, findCommonParent, findSnapshotByIdentity } from './parents.ts';
+import { commonParents, filterUnmodifiedSnapshots, findSnapshotByIdentity } from './parents.ts';
 import { removeSnapshotParts } from './parts.ts';
 import type { SnapshotPins } from './pins.ts';
 import type { Mandate } from './send.ts';
@@ -152,14 +152,15 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     };
     const parent = common?.mine.name ?? null;
     let bytes: number | null = 0;
-    if (have) answer();
+    // This is disposed after the verdict, so the sender does not wait for the cleanup.
+    await using staging = have ? null : await openSnapshotStaging(store, log);
+    if (staging === null) answer();
     else {
-      bytes = await receiveAndPublish(link, hello, {
-        answer,
-        checkAdmission,
-        isFull: common === null,
-      });
+      const disablesCopyOnWrite = common === null && hello.copyOnWrite === false;
+      bytes = await receiveStream(link, staging.directory, { answer, disablesCopyOnWrite });
       if (bytes === null) return { snapshot, from, bytes: 0, parent, later: true };
+      await checkAdmission();
+      await staging.publish(snapshot, identity);
     }
     // The previous common snapshot stays pinned too, until the sender has pinned the new one.
     if (!passing) await pins.add(snapshot, from);
@@ -206,38 +207,6 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     await snapshotSubvolume(sameContent.subvolume.path, store.snapshotPath(snapshot), { readonly: true });
     return true;
   }
-
-  /**
-   * Receives the stream into a temporary staging directory and publishes the snapshot. Returns the
-   * length of the stream, or null if the data follows later in parts.
-   */
-  async function receiveAndPublish(
-    link: TransferLink,
-    { snapshot, identity, copyOnWrite = true }: TransferHello,
-    {
-      answer,
-      checkAdmission,
-      isFull,
-    }: Pick<StreamOptions, 'answer'> & {
-      checkAdmission: () => Promise<void>;
-      isFull: boolean;
-    },
-  ): Promise<number | null> {
-    const staging = await openSnapshotStaging(store);
-    try {
-      const disablesCopyOnWrite = isFull && !copyOnWrite;
-      const bytes = await receiveStream(link, staging.directory, {
-        answer,
-        disablesCopyOnWrite,
-      });
-      if (bytes === null) return null;
-      await checkAdmission();
-      await staging.publish(snapshot, identity);
-      return bytes;
-    } finally {
-      await staging.discard();
-    }
-  }
 }
 
 /**
@@ -250,11 +219,9 @@ async function chooseParent(
   unmodified: VolumeSnapshot[],
   signal: AbortSignal,
 ) {
-  if (copyOnWrite) return findCommonParent(unmodified, parents);
-  const withoutCow: VolumeSnapshot[] = [];
-  for (const one of unmodified)
-    if (!(await usesCopyOnWrite(one.subvolume.path, signal))) withoutCow.push(one);
-  return findCommonParent(withoutCow, parents);
+  for (const common of commonParents(unmodified, parents))
+    if (copyOnWrite || !(await usesCopyOnWrite(common.mine.subvolume.path, signal))) return common;
+  return null;
 }
 
 interface StreamOptions {
@@ -274,16 +241,16 @@ async function receiveStream(
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
+  // The sender starts its process while this node starts its own. Do not await anything before
+  // `link.receive`, because the link rejects data that has no destination.
+  answer();
   const child = startBtrfsReceive(directory, signal);
   const into = disablesCopyOnWrite ? withoutCopyOnWrite(directory, child.stream, signal) : child.stream;
   const earlyExit = child.done.then(() => {
     throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');
   });
   try {
-    const ended = link.receive('end', into);
-    // The stream is requested only now, when there is a destination for the data.
-    answer();
-    const { bytes, later } = await Promise.race([ended, earlyExit]);
+    const { bytes, later } = await Promise.race([link.receive('end', into), earlyExit]);
     if (later) return null;
     const receivedBytes = link.received();
     if (bytes !== receivedBytes) {

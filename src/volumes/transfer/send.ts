@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../store.ts';
 import { startBtrfsSend } from './btrfs-process.ts';
@@ -158,17 +159,8 @@ async function runSession(
       const from = store.snapshotPath(snapshot.name);
       const source = { from, parent: since && store.snapshotPath(since.name), version };
       const stop = new AbortController();
-      // The estimate only serves the progress display, so it runs in the background and its errors
-      // are ignored. It is aborted with the transfer, but not at once if it is waiting for its
-      // initial sync. Generations cannot show which data a part is missing, so a part as the parent
-      // gets no estimate.
-      if (!meter.hasTotal() && since?.kind !== 'part') {
-        const estimateSignal = AbortSignal.any([link.signal, stop.signal]);
-        void estimateSendBytes(from, since?.subvolume ?? null, estimateSignal).then(
-          meter.setTotal,
-          () => undefined,
-        );
-      }
+      // Generations cannot show which data a part is missing.
+      if (!meter.hasTotal() && since?.kind !== 'part') void estimateTotal(from, since, meter, stop.signal);
       try {
         const bytes = await sendStream(link, source, canCompress, meter);
         link.send({ kind: 'end', bytes });
@@ -225,6 +217,21 @@ async function findCuts(
     );
     return [];
   }
+}
+
+/** An estimate syncs the entire file system, which would slow down a short increment. */
+const INCREMENT_ESTIMATE_DELAY_MS = 1_000;
+
+/** Sets the meter's total. It only serves the progress display, so errors are ignored. */
+async function estimateTotal(
+  from: string,
+  since: VolumeSnapshot | null,
+  meter: TransferMeter,
+  signal: AbortSignal,
+): Promise<void> {
+  if (since) await sleep(INCREMENT_ESTIMATE_DELAY_MS, signal); // the delay is intended
+  if (signal.aborted) return;
+  await estimateSendBytes(from, since?.subvolume ?? null, signal).then(meter.setTotal, () => undefined);
 }
 
 /** The input of `btrfs send`: the paths of a snapshot and of its parent, and the stream version. */

@@ -9,22 +9,24 @@ type StagingStore = Pick<VolumeStore, 'root' | 'snapshotPath'>;
 
 /**
  * A hidden directory that receives one snapshot, so that an incomplete snapshot is never visible.
+ * Disposing it removes the directory and its content, and logs a failure.
  */
-export interface SnapshotStaging {
+export interface SnapshotStaging extends AsyncDisposable {
   directory: string;
   /**
    * Publishes the received data as the snapshot `name`, atomically and durably. Errors: `failed` if
    * its content does not have `identity`, `conflict` if the name exists.
    */
   publish(name: string, identity: string): Promise<void>;
-  /** Removes the directory and its content. */
-  discard(): Promise<void>;
 }
 
 /** The leading dot excludes the directory from every list of snapshots. */
 const PREFIX = '.incoming-';
 
-export async function openSnapshotStaging(store: StagingStore): Promise<SnapshotStaging> {
+export async function openSnapshotStaging(
+  store: StagingStore,
+  log: { warn(fields: object, message: string): void },
+): Promise<SnapshotStaging> {
   const directory = path.join(store.root, 'snapshots', `${PREFIX}${randomUUID()}`);
   await mkdir(directory);
   return {
@@ -51,7 +53,13 @@ export async function openSnapshotStaging(store: StagingStore): Promise<Snapshot
       // not.
       await snapshotSubvolume(received, store.snapshotPath(name), { readonly: true });
     },
-    discard: () => discard(directory),
+    [Symbol.asyncDispose]: () =>
+      discard(directory).catch((thrown: unknown) =>
+        log.warn(
+          { leftover: directory, err: asCoveyError(thrown) },
+          'Cannot remove the staging directory of a transfer; the next start of the peer will retry',
+        ),
+      ),
   };
 }
 

@@ -135,7 +135,10 @@ export const digest = async (directory: string) =>
  */
 export async function snapshotNames(node: Node): Promise<string[]> {
   const listed = (await node.store.snapshots()).map(({ name }) => name);
-  expect((await readdir(path.join(node.store.root, 'snapshots'))).sort()).toEqual([...listed].sort());
+  // The receiver removes its staging directory after it has confirmed the transfer.
+  await expect
+    .poll(async () => (await readdir(path.join(node.store.root, 'snapshots'))).sort(), { timeout: 10_000 })
+    .toEqual([...listed].sort());
   return listed;
 }
 

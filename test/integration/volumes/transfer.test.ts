@@ -14,6 +14,7 @@ import {
 import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { createTransferLink } from '../../../src/volumes/transfer/link.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
+import { createRateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver } from '../../../src/volumes/transfer/receive.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { logger } from '../peer/support.ts';
@@ -162,6 +163,8 @@ describe('volume handoff', () => {
       }));
     const withoutEstimate = { ...one, store: { ...one.store, snapshots: withInvalidGeneration } };
     const sent = await handOver(withoutEstimate, two, {
+      // Only an increment that takes more than a second is estimated.
+      pace: createRateLimiter(3 * MB),
       snapshot,
       onProgress: (report) => reports.push(report),
     });

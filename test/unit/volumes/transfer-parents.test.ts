@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import type { VolumeSnapshot } from '../../../src/volumes/store.ts';
 import {
-  findCommonParent,
+  commonParents,
   findSnapshotByIdentity,
   listParentCandidates,
   snapshotIdentityOf,
@@ -60,15 +60,15 @@ describe('parent selection', () => {
       snapshot(day(3), 'y', { receivedUuid: 'three', readonly: false }),
     ];
     const offered = ['four', 'three', 'two', 'one'].map((identity) => ({ name: `db@${identity}`, identity }));
-    expect(findCommonParent(local, offered)).toMatchObject({
+    expect(commonParents(local, offered).next().value).toMatchObject({
       offered: { name: 'db@two' },
       mine: { name: day(2) },
     });
-    expect(findCommonParent(local, [{ name: 'db@one', identity: 'one' }])).toMatchObject({
+    expect(commonParents(local, [{ name: 'db@one', identity: 'one' }]).next().value).toMatchObject({
       mine: { name: day(1) },
     });
-    expect(findCommonParent(local, [{ name: day(1), identity: 'other' }])).toBeNull();
-    expect(findCommonParent(local, [])).toBeNull();
+    expect(commonParents(local, [{ name: day(1), identity: 'other' }]).next().value).toBeUndefined();
+    expect(commonParents(local, []).next().value).toBeUndefined();
   });
 });
 
