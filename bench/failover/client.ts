@@ -3,6 +3,7 @@ import { createOneShotClient } from '../../src/drill/connections/http1.ts';
 
 /** A site and the body that it must return. */
 interface Site {
+  scheme: 'http' | 'https';
   host: string;
   port: number;
   body: string;
@@ -20,12 +21,12 @@ const TIME_LIMIT_MS = 120_000;
 
 /** Requests the site from all addresses, without waiting for earlier responses, until one serves it. */
 export async function waitUntilServed(
-  { host, port, body }: Site,
+  { scheme, host, port, body }: Site,
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
   const clients = addresses.map((address) =>
-    createOneShotClient({ node: address, address, port, site: { scheme: 'http', host, path: '/' } }),
+    createOneShotClient({ node: address, address, port, site: { scheme, host, path: '/' } }),
   );
   const deadline = performance.now() + TIME_LIMIT_MS;
   let isServed = false;

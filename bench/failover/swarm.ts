@@ -5,7 +5,7 @@ import { execOn } from '../cutover/commands.ts';
 import { type RunningService, waitUntilServed } from './client.ts';
 
 const SERVICE = 'covey-bench-swarm';
-const SITE = { host: 'swarm.lab', port: 8099, body: 'stateless' };
+const SITE = { scheme: 'http', host: 'swarm.lab', port: 8099, body: 'stateless' } as const;
 
 /** Makes every lab node a manager of one swarm with the default settings. */
 export async function createSwarm({ cleanup, signal }: BenchContext): Promise<void> {
