@@ -1,11 +1,13 @@
 // Measures the CPU and the anonymous memory of idle nodes. Runs in the lab, which must have no apps.
 // Usage: `npm run bench:idle -- [--settle SECONDS] [--seconds SECONDS] [--parts empty,app,scraped]`
 // docs/design/benchmarks.md explains the tables that it prints.
+
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { mustExec } from '../lab/containers.ts';
 import * as lab from '../lab/lab.ts';
 import { names } from '../lab/settings.ts';
+import { probes, waitFor } from '../lab/stack.ts';
 import type { AppRecord } from '../src/app/record.ts';
 import { sleepOrThrow } from '../src/lib/sleep.ts';
 import { deployIdleApp } from './idle/app.ts';
@@ -16,7 +18,7 @@ import { createCleanup, stopSignal } from './routes/cleanup.ts';
 const { values } = parseArgs({
   options: {
     settle: { type: 'string', default: '120' },
-    seconds: { type: 'string', default: '120' },
+    seconds: { type: 'string', default: '180' },
     parts: { type: 'string', default: 'empty,app,scraped' },
   },
 });
@@ -48,6 +50,14 @@ async function measure(state: string, record?: AppRecord): Promise<void> {
   rows.push(...(await Promise.all(measured)));
 }
 
+/** Makes the result independent of the load and the scrapes of earlier tests in the lab. */
+async function restartServices(): Promise<void> {
+  const containers = NODE_SERVICES.map((service) => `covey-${service}`);
+  await Promise.all(NODES.map((node) => execOn(node, 'docker', 'restart', ...containers.toReversed())));
+  for (const [service, probe] of Object.entries(probes(NODES)))
+    await Promise.all(NODES.map((node) => waitFor(node, service, probe, signal)));
+}
+
 function table(title: string, field: keyof IdleUsage, target: number, digits: number): string {
   return markdown(
     [title, 'Peer', 'Consul', 'HAProxy', 'Caddy', 'Total', `Under ${target}`, 'dockerd'],
@@ -67,6 +77,7 @@ try {
   await lab.up(NODES.length, { log: print, signal });
   if ((await execOn('node1', 'consul', 'kv', 'get', '-keys', 'app/')).trim() !== '')
     throw new Error('The lab has apps. Destroy them, or run `npm run lab -- down`.');
+  await restartServices();
   // The runtimes compile code and resize their heaps for a while after a start or a deploy.
   const settleDown = () => sleepOrThrow(settle * 1000, signal);
   if (parts.includes('empty')) {
@@ -78,11 +89,9 @@ try {
     await settleDown();
     if (parts.includes('app')) await measure('One app', record);
     if (parts.includes('scraped')) {
-      for (const node of NODES) {
-        // A peer samples its event loop from the first scrape until it restarts.
-        cleanup.add(() => execOn(node, 'docker', 'restart', 'covey-peer'));
+      // A peer samples its event loop from the first scrape on.
+      for (const node of NODES)
         await execOn(node, 'curl', '-sf', '--max-time', '10', 'http://127.0.0.1:7702/metrics');
-      }
       await measure('One app, after a scrape', record);
     }
   }
