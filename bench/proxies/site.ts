@@ -10,7 +10,7 @@ export const SITE_BODY = 'x'.repeat(1024);
 
 export const SITE_PORT = 8080;
 
-/** The log settings of a node. Kamal also uses Docker's `json-file` driver with files of 10 MB. */
+/** Every proxy logs with the settings in `docker-compose.yml`. */
 const LOG_OPTIONS = ['--log-driver=json-file', '--log-opt=max-size=10m', '--log-opt=max-file=3'];
 
 /** The app that every proxy serves, and the surroundings that the proxies share. */
