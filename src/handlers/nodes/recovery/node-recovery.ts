@@ -50,7 +50,7 @@ export interface NodeRecoveryDeps extends ConsulAgentDeps {
   config: ConsulAgentDeps['config'] & Pick<Config, 'listen'>;
   consul: ConsulClient;
   /** Returns the members without a request, if possible. */
-  recentMembers?: ConsulMembers['recent'];
+  recentMembers: ConsulMembers['recent'];
   tls: TlsMaterial | undefined;
   /** Is called if the cluster was recovered without this node. */
   onExcluded(record: RecoveryRecord): Promise<void>;
@@ -113,7 +113,7 @@ export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeReco
 
   /** Returns true if Consul has just listed exactly the stored nodes, all alive. */
   function isSteady(): boolean {
-    const present = deps.recentMembers?.()?.filter(({ state }) => state !== 'left');
+    const present = deps.recentMembers()?.filter(({ state }) => state !== 'left');
     const stored = list.nodes();
     return (
       present?.length === stored.length &&

@@ -85,6 +85,7 @@ async function createNode(agent: ConsulProcess, tls: TlsMaterial, port: number, 
       config,
       docker,
       consul,
+      recentMembers: members.recent,
       tls,
       logger,
       onExcluded: (record) => excludeThisNode({ config, docker }, record),
@@ -107,7 +108,11 @@ async function createNode(agent: ConsulProcess, tls: TlsMaterial, port: number, 
     const { handlers } = rejectExcludedNodes({ handlers: all, protocols: {} }, recovery.excluded);
     const server = await startServer(tls, handlers, { config });
     const stopping = new AbortController();
-    const tasks = Promise.all([recovery.run(stopping.signal), maintainJoinConfig(deps(), stopping.signal)]);
+    const tasks = Promise.all([
+      Array.fromAsync(members.watch(stopping.signal)),
+      recovery.run(stopping.signal),
+      maintainJoinConfig(deps(), stopping.signal),
+    ]);
     stopPeer = async () => {
       if (stopping.signal.aborted) return;
       stopping.abort();
