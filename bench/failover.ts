@@ -60,11 +60,14 @@ try {
     results.push(result);
   }
   const rowOf = (title: string, system: 'covey' | 'swarm') => {
-    const times = results.map((result) => result[system].ms);
-    return [title, ...[median(times), Math.min(...times), Math.max(...times)].map(seconds)];
+    const cellOf = (wasLeader: boolean) => {
+      const times = results.flatMap(({ [system]: each }) => (each.wasLeader === wasLeader ? [each.ms] : []));
+      return times.length === 0 ? '' : `${seconds(median(times))} (${times.length} of ${rounds} rounds)`;
+    };
+    return [title, cellOf(false), cellOf(true)];
   };
   const rows = [rowOf('covey, with its data', 'covey'), rowOf('Docker Swarm, stateless', 'swarm')];
-  print(`\n${markdown(['Time to serve again', 'Median', 'Shortest', 'Longest'], rows)}`);
+  print(`\n${markdown(['Time to serve again', 'A follower is lost', 'The leader is lost'], rows)}`);
   const ratio = median(results.map(({ covey, swarm }) => covey.ms / swarm.ms));
   print(`\ncovey takes ${ratio.toFixed(2)} times as long. The target is at most 1: ${verdict(ratio <= 1)}.`);
 } finally {
