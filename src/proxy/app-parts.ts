@@ -3,6 +3,7 @@ import type { AppRecord } from '../app/record.ts';
 import { isAppStopped, isBalancingSuspended, stoppedSiteIndexes } from '../app/stopped.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
@@ -10,7 +11,6 @@ import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
-import { memo } from './memo.ts';
 import { withProtectedSites } from './protection.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
@@ -117,7 +117,7 @@ type BuildPart<T> = (name: string, record: AppRecord, context: PartContext) => T
 
 /** Caches a part per record, and rebuilds it when the context changes. */
 function cachePerRecord<T>(build: BuildPart<T>): BuildPart<T> {
-  const cacheOf = memo((_: AppRecord): { last?: { key: string; part: T } } => ({}));
+  const cacheOf = memoizeByObject((_: AppRecord): { last?: { key: string; part: T } } => ({}));
   return (name, record, context) => {
     const parts = cacheOf(record);
     const { maintenance, place: cutover, replicas, spread } = context;

@@ -4,6 +4,7 @@ import type { AppRecord } from '../app/record.ts';
 import type { QuarantinedPart } from '../cluster/served.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import {
   type CaddyApp,
   type CaddySettings,
@@ -28,7 +29,6 @@ import { fallbackRoutes, rerouteLeavingApps, withHoldsOpen } from './cutover/fal
 import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
-import { memo } from './memo.ts';
 import { withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import { nextHostOwners } from './shared-hosts.ts';
@@ -116,8 +116,8 @@ const redactSettings = ({ proof, ...others }: HaproxySettings): HaproxySettings 
 function createRenderers(node: string, settings: CaddySettings, haproxySettings: HaproxySettings) {
   const textSettings = { node, caddy: settings, haproxy: redactSettings(haproxySettings) };
   // With thousands of apps, most of the time would go into parsing and rendering unchanged parts.
-  const caddyText = memo((app: CaddyApp) => renderCaddyPart(app, settings));
-  const haproxyText = memo((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
+  const caddyText = memoizeByObject((app: CaddyApp) => renderCaddyPart(app, settings));
+  const haproxyText = memoizeByObject((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
   const partsOf = createAppPartsBuilder({ node, settings, caddyText, haproxyText });
   return { textSettings, caddyText, haproxyText, partsOf };
 }
@@ -168,14 +168,14 @@ export function createApplier(deps: ApplierDeps): Applier {
     outdated: AbortSignal,
   ): HaproxyTarget => {
     const { hosts: owners = new Map<string, string>(), haproxy: before = new Map() } = good ?? {};
-    const domainMap = memo((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
+    const domainMap = memoizeByObject((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
       renderDomainMap({
         ...splitHaproxyParts(parts),
         held: nextHostOwners(owners, before, parts),
         hosts: hostsOfPart,
       }),
     );
-    const render = memo((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
+    const render = memoizeByObject((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
       renderHaproxy({
         node,
         members,

@@ -1,15 +1,17 @@
 import { areRelayed, findSharedHosts } from '../app/shared-hosts.ts';
 import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { formatSiteAddress, type SiteAddress, servedAddresses } from '../render/caddyfile/address.ts';
 import { readCaddyfile } from '../render/caddyfile/app.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { compareCodeUnits } from '../render/haproxy/domains.ts';
-import { memo } from './memo.ts';
 import type { PartOrError } from './quarantine.ts';
 import { type HaproxyConfigPart, hostsOfPart, isSwarmPart } from './swarm.ts';
 
-const addressesOf = memo((app: CaddyApp) => servedAddresses(readCaddyfile(app.caddyfile).sites).flat());
+const addressesOf = memoizeByObject((app: CaddyApp) =>
+  servedAddresses(readCaddyfile(app.caddyfile).sites).flat(),
+);
 
 interface Parts {
   caddy: Map<string, PartOrError<CaddyApp>>;

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { SWARM_PREFIX } from '../app/keys.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { CoveyError } from '../lib/errors.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import type { HaproxyApp, HaproxySwarm } from '../render/haproxy/config.ts';
 import { findProxyConflicts, type ProxyClaimant, type ProxyConflict } from '../render/haproxy/conflicts.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
-import { memo } from './memo.ts';
 import type { PartOrError } from './quarantine.ts';
 
 /** A part of HAProxy's configuration. Maps key it by app name or `swarm/<key>`. */
@@ -119,7 +119,7 @@ function claimant(part: HaproxyConfigPart): ProxyClaimant {
 }
 
 /** A cached `hostsOfDomains` for a part's domains. */
-export const hostsOfPart = memo((part: HaproxyConfigPart) =>
+export const hostsOfPart = memoizeByObject((part: HaproxyConfigPart) =>
   hostsOfDomains(haproxyPartName(part), part.domains),
 );
 

@@ -4,8 +4,8 @@ import { findProtectionRule, type ProtectionRule, rulesForHost } from '../../app
 import { type NamedRecord, siteUrls } from '../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { ACCESS_STATUS } from '../../proxy/caddy/protection.ts';
-import { memo } from '../../proxy/memo.ts';
 import { holdId } from '../../render/haproxy/hold.ts';
 import { coversHost, splitProtectedSite } from '../../render/protection.ts';
 import { isHealthCheck } from './health-checks.ts';
@@ -47,7 +47,7 @@ interface ProtectedRequest {
 }
 
 /** Maps each `holdId` to its app. Requests that were held during a rename have the former one. */
-const protectedAppsOf = memo((view: ClusterView) => {
+const protectedAppsOf = memoizeByObject((view: ClusterView) => {
   const apps = recordedAppsIn(view).filter(({ record }) => record.protection?.length);
   const renamed = apps.flatMap((app) => {
     const former = app.record.former_names?.at(-1)?.name;

@@ -1,13 +1,13 @@
 import { appChecksOf, SITE_CHECK_USER_AGENT } from '../../app/definition/checks.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { serviceCheckUrls } from '../../consul/registration.ts';
-import { memo } from '../../proxy/memo.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import type { SiteRequest } from './site-request.ts';
 
 const CHECK_USER_AGENTS = ['Consul Health Check', SITE_CHECK_USER_AGENT];
 
 /** Returns the hosts and URIs of the app's HTTP checks, without schemes and ports. */
-const checkedAddressesOf = memo((record: AppRecord): ReadonlySet<string> => {
+const checkedAddressesOf = memoizeByObject((record: AppRecord): ReadonlySet<string> => {
   const { urls, definition } = appChecksOf(record);
   const parsed = [...urls, ...serviceCheckUrls(definition)].flatMap((url) => URL.parse(url) ?? []);
   return new Set(parsed.map(({ hostname, pathname, search }) => `${hostname}${pathname}${search}`));

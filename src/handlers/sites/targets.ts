@@ -1,7 +1,7 @@
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { serviceCheckUrls } from '../../consul/registration.ts';
-import { memo } from '../../proxy/memo.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { wildcardFor } from '../../render/wildcards.ts';
 
 /** Limits the cost of an app with many domains, and the size of its gossip entry. */
@@ -10,7 +10,7 @@ const MAX_URLS_PER_APP = 20;
 const parseUrls = (urls: readonly string[]): URL[] => urls.flatMap((url) => URL.parse(url) ?? []);
 
 /** Returns the sites of all apps by host, with the longest path first. */
-const sitesByHost = memo((apps: ClusterView['apps']) => {
+const sitesByHost = memoizeByObject((apps: ClusterView['apps']) => {
   const sites = recordedAppsIn({ apps })
     .flatMap(({ name, record }) => parseUrls(siteUrls(record)).map((url) => ({ app: name, url })))
     .toSorted((a, b) => b.url.pathname.length - a.url.pathname.length);
@@ -27,7 +27,7 @@ export function appServingUrl({ apps }: Pick<ClusterView, 'apps'>, target: URL):
   )?.app;
 }
 
-const declaredUrlsOf = memo((record: AppRecord): { custom: URL[]; standard: URL[] } => {
+const declaredUrlsOf = memoizeByObject((record: AppRecord): { custom: URL[]; standard: URL[] } => {
   // Each TLS handshake could make Caddy order a certificate for a host that is not in use yet.
   const isOnDemand = /\bon_demand\b/.test(record.caddyfile);
   const addresses = siteUrls(record).filter(

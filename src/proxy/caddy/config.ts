@@ -2,9 +2,9 @@ import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { RELAY_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
-import { memo } from '../memo.ts';
 import type { CaddyAdminResponse } from './admin.ts';
 import { type CaddyConfig, caddyConfigSchema } from './config-schema.ts';
 import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute } from './hold-routes.ts';
@@ -174,7 +174,7 @@ const stripEtagEncoding = {
   ],
 };
 
-const traitsOf = memo((route: object) => {
+const traitsOf = memoizeByObject((route: object) => {
   const text = JSON.stringify(route);
   return {
     compresses: text.includes('"handler":"encode"'),

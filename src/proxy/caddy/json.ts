@@ -1,4 +1,4 @@
-import { memo } from '../memo.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import type { CaddyConfig } from './config-schema.ts';
 import { extractSharedRoutes } from './shared.ts';
 
@@ -30,7 +30,7 @@ export function serializeCaddyConfig(config: CaddyConfig): string {
   return serializeObject(config, { apps: serializeObject(apps, { http }) });
 }
 
-const serializeRoute = memo((original: object): { text: string; names: readonly string[] } => {
+const serializeRoute = memoizeByObject((original: object): { text: string; names: readonly string[] } => {
   const { route, named } = extractSharedRoutes(original);
   return { text: JSON.stringify(route), names: Object.keys(named) };
 });

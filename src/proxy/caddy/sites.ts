@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
-import { memo } from '../memo.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import type { CaddyConfig } from './config-schema.ts';
 
 type Server = NonNullable<NonNullable<CaddyConfig['apps']>['http']>['servers'][string];
@@ -229,7 +229,7 @@ function hostsOf(route: object): readonly string[] | undefined {
   return 'host' in match[0] ? anyHosts(route) : undefined;
 }
 
-const anyHosts = memo((route: object): readonly string[] =>
+const anyHosts = memoizeByObject((route: object): readonly string[] =>
   listOf(asObject(route).match).flatMap(({ host }) => stringsIn(host).map((one) => one.toLowerCase())),
 );
 

@@ -1,8 +1,8 @@
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { EXACT_HOSTS_VARIABLE, WILDCARD_CERTIFICATE_VARIABLE } from '../../render/caddy.ts';
 import { isWildcardHost, wildcardFor } from '../../render/wildcards.ts';
 import type { KeyPair } from '../certificates/x509.ts';
-import { memo } from '../memo.ts';
 import type { CaddyConfig } from './config-schema.ts';
 
 type Server = NonNullable<NonNullable<CaddyConfig['apps']>['http']>['servers'][string];
@@ -12,7 +12,7 @@ const objectsIn = (value: unknown): JsonObject[] => (Array.isArray(value) ? valu
 const stringsIn = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
 
-const hostsOf = memo((route: object): readonly string[] =>
+const hostsOf = memoizeByObject((route: object): readonly string[] =>
   objectsIn(asObject(route).match).flatMap(({ host }) => stringsIn(host)),
 );
 

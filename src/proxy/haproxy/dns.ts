@@ -4,7 +4,7 @@ import { type DecodedPacket, decode, encode, RECURSION_DESIRED, type StringAnswe
 import { upstreamName } from '../../app/replace-upstreams.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { memo } from '../memo.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 
 /** HAProxy decides when to query again by its own `hold` settings. */
 const TTL_SECONDS = 1;
@@ -100,16 +100,18 @@ interface NamedContainer {
 }
 
 /** Returns the hosts that replace containers of this node, by container name in lower case. */
-const replacementHosts = memo(({ apps, standIns }: ClusterView): ReadonlyMap<string, readonly string[]> => {
-  const hosts = new Map<string, readonly string[]>();
-  for (const { name, index } of standIns ? apps : []) {
-    const found = standIns?.get(name);
-    if (found === undefined || index <= found.after) continue;
-    for (const [container, replacements] of Object.entries(found.names))
-      hosts.set(container.toLowerCase(), replacements);
-  }
-  return hosts;
-});
+const replacementHosts = memoizeByObject(
+  ({ apps, standIns }: ClusterView): ReadonlyMap<string, readonly string[]> => {
+    const hosts = new Map<string, readonly string[]>();
+    for (const { name, index } of standIns ? apps : []) {
+      const found = standIns?.get(name);
+      if (found === undefined || index <= found.after) continue;
+      for (const [container, replacements] of Object.entries(found.names))
+        hosts.set(container.toLowerCase(), replacements);
+    }
+    return hosts;
+  },
+);
 
 /**
  * Resolves a container name. If the service has several containers, or another container replaces

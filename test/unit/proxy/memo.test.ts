@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { memo } from '../../../src/proxy/memo.ts';
+import { memoizeByObject } from '../../../src/lib/memoize.ts';
 
 it('caches by object identity, not by equality', () => {
   const seen: object[] = [];
-  const make = memo((key: { name: string }) => {
+  const make = memoizeByObject((key: { name: string }) => {
     seen.push(key);
     return { of: key.name };
   });
@@ -15,7 +15,7 @@ it('caches by object identity, not by equality', () => {
 
 it('caches undefined, but not a call that threw', () => {
   let calls = 0;
-  const make = memo((key: { fails: boolean }) => {
+  const make = memoizeByObject((key: { fails: boolean }) => {
     calls++;
     if (key.fails) throw new Error('broken');
     return undefined;
