@@ -126,7 +126,7 @@ export async function mountPoints(target: string): Promise<string[]> {
  * Returns all mounts, each with its mount point and the mounted directory of its file system
  * (`root`). A later entry covers an earlier one.
  */
-export async function readMounts(): Promise<{ point: string; root: string }[]> {
+async function readMounts(): Promise<{ point: string; root: string }[]> {
   // The file exists only on Linux, but a peer runs nowhere else.
   const mountInfo = await readIfExists('/proc/self/mountinfo');
   return (mountInfo ?? '').split('\n').flatMap((line) => {

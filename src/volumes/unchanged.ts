@@ -194,7 +194,7 @@ function isStateOrOriginOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
  * and that the volume has no nested subvolumes, whose changes do not advance its generation.
  */
 function hasStateOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
-  return isStateOrOriginOf(snapshotInfo, live) && isUnmodified(snapshotInfo) && !live.hasNested;
+  return isStateOrOriginOf(snapshotInfo, live) && isSnapshotUnmodified(snapshotInfo) && !live.hasNested;
 }
 
 /** Like `hasStateOf`, for metadata that may come from a cache. A match is read again. */
@@ -216,7 +216,7 @@ async function showIfExists(target: string, options: BtrfsOptions): Promise<Subv
  * Whether a read-only snapshot was never made writable and modified. A modification does not change
  * its UUID, but removes its received UUID, so a snapshot that has one is unmodified.
  */
-function isUnmodified({
+export function isSnapshotUnmodified({
   receivedUuid,
   generation,
   createdAtGeneration,
@@ -227,6 +227,3 @@ function isUnmodified({
     receivedUuid !== null || generation === createdAtGeneration || changedAtGeneration <= createdAtGeneration
   );
 }
-
-export const isSnapshotUnmodified = async (snapshot: Subvolume, _options?: BtrfsOptions) =>
-  isUnmodified(snapshot);

@@ -3,6 +3,7 @@ import type { Core, Feature } from '../feature.ts';
 import { diskUsageOf } from '../tenants/disk-quota.ts';
 import { createAppSizeMeter } from './app-sizes.ts';
 import { cordonHandler, cordonNoticeSource, removeDepartedCordons } from './cordon.ts';
+import { createDataSizeCache } from './data-sizes.ts';
 import { PLACEMENT_ACCESS_RULES } from './rules.ts';
 
 /** How soon a new or changed app is measured. */
@@ -16,7 +17,7 @@ export function placementFeature({ cluster, docker, store, gossip, watched }: Co
     view: watched.view.get,
     containers: watched.containers.get,
     engine: docker,
-    dataSize: async (volumes, signal) => diskUsageOf(volumes.map(store.volumePath), signal),
+    dataSize: createDataSizeCache(store, diskUsageOf),
     publish: gossip.publish,
     logger,
   });

@@ -72,8 +72,8 @@ export async function estimateMissingBytes(
     for (const [volume, remoteIdentities] of Object.entries(states)) {
       if (!(await store.exists(volume))) continue;
       const all = await store.snapshots(volume);
-      const common = listParentCandidates(await filterUnmodifiedSnapshots(all, combined)).find(
-        ({ identity }) => remoteIdentities.includes(identity),
+      const common = listParentCandidates(filterUnmodifiedSnapshots(all)).find(({ identity }) =>
+        remoteIdentities.includes(identity),
       );
       const since = all.find(({ name }) => name === common?.name)?.subvolume ?? null;
       total += await estimateSendBytes(store.volumePath(volume), since, combined);

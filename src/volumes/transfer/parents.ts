@@ -41,17 +41,10 @@ export function listParentCandidates(all: VolumeSnapshot[], snapshot?: VolumeSna
  * Omits the read-only snapshots that were modified and no longer match their identity. Parts are
  * exempt, because their files are removed before they are sent.
  */
-export async function filterUnmodifiedSnapshots(
-  all: readonly VolumeSnapshot[],
-  signal: AbortSignal | undefined,
-): Promise<VolumeSnapshot[]> {
-  const found: VolumeSnapshot[] = [];
-  for (const one of all) {
-    const { kind, subvolume } = one;
-    if (!subvolume.readonly || kind === 'part' || (await isSnapshotUnmodified(subvolume, { signal })))
-      found.push(one);
-  }
-  return found;
+export function filterUnmodifiedSnapshots(all: readonly VolumeSnapshot[]): VolumeSnapshot[] {
+  return all.filter(
+    ({ kind, subvolume }) => !subvolume.readonly || kind === 'part' || isSnapshotUnmodified(subvolume),
+  );
 }
 
 /**

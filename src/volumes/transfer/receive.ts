@@ -134,7 +134,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     probedVersion ??= await newestReceiveStreamVersion();
     const newest = probedVersion;
     const { snapshot, identity, passing } = hello;
-    const unmodified = await filterUnmodifiedSnapshots(all, link.signal);
+    const unmodified = filterUnmodifiedSnapshots(all);
     const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);
     const common = have || !supportsIncrements ? null : await chooseParent(hello, unmodified, link.signal);
     using _held = pins.hold(common ? [common.mine.name] : []);

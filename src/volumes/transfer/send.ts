@@ -113,7 +113,7 @@ async function runSession(
       },
     );
   }
-  const offered = listParentCandidates(await filterUnmodifiedSnapshots(all, signal), snapshot);
+  const offered = listParentCandidates(filterUnmodifiedSnapshots(all), snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
   const socket = await options.open(to, signal);
   const link = createTransferLink(socket, {

@@ -2,6 +2,7 @@ import { mkdir, open, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseRecord } from '../../../src/app/record.ts';
+import { createDataSizeCache } from '../../../src/handlers/placement/data-sizes.ts';
 import { createIdleReplicas } from '../../../src/handlers/volumes/jobs/idle-replicas.ts';
 import { interimPurgeJobs } from '../../../src/handlers/volumes/jobs/interim-purge-jobs.ts';
 import { createVolumeReplicator } from '../../../src/handlers/volumes/jobs/replicate-volume.ts';
@@ -184,4 +185,16 @@ describe('purges between the daily ones', () => {
   it('are not scheduled for the default interval', async () => {
     expect((await setUpPurges('node1', '60m')).job).toBeUndefined();
   });
+});
+
+it('measures the size of a volume again only after it has changed', async () => {
+  await setUp();
+  await store.flush();
+  let measurements = 0;
+  const sizeOf = createDataSizeCache(store, async () => ++measurements);
+  const size = () => sizeOf(['db', 'unused'], signal);
+  expect([await size(), await size()]).toEqual([1, 1]);
+  await overwriteInCache();
+  await store.flush();
+  expect(await size()).toBe(2);
 });

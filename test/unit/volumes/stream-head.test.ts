@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstCommandEnd, readLastTransaction } from '../../../src/volumes/transfer/stream-head.ts';
+import { firstCommandEnd } from '../../../src/volumes/transfer/stream-head.ts';
 
 /** Builds a stream whose first command has these attributes, given as number and value. */
 function stream(attributes: readonly [number, Buffer][]): Buffer {
@@ -24,15 +24,8 @@ const complete = stream([
   [2, transaction],
 ]);
 
-it('reads the last transaction from a complete first command, and returns undefined for a partial one', () => {
-  expect(readLastTransaction(Buffer.concat([complete, Buffer.from('more')]))).toBe(48_211);
+it('finds the end of a complete first command, and returns undefined for a partial one', () => {
   expect(firstCommandEnd(Buffer.concat([complete, Buffer.from('more')]))).toBe(complete.length);
   for (let length = 0; length < complete.length; length++)
-    expect(readLastTransaction(complete.subarray(0, length))).toBeUndefined();
-});
-
-it('throws if the first command has no transaction attribute', () => {
-  expect(() => readLastTransaction(stream([[15, Buffer.from('x')]]))).toThrow(
-    'The output of `btrfs send` does not start with a snapshot.',
-  );
+    expect(firstCommandEnd(complete.subarray(0, length))).toBeUndefined();
 });

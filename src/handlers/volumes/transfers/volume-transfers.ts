@@ -17,14 +17,11 @@ import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/p
 import type { TransferProgress } from '../../../volumes/transfer/progress.ts';
 import { createRateLimiter, type RateLimiter } from '../../../volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver } from '../../../volumes/transfer/receive.ts';
-import { replicateVolume } from '../../../volumes/transfer/replicate.ts';
-import type { ReplicateIfChanged } from '../jobs/replication-jobs.ts';
 import { createSnapshotAdmission } from './admission.ts';
 
 /** Sends volumes to other nodes and receives volumes from them. */
 export interface VolumeTransfers {
   handOff: SendVolumeToNode;
-  replicate: ReplicateIfChanged;
   /** Returns whether another node is known to have the snapshot too. */
   isShared(snapshot: string, node: string): boolean;
   /** Returns whether a running or future transfer needs the snapshot. */
@@ -93,10 +90,6 @@ export async function startVolumeTransfers(deps: {
           onProgress: (progress) =>
             report(transferPercent(progress), `${volume}: ${describeTransferProgress(progress)}`),
         }),
-      ),
-    replicate: ({ mandate, ...job }, options) =>
-      send(job.volume, job.to, options.signal, () =>
-        replicateVolume({ ...mandate, ...job, ...options, ...common }),
       ),
     isShared: (snapshot, node) => pins.common(assertSnapshotName(snapshot).volume, node).includes(snapshot),
     isPinned: pins.isPinned,
