@@ -6,6 +6,7 @@
 use strict;
 
 my ($SYNC, $TREE_SEARCH_V2, $INO_LOOKUP) = (0x9408, 0xc0709411, 0xd0009412);
+my ($GETFLAGS, $NOCOW) = (0x80086601, 0x00800000);
 my ($ROOT_TREE, $TOP_LEVEL, $ROOT_INODE, $ROOT_ITEM, $ROOT_BACKREF, $ROOT_REF) = (1, 5, 256, 132, 144, 156);
 
 sub quoted { '"' . ($_[0] =~ s/(["\\\x00-\x1f])/sprintf '\\u%04x', ord $1/ger) . '"' }
@@ -82,6 +83,11 @@ my %operations = (
     my $args = pack 'Q7 L3 x36 Q x65536', 0, 0, ~0, 0, ~0, $generation + 1, ~0, 0, 255, 1, 65536;
     ioctl $handle, $TREE_SEARCH_V2, $args or fail;
     return unpack('x64 L', $args) ? 'true' : 'false';
+  },
+  nocow => sub {
+    my $flags = pack 'x8';
+    ioctl $_[0], $GETFLAGS, $flags or fail;
+    return unpack('L', $flags) & $NOCOW ? 'true' : 'false';
   },
   sync => sub { ioctl $_[0], $SYNC, 0 or fail; return },
 );

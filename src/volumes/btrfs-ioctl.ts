@@ -38,6 +38,8 @@ interface IoctlResults {
   nested: string;
   /** Whether the subvolume's tree has a leaf that is newer than the given generation. */
   changed: boolean;
+  /** Whether copy-on-write is disabled for the directory. */
+  nocow: boolean;
   sync: never;
 }
 

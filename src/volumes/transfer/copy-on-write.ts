@@ -4,14 +4,14 @@ import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline, Transform, type Writable } from 'node:stream';
 import { runCommand } from '../../lib/command.ts';
+import { btrfsIoctl } from '../btrfs-ioctl.ts';
 import { firstCommandEnd } from './stream-head.ts';
 
 /**
  * Whether the root directory of a subvolume uses copy-on-write, which only `chattr +C` disables.
  */
 export async function usesCopyOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<boolean> {
-  const { stdout } = await runCommand('lsattr', ['-d', subvolume], { signal });
-  return !stdout.slice(0, stdout.indexOf(' ')).includes('C');
+  return (await btrfsIoctl('nocow', subvolume, [], signal)).includes(false);
 }
 
 /** Disables copy-on-write. This affects all files only if the subvolume is still empty. */

@@ -25,14 +25,15 @@ function watchProcesses(): (argument: string) => number {
   return (argument) => started.filter(({ spawnargs }) => spawnargs.includes(argument)).length;
 }
 
-it('checks the copy-on-write attribute of only the best parent', async () => {
+it('reads the copy-on-write attributes without starting a process', async () => {
   const { one, two } = await startPair();
   await one.store.create('db', { copyOnWrite: false });
   await handOver(one, two);
   const { snapshot } = await handOver(one, two);
   const count = watchProcesses();
   expect(await handOver(one, two)).toMatchObject({ parent: snapshot });
-  expect(count('lsattr')).toBeLessThanOrEqual(2);
+  expect(count('lsattr')).toBe(0);
+  expect(count('send')).toBe(1);
 });
 
 it('estimates an increment only after it has run for a second', async () => {
