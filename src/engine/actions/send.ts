@@ -68,12 +68,14 @@ export const sendStep = defineNodeStep({
       const isSet = live.length > 0 && sets?.isUsedBy(app);
       const set = isSet ? await sets?.create(app, live, { signal: options.signal, report }) : undefined;
       let bytes = 0;
-      for (const volume of volumes) {
+      const send = async (volume: string) => {
         const overrides = { report, mandate, passing, snapshot: sourceSnapshots[volume] ?? set?.[volume] };
         const received = await handOff(volume, to, { ...options, ...overrides });
         snapshots[volume] = received.snapshot;
         bytes += received.bytes;
-      }
+      };
+      // In the last round of a move, each volume's fixed latency would add to the pause.
+      await runInGroups(volumes, rounds === 1 && live.length > 0 ? PARALLEL_VOLUMES : 1, send);
       sent.push(bytes);
       report(-1, `${(bytes / 1_000_000).toFixed(1)} MB sent`);
     } while (isWorthAnotherRound(sent, rounds));
@@ -81,6 +83,20 @@ export const sendStep = defineNodeStep({
   },
   undo: null, // The target only receives snapshots, which are harmless.
 });
+
+const PARALLEL_VOLUMES = 4;
+
+/** Runs `size` calls at a time. Throws only once no call is running, so that an undo can follow. */
+async function runInGroups(
+  volumes: readonly string[],
+  size: number,
+  run: (volume: string) => Promise<void>,
+): Promise<void> {
+  for (let first = 0; first < volumes.length; first += size) {
+    const outcomes = await Promise.allSettled(volumes.slice(first, first + size).map(run));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+}
 
 /**
  * Records that another app's snapshots will arrive. Undo: removes those that did. Result:
