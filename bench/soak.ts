@@ -88,6 +88,8 @@ async function deploy(suffix: string, interval: string, hasSets: boolean): Promi
 }
 
 async function checkIdleVolumes(): Promise<void> {
+  // The work that follows a deploy once, such as measuring its size, is not a cost per interval.
+  await pause(MINUTE_MS, undefined, { signal });
   // BTRFS frees deleted subvolumes in the background, which would be counted as writes.
   const settle = 'btrfs filesystem sync "$1"; btrfs subvolume sync "$1"; btrfs filesystem sync "$1"';
   for (const node of [MASTER, SLAVE]) await runOnNode(node, ['sh', '-ec', settle, 'sh', STORE], { signal });
