@@ -60,6 +60,8 @@ export async function waitWhileExcluded(config: Config, logger: Logger, signal: 
   const recovery = await openNodeRecovery({
     ...deps,
     consul,
+    // The Consul agent of an excluded node is stopped.
+    recentMembers: () => undefined,
     tls,
     logger,
     onExcluded: exitAsExcluded(deps, logger),

@@ -182,6 +182,6 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
   'Loading…': 'Chargement…',
   Messages: 'Messages',
   Dismiss: 'Masquer',
-  'Requests waited up to {time}': 'Les requêtes ont attendu jusqu’à {time}',
-  'Largest cause ({time}): {cause}.': 'Cause principale ({time}) : {cause}.',
+  'Requests waited up to {}': 'Les requêtes ont attendu jusqu’à {}',
+  'Largest cause ({}): {}.': 'Cause principale ({}) : {}.',
 };
