@@ -75,6 +75,8 @@ export interface ComposeSettings {
   variables?: VariableStore;
   /** The name of covey's volume driver. Required for releases with settings. */
   driver?: string;
+  /** The Compose plugin as a program on the PATH. Default: it is run through `docker`. */
+  program?: string;
   /** The program that builds for tenants. Default: `docker-buildx`. */
   buildx?: string;
 }
@@ -298,7 +300,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files];
     const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env(), ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
-    return runCompose([...global, ...args], { ...runOptions, label });
+    return runCompose(settings.program, [...global, ...args], { ...runOptions, label });
   }
 
   const sourceOf = (
@@ -344,7 +346,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       localVariables: local?.variables,
       store,
       secretsDirectory: secrets?.folder,
-      call: { env: env(), signal },
+      call: { env: env(), program: settings.program, signal },
     });
   }
 
@@ -528,7 +530,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async version({ signal } = {}) {
       const runOptions = { env: env(), signal, label: 'docker compose version' };
-      const result = runCompose(['version', '--short'], runOptions);
+      const result = runCompose(settings.program, ['version', '--short'], runOptions);
       return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },
 

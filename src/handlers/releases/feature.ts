@@ -1,3 +1,4 @@
+import { isInPeerImage } from '../../config/cli-environment.ts';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createTarStream } from '../../docker/archive.ts';
 import { type Compose, createCompose } from '../../docker/compose/compose.ts';
@@ -34,6 +35,7 @@ export function releasesFeature(
     dockerConfig: config.docker.config,
     clusterDockerConfig: clusterCredentialDirs(config).docker,
     socket: config.docker.socket,
+    ...(isInPeerImage() && { program: 'docker-compose' }),
     secrets: files,
     variables: files.variables,
     driver: config.driver.name,

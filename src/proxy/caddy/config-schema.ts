@@ -30,9 +30,3 @@ export const caddyConfigSchema = z.looseObject({
 });
 
 export type CaddyConfig = z.output<typeof caddyConfigSchema>;
-
-/** A route that applies only to the requests that satisfy one of its matcher sets. */
-export interface ConditionalRoute {
-  readonly match: readonly [object, ...object[]];
-  readonly handle: readonly object[];
-}

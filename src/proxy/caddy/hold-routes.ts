@@ -4,7 +4,7 @@ import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/ha
 import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
-import type { ConditionalRoute } from './config-schema.ts';
+import type { ConditionalRoute } from './conditional-route.ts';
 import {
   accessCheckRoute,
   isProtectedSitesHandler,

@@ -2,7 +2,7 @@ import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
 import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import { EVERY_SITE, PROTECTED_SITES_VARIABLE, splitProtectedSite } from '../../render/protection.ts';
-import type { ConditionalRoute } from './config-schema.ts';
+import type { ConditionalRoute } from './conditional-route.ts';
 
 /** Returns the socket on which the peer decides whether a request may reach a protected site. */
 export const siteAccessSocket = (run: string): string => `${run}/site-access.sock`;

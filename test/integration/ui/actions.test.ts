@@ -6,6 +6,12 @@ import { dragAppToNode, expectTexts, findAccessibilityViolations, openUi, useBro
 useBrowser();
 
 const APP = 'shop_main.41111';
+const WAIT = {
+  heldMs: 13_000,
+  causeMs: 9_400,
+  cause: 'the shutdown of service db',
+  fix: 'Set `init: true`.',
+};
 
 /** Opens a page, and records the operations that are started from it. */
 async function openRecording(hash: string, error?: CoveyError) {
@@ -14,7 +20,7 @@ async function openRecording(hash: string, error?: CoveyError) {
     run: async function* (method, request) {
       calls.push({ method, ...request });
       if (error) throw error;
-      yield { outcome: { app: APP } };
+      yield { outcome: { app: APP, wait: WAIT } };
     },
   });
   await ui.navigate(hash);
@@ -104,4 +110,16 @@ test('a plan shows each warning once, and a failure shows its cause above the ou
   await byRole('button', 'Dismiss').click();
   await expectTexts(page, '.toast').toEqual([]);
   expect(errors).toEqual([]);
+});
+
+test('shows how long requests waited, with the cause and the fix', async () => {
+  const { page, byRole, confirm } = await openRecording(`#/app/${APP}`);
+  await byRole('button', 'Restart').click();
+  await confirm(`covey restart ${APP}`);
+  await byRole('button', 'Details').click();
+  await expectTexts(page, 'dialog .alert[data-tone=warn] p').toEqual([
+    'Requests waited up to 13 s',
+    'Largest cause (9.4 s): the shutdown of service db.',
+    'Set init: true.',
+  ]);
 });

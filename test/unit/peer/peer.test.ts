@@ -68,9 +68,11 @@ test('the peer does not start if no feature runs a kind of step', () => {
 test('the features contribute their jobs, checks, keys and protocols in a fixed order', () => {
   expect(features.flatMap(({ jobs }) => jobs?.() ?? []).map(({ failure }) => failure)).toEqual([
     'Cannot replicate the volume',
+    'Cannot replicate the volume',
     "Cannot replicate the app's volumes",
     'Cannot create a scheduled snapshot',
     'Cannot purge snapshots',
+    'Cannot purge snapshots between the daily purges',
     'Cannot back up the app',
     'Cannot check or prune the backup repository',
     "Cannot back up Consul's data",

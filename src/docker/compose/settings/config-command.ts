@@ -8,6 +8,8 @@ import { formatEnvFileLine } from '../secret-variables.ts';
 /** The environment of docker, and the signal of the caller. */
 export interface DockerCall {
   env: Readonly<Record<string, string>>;
+  /** See `ComposeSettings`. */
+  program?: string | undefined;
   signal: AbortSignal | undefined;
 }
 
@@ -24,13 +26,17 @@ export function runComposeConfig(
 ): Promise<CommandResult> {
   const { flags, configFlags = [], home, pwd } = command;
   const dockerConfig = posix.join(homeDirectoryOf(call), '.docker');
-  return runCompose(['--ansi', 'never', ...flags, 'config', '--format', 'json', ...configFlags], {
-    ...options,
-    env: { DOCKER_CONFIG: dockerConfig, ...call.env, HOME: home, PWD: pwd },
-    signal: call.signal,
-    timeoutMs: 2 * MINUTE_MS,
-    label: 'docker compose config',
-  });
+  return runCompose(
+    call.program,
+    ['--ansi', 'never', ...flags, 'config', '--format', 'json', ...configFlags],
+    {
+      ...options,
+      env: { DOCKER_CONFIG: dockerConfig, ...call.env, HOME: home, PWD: pwd },
+      signal: call.signal,
+      timeoutMs: 2 * MINUTE_MS,
+      label: 'docker compose config',
+    },
+  );
 }
 
 /**
