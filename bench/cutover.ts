@@ -16,7 +16,7 @@ import { createCleanup, stopSignal } from './routes/cleanup.ts';
 
 const { values } = parseArgs({
   options: {
-    rate: { type: 'string', default: '200' },
+    rate: { type: 'string', default: '50' },
     size: { type: 'string', default: '1024' },
     rounds: { type: 'string', default: '9' },
     parts: { type: 'string', default: SCENARIO_NAMES.join(',') },

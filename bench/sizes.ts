@@ -20,7 +20,7 @@ const { values } = parseArgs({
   options: {
     gib: { type: 'string', default: '1,3,10' },
     rounds: { type: 'string', default: '7' },
-    rate: { type: 'string', default: '200' },
+    rate: { type: 'string', default: '50' },
     chart: { type: 'string' },
   },
 });

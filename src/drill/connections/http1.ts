@@ -7,8 +7,11 @@ import { type DrillClient, type DrillTarget, readResponseBody } from './client.t
 /** Limits only idle connections. Many more are open while requests are held. */
 const MAX_IDLE_CONNECTIONS = 8;
 
-/** Creating a context for each connection would cost more CPU time than the handshake. */
-const secureContext = createSecureContext({ ca: [] });
+/**
+ * The load generator often shares a machine with the app. A context for each connection, and the
+ * default key exchange, would use much of its CPU time.
+ */
+const secureContext = createSecureContext({ ca: [], ecdhCurve: 'X25519:P-256:P-384:P-521' });
 
 /** Creates an HTTP/1.1 client that reuses keep-alive connections. */
 export function createKeepAliveClient(target: DrillTarget): DrillClient {
