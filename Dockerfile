@@ -5,6 +5,8 @@ COPY --from=docker/compose-bin:v2.40.3 /docker-compose /usr/libexec/docker/cli-p
 RUN apt-get update && apt-get install -y --no-install-recommends \
       btrfs-progs ca-certificates curl docker-buildx docker-cli e2fsprogs git git-lfs openssh-client \
       restic rsync tini util-linux \
+      # Version 0.2.0 had this program, so the scripts of apps may call it.
+      zstd \
       # For the floating IP, RFC 2136 and DNS-01 certificates.
       iproute2 iputils-arping knot-dnsutils lego \
       # The dependencies of Lexicon, which calls the APIs of DNS providers.
