@@ -47,7 +47,7 @@ export function drawChart({ title, x, y, series }: Chart): string {
     ),
   );
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SIZE.width} ${SIZE.height}" width="${SIZE.width}" role="img" font-family="sans-serif" font-size="13" fill="${COLORS.text}">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SIZE.width} ${SIZE.height}" width="${SIZE.width}" height="${SIZE.height}" role="img" font-family="sans-serif" font-size="13" fill="${COLORS.text}">`,
     `<title>${escapeXml(title)}</title>`,
     `<rect width="100%" height="100%" rx="6" fill="${COLORS.background}"/>`,
     drawText(title, { x: 16, y: 28 }, 'font-size="15" font-weight="bold"'),

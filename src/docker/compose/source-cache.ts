@@ -32,3 +32,6 @@ export async function loadOnce<T>(inputs: readonly unknown[], load: () => Promis
   if (!cache.has(key)) cache.set(key, await load());
   return structuredClone(cache.get(key)) as T;
 }
+
+/** Discards the results of the current operation. */
+export const clearSourceCache = (): void => activeCache.getStore()?.clear();

@@ -17,6 +17,7 @@ import {
   unpinRelease,
 } from '../../docker/compose/release-files.ts';
 import { findScriptService } from '../../docker/compose/script-inside.ts';
+import { clearSourceCache } from '../../docker/compose/source-cache.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -62,6 +63,8 @@ export const inspectStep = defineNodeStep({
   loadsSource: true,
   run: async ({ compose, engine, driver }: InspectDeps, step, { signal }) => {
     const { folder, project, commit, before, owned, nodes, isOld = true } = step;
+    // Validate the files as they are now. The later steps then use exactly this model.
+    clearSourceCache();
     const warnings = owned
       ? await checkTenantPolicy(compose, { folder, project, driver, owned, signal })
       : [];
