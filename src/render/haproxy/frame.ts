@@ -2,12 +2,12 @@ import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRule
 import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
 import { HOLD_RETRY_INTERVAL_MS, holdRetryCount } from './hold.ts';
+import { nodeConnectionLines, tcpProxySections } from './node-connections.ts';
 import {
   httpNodeAuthentication,
   httpsNodeAuthentication,
   NODE_PORT_LISTENER_ID,
   NODE_TLS_LISTENER_ID,
-  nodeServer,
   tunnelBackendRules,
 } from './node-tls.ts';
 import { OUTAGE_ERROR_LINES, outageFallbackLines, outagePageSocket } from './outage.ts';
@@ -327,18 +327,19 @@ export function nodeSections(
   const backend = nodeBackend(name);
   formatHaproxyHost(address, name); // also validates this node's own address
   if (name === node) return localSections(backend, settings);
-  const servers = (scheme: 'http' | 'https') => [
-    `server ${name} ${nodeServer({ name, address }, scheme, settings)}`,
+  const servers = (scheme: 'http' | 'https', mode: 'http' | 'tcp') => [
+    ...nodeConnectionLines({ name, address }, { server: name, scheme, mode }, settings),
     ...outageFallbackLines(name, outagePageSocket(settings.paths.run, scheme)),
   ];
   return [
     formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
       ABORT_ON_CLOSE_OPTION,
-      ...servers('http'),
+      ...servers('http', 'http'),
       ...OUTAGE_ERROR_LINES,
     ]),
-    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...servers('https')]),
+    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...servers('https', 'tcp')]),
+    ...tcpProxySections({ name, address }, settings),
   ];
 }
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { nodeServer } from './node-tls.ts';
+import { nodeConnectionLines } from './node-connections.ts';
 import {
   ABORT_ON_CLOSE_OPTION,
   formatHaproxySection,
@@ -118,10 +118,14 @@ export function holdSections(
       ]),
     ];
     const caddy = scheme === 'http' ? paths.caddyHttp : paths.caddyHttps;
-    const server =
+    const serverLines =
       passesTo === undefined
-        ? `caddy unix@${caddy} send-proxy-v2`
-        : `node ${nodeServer({ name: destination, address: passesTo }, scheme, settings, 'tcp')}`;
+        ? [`server caddy unix@${caddy} send-proxy-v2`]
+        : nodeConnectionLines(
+            { name: destination, address: passesTo },
+            { server: 'node', scheme, mode: 'tcp' },
+            settings,
+          );
     return [
       ...(passesTo === undefined
         ? waiting
@@ -140,7 +144,7 @@ export function holdSections(
         ],
         `default_backend ${pass}`,
       ]),
-      make('backend', pass, ['mode tcp', `server ${server}`]),
+      make('backend', pass, ['mode tcp', ...serverLines]),
     ];
   });
 }

@@ -39,22 +39,18 @@ export const tunnelServerOptions = (node: string, channel: string, settings: Hap
 /** A server option in HTTP mode. Without it, HAProxy replaces the ALPN name for a WebSocket. */
 export const FORCE_HTTP1 = 'proto h1';
 
-/**
- * Returns the address and options of a server that is a built-in frontend of another node.
- * @param mode the mode of the server's backend
- */
+/** Returns the address and options of a server that is a built-in frontend of another node. */
 export function nodeServer(
   { name, address }: { name: string; address: string },
   scheme: Scheme,
   settings: HaproxySettings,
-  mode: 'http' | 'tcp' = scheme === 'http' ? 'http' : 'tcp',
 ): string {
   const { peerHttp, peerHttps } = settings.ports;
   const host = formatHaproxyHost(address, name);
   if (!encryptsTo(settings, name))
     return `${host}:${scheme === 'http' ? peerHttp : peerHttps} ${nodeServerOptions(settings)}`;
   const server = `${host}:${peerHttps} ${tunnelServerOptions(name, scheme, settings)}`;
-  return mode === 'http' ? `${server} ${FORCE_HTTP1}` : server;
+  return scheme === 'http' ? `${server} ${FORCE_HTTP1}` : server;
 }
 
 /** Returns the options that send a server's health checks to a node's HTTP frontend. */

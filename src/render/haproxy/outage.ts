@@ -22,15 +22,12 @@ export const OUTAGE_ERROR_LINES: readonly string[] = [
 ];
 
 /**
- * Returns the lines that follow a node's server. After four failed connection attempts, which span
- * a restart of its HAProxy, the last attempt goes to the maintenance page. A health check would be
- * faster, but could mark a busy node as down.
+ * Returns the lines that follow a node's server. They send the last connection attempt to the
+ * maintenance page. A health check would be faster, but could mark a busy node as down.
  */
 export const outageFallbackLines = (server: string, socket: string): string[] => [
   `server :outage unix@${socket}`,
   `use-server ${server} if TRUE`,
   'balance first',
-  'timeout connect 2s',
-  'retries 4',
   'option redispatch -1',
 ];

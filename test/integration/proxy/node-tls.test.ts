@@ -267,8 +267,13 @@ it('a rolling upgrade ends with required TLS and without the secret, and loses n
     }, WAIT);
   });
   const config = await readFile(nodes.n1.haproxyConfig, 'utf8');
-  const servers = config.split('\n').filter((line) => line.includes(` ${nodes.n2.address}:`));
-  expect(servers.filter((line) => !/ verifyhost n2 | weight 0$/.test(line))).toEqual([]);
+  const servers = config
+    .split('\n')
+    .filter((line) => line.includes(` ${nodes.n2.address}:`) || /server .*\/node-\w+\.sock/.test(line));
+  // The only other server is that of the TCP proxy, which carries encrypted connections.
+  expect(servers.filter((line) => !/ verifyhost n2 | weight 0$/.test(line))).toEqual([
+    `    server n2 ${nodes.n2.address}:1443`,
+  ]);
   // The saved server state must not restore the weight of a server that only runs the checks.
   expect(await nodes.n1.runtime('get weight backend-leader/n2', signal)).toBe('0 (initial 0)');
   expect((await stat(join(nodes.n1.haproxyConfig, '../node-key-pair.pem'))).mode & 0o777).toBe(0o600);

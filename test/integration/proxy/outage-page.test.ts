@@ -1,7 +1,9 @@
 import { cp, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { run } from '../../../lab/run.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
@@ -100,12 +102,41 @@ it('Caddy logs why a container was unreachable', async () => {
   expect(await master.log('caddy')).toContain('"error":"dial tcp 127.0.0.1:1: connect: connection refused"');
 });
 
+it('requests wait for the handshake of an overloaded master, and do not add to its load with retries', async () => {
+  await run(['docker', 'pause', master.settings.haproxyContainer]);
+  const responses = Promise.allSettled(schemes.map((scheme) => visit(scheme, 'up')));
+  await pause(9_000); // The stall outlasts all attempts to connect to a lost node.
+  await run(['docker', 'unpause', master.settings.haproxyContainer]);
+  expect(await responses).toMatchObject(schemes.map(() => ({ value: { status: 200 } })));
+  const statistics = await entry.runtime('show stat typed', AbortSignal.timeout(5_000));
+  expect(new Set(statistics.match(/(?<=\.wretr\.1:\w+:u64:)\d+/g))).toEqual(new Set(['0']));
+});
+
+it('another node serves the page if the master drops all packets', async () => {
+  const pid = await run([
+    'docker',
+    'inspect',
+    '--format',
+    '{{.State.Pid}}',
+    master.settings.haproxyContainer,
+  ]);
+  const route = (verb) =>
+    run(['nsenter', '-t', pid.trim(), '-n', 'ip', 'route', verb, 'blackhole', entry.address]);
+  await route('add');
+  try {
+    expect(await visit('http', 'up')).toMatchObject(PAGE);
+  } finally {
+    await route('del');
+  }
+  await entry.runtime('clear counters all', AbortSignal.timeout(5_000));
+});
+
 it('a request waits for a master that refuses connections briefly', async () => {
   const signal = AbortSignal.timeout(20_000);
   await master.runtime('disable frontend https-in', signal);
   const response = visit('http', 'up');
   const retries = async () =>
-    /\.wretr\.1:\w+:u64:[2-9]/.test(await entry.runtime('show stat node-master-http 2 -1 typed', signal));
+    /\.wretr\.1:\w+:u64:[1-9]/.test(await entry.runtime('show stat node-master-http 2 -1 typed', signal));
   await expect.poll(retries, { timeout: 5_000 }).toBe(true);
   await master.runtime('enable frontend https-in', signal);
   expect((await response).status).toBe(200);

@@ -93,22 +93,22 @@ backend node-node2-http
     mode http
     option abortonclose
     server node2 10.0.0.2:1080 send-proxy-v2
+    timeout connect 2s
+    retries 4
     server :outage unix@/run/covey/outage-http.sock
     use-server node2 if TRUE
     balance first
-    timeout connect 2s
-    retries 4
     option redispatch -1
     ${OUTAGE_ERRORS}
 
 backend node-node2-https
     mode tcp
     server node2 10.0.0.2:1443 send-proxy-v2
+    timeout connect 2s
+    retries 4
     server :outage unix@/run/covey/outage-https.sock
     use-server node2 if TRUE
     balance first
-    timeout connect 2s
-    retries 4
     option redispatch -1
 
 backend http-a
