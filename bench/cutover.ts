@@ -1,7 +1,7 @@
 // Measures how a redeploy, a move and a backup affect clients, compared with a bare `docker compose
 // stop` and `up` of the same app. Runs in the lab and has the same requirements.
 // Usage: `npm run bench:cutover -- [--rate N] [--size MIB] [--rounds N] [--chart FILE.svg]
-//   [--parts bare,redeploy,move,beside,quiet,backup]`
+//   [--parts bare,manual,redeploy,move,beside,quiet,backup]`
 // docs/design/benchmarks.md explains the tables that it prints.
 import { writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';

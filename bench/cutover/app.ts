@@ -26,6 +26,8 @@ export interface BenchContext {
 /** A running benchmark app. Its master and its slave are the first two lab nodes. */
 export interface BenchApp {
   name: string;
+  /** Its git repository. */
+  url: string;
   /** The directory of its volume on the master. */
   volumePath: string;
   /** Its site on every node, over HTTP and HTTPS. */
@@ -36,7 +38,7 @@ export interface BenchApp {
   /** Moves the app to its slave, so that the two nodes swap roles. */
   move(): Promise<StepTimes>;
   /** Runs a shell script in the newest release directory, with the Compose version of the peer. */
-  runInRelease(script: string): Promise<void>;
+  runInRelease(script: string, ...args: string[]): Promise<void>;
 }
 
 /** Deploys the benchmark app and waits until its volume is full. Without `size`, it has no volume. */
@@ -64,6 +66,7 @@ export async function deployBenchApp(
   await execOn(master, ['sync'], signal);
   return {
     name,
+    url,
     volumePath,
     targets: (await Promise.all(NODES.map((node) => targetsOn(node, host)))).flat(),
     master: () => master,
@@ -74,11 +77,11 @@ export async function deployBenchApp(
       [master, slave] = [slave, master];
       return steps;
     },
-    runInRelease: async (script) => {
+    runInRelease: async (script, ...args) => {
       const enter = 'pinned=$(ls -t /deploy/"$1"-*/covey.compose.yml | head -1); cd "$(dirname "$pinned")"';
       await execOn(
         master,
-        ['docker', 'exec', 'covey-peer', 'sh', '-ec', `${enter}; ${script}`, 'sh', name],
+        ['docker', 'exec', 'covey-peer', 'sh', '-ec', `${enter}; shift; ${script}`, 'sh', name, ...args],
         signal,
       );
     },

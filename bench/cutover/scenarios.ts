@@ -3,11 +3,18 @@ import { type BenchApp, type BenchContext, deployBenchApp, NODES } from './app.t
 import { execOn, runOperation } from './commands.ts';
 import type { Scenario } from './measure.ts';
 
-export const SCENARIO_NAMES = ['bare', 'redeploy', 'move', 'beside', 'quiet', 'backup'] as const;
+export const SCENARIO_NAMES = ['bare', 'manual', 'redeploy', 'move', 'beside', 'quiet', 'backup'] as const;
 export type ScenarioName = (typeof SCENARIO_NAMES)[number];
 
 /** About as long as a backup. */
 const QUIET_MS = 10_000;
+
+/** The least that a deploy from git does: a clone, a cached build, and new containers. */
+const MANUAL_DEPLOY = `source=$(mktemp -d)
+git clone --quiet --depth 1 "$1" "$source"
+(cd "$source" && BUILDX_CONFIG=/tmp/covey-buildx docker compose --project-name bench-manual build)
+docker compose up --detach --no-build --force-recreate
+rm -r "$source"`;
 
 const BACKUPS = '/var/lib/buttervolume/bench-backups';
 const SET_STORE = 'mkdir -p "$1" && echo RESTIC_PASSWORD=only-for-the-bench | covey backup-store "$1"';
@@ -33,6 +40,9 @@ async function createScenario(name: ScenarioName, app: BenchApp, context: BenchC
         targets,
         run: () => app.runInRelease('docker compose stop; docker compose up --detach').then(() => []),
       };
+    case 'manual':
+      cleanup.add(removeManualImages);
+      return { targets, run: () => app.runInRelease(MANUAL_DEPLOY, app.url).then(() => []) };
     case 'redeploy':
       return { targets, run: app.redeploy };
     case 'move':
@@ -55,6 +65,11 @@ async function createScenario(name: ScenarioName, app: BenchApp, context: BenchC
         run: () => runOperation(['backup', app.name], signal, app.slave()),
       };
   }
+}
+
+async function removeManualImages(): Promise<void> {
+  for (const node of NODES)
+    await execOn(node, ['docker', 'image', 'rm', '--force', 'bench-manual-web', 'bench-manual-writer']);
 }
 
 async function removeBackups(): Promise<void> {
