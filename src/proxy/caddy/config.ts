@@ -14,7 +14,7 @@ import { withPermissionServer } from './permission.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { withUnreachablePage } from './unreachable.ts';
-import { DEFAULT_UPSTREAM_POOL } from './upstream-pool.ts';
+import { DEFAULT_UPSTREAM_POOL, SINGLE_UPSTREAM_DIAL_TIMEOUT } from './upstream-defaults.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
 
 /** The response of `/adapt`, ignoring its `warnings`. */
@@ -48,6 +48,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
 
 /** A `reverse_proxy` handler. */
 interface Proxy {
+  readonly upstreams?: readonly unknown[];
   readonly transport?: { readonly protocol?: unknown };
   readonly load_balancing?: { readonly retries?: unknown; readonly retry_match?: unknown };
   readonly health_checks?: { readonly passive?: object };
@@ -60,9 +61,15 @@ const isProxy = (value: Record<string, unknown>): value is Proxy => value.handle
  * Makes a proxy's default transport explicit. Caddy closes an explicit transport with its
  * configuration, but keeps the idle connections of the default one for two minutes, and a drain
  * waits for them. A Caddyfile cannot specify this, because the adapter omits default values.
- * An HTTP transport without keep-alive options also gets covey's connection pool.
+ * Options that the transport does not set get covey's defaults.
  */
-function completeProxy({ transport = { protocol: 'http' }, ...proxy }: Proxy): object {
+function completeProxy({ transport: declared = { protocol: 'http' }, ...proxy }: Proxy): object {
+  const hasOneAttempt = proxy.upstreams?.length === 1 && proxy.load_balancing === undefined;
+  const isBuiltIn = declared.protocol === 'http' || declared.protocol === 'fastcgi';
+  const transport = {
+    ...(hasOneAttempt && isBuiltIn && { dial_timeout: SINGLE_UPSTREAM_DIAL_TIMEOUT }),
+    ...declared,
+  };
   if (transport.protocol !== 'http') return { ...proxy, transport };
   const pooled = { keep_alive: DEFAULT_UPSTREAM_POOL, ...transport };
   const explicit = { ...proxy, transport: pooled };

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { isAppMarkerHandler, isDivertHandler } from './hold-routes.ts';
-import { DEFAULT_UPSTREAM_POOL } from './upstream-pool.ts';
+import { DEFAULT_UPSTREAM_POOL } from './upstream-defaults.ts';
 
 /** The Caddy variable with the upstream address of a shared proxy. */
 const UPSTREAM_VARIABLE = 'covey_upstream';

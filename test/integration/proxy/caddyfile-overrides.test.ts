@@ -61,10 +61,14 @@ async function transports(): Promise<unknown[]> {
   return found;
 }
 
-it('a plain reverse proxy has no timeouts', async () => {
+it('a plain reverse proxy has no response timeouts', async () => {
   await serve(`reverse_proxy ${web.address}\nhandle /x {\n reverse_proxy http://${unresponsive.address}\n}`);
   expect(await transports()).toEqual(
-    Array.from({ length: 4 }, () => ({ protocol: 'http', keep_alive: { max_idle_conns_per_host: 100 } })),
+    Array.from({ length: 4 }, () => ({
+      protocol: 'http',
+      dial_timeout: '20s',
+      keep_alive: { max_idle_conns_per_host: 100 },
+    })),
   );
   expect((await node.visit(host)).status).toBe(200);
 });

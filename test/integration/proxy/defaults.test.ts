@@ -1,9 +1,12 @@
 import { once } from 'node:events';
 import { createServer, get, type ServerResponse } from 'node:http';
+import { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
+import { dockerGateway } from '../../support/gateway.ts';
 import { createCertificates } from '../peer/support.ts';
+import { visitAt } from './direct-client.ts';
 import { type Node, startNode } from './support.ts';
 import { httpsUpstream, httpUpstream, listening, type Upstream } from './upstream.ts';
 
@@ -82,6 +85,22 @@ it.each([
   await burst();
   await burst();
   expect(connections).toBe(expected);
+});
+
+/** Accepts no connection for 4 s after its first request. */
+const BUSY_APP = `
+const server = require('node:http').createServer((_, response) => response.end('ok'));
+server.once('request', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4000));
+server.listen({ port: 0, host: '0.0.0.0', backlog: 4 }, () =>
+  require('node:worker_threads').parentPort.postMessage(server.address().port));`;
+
+it("serves a burst that overflows the app's listen backlog", async () => {
+  const app = new Worker(BUSY_APP, { eval: true });
+  onTestFinished(async () => void (await app.terminate()));
+  const [port] = await once(app, 'message');
+  await serve(`reverse_proxy ${await dockerGateway()}:${port}`);
+  const burst = Array.from({ length: 12 }, () => visitAt(node.address, 'http', host, { timeoutMs: 60_000 }));
+  expect(new Set((await Promise.all(burst)).map(({ status }) => status))).toEqual(new Set([200]));
 });
 
 it("does not verify an upstream's certificate unless the app configures TLS itself", async () => {

@@ -120,7 +120,7 @@ it('another node serves the page if the master drops all packets', async () => {
     '{{.State.Pid}}',
     master.settings.haproxyContainer,
   ]);
-  const route = (verb) =>
+  const route = (verb: string) =>
     run(['nsenter', '-t', pid.trim(), '-n', 'ip', 'route', verb, 'blackhole', entry.address]);
   await route('add');
   try {

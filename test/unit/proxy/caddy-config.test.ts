@@ -70,6 +70,19 @@ describe('the Caddy configuration', () => {
     );
   });
 
+  it.each([
+    ['one upstream', {}, '20s'],
+    ['FastCGI', { transport: { protocol: 'fastcgi' } }, '20s'],
+    ['its own timeout', { transport: { protocol: 'http', dial_timeout: 5 } }, 5],
+    ['two upstreams', { upstreams: [{ dial: 'a:80' }, { dial: 'b:80' }] }, undefined],
+    ['retries', { load_balancing: { retries: 2 } }, undefined],
+  ])('chooses the dial timeout of a proxy with %s', (_, options, expected) => {
+    const proxy = { handler: 'reverse_proxy', upstreams: [{ dial: 'a:80' }], ...options };
+    const servers = { srv0: { listen: [], routes: [{ handle: [proxy] }] } };
+    const text = JSON.stringify(parseAdaptResponse(adaptResponse({ apps: { http: { servers } } })));
+    expect(/"dial_timeout":([^,}]+)/.exec(text)?.[1]).toBe(JSON.stringify(expected));
+  });
+
   it("retries a dial error with the site's passive health checks, or with defaults", () => {
     const next = (health_checks?: object) => {
       const retry_match = [{ not: [{ path: ['*'] }] }];

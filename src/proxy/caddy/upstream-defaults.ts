@@ -5,3 +5,10 @@
  * connection occupies a worker.
  */
 export const DEFAULT_UPSTREAM_POOL = { max_idle_conns_per_host: 100 } as const;
+
+/**
+ * The `dial_timeout` of a proxy that has no other upstream to try. A burst, such as the end of a
+ * hold, can overflow the app's listen backlog. The kernel then repeats each connection attempt at
+ * growing intervals, and Caddy's default of 3 s would fail requests that the app can still serve.
+ */
+export const SINGLE_UPSTREAM_DIAL_TIMEOUT = '20s';
