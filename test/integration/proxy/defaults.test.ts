@@ -87,18 +87,23 @@ it.each([
   expect(connections).toBe(expected);
 });
 
-/** Accepts no connection for 4 s after its first request. */
+/** Accepts no connection for 5 s after it gets a message. */
 const BUSY_APP = `
+const { parentPort } = require('node:worker_threads');
 const server = require('node:http').createServer((_, response) => response.end('ok'));
-server.once('request', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4000));
-server.listen({ port: 0, host: '0.0.0.0', backlog: 4 }, () =>
-  require('node:worker_threads').parentPort.postMessage(server.address().port));`;
+server.listen({ port: 0, host: '0.0.0.0', backlog: 4 }, () => parentPort.postMessage(server.address().port));
+parentPort.once('message', () => {
+  parentPort.postMessage('busy');
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000);
+});`;
 
 it("serves a burst that overflows the app's listen backlog", async () => {
   const app = new Worker(BUSY_APP, { eval: true });
   onTestFinished(async () => void (await app.terminate()));
   const [port] = await once(app, 'message');
   await serve(`reverse_proxy ${await dockerGateway()}:${port}`);
+  app.postMessage('stall');
+  await once(app, 'message');
   const burst = Array.from({ length: 12 }, () => visitAt(node.address, 'http', host, { timeoutMs: 60_000 }));
   expect(new Set((await Promise.all(burst)).map(({ status }) => status))).toEqual(new Set([200]));
 });
