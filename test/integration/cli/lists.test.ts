@@ -106,8 +106,8 @@ describe('list commands', () => {
     const one = await covey(['history', 'shop', '--limit', '5', ...peerArgs(served)]);
     expect(one).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1970-01-01T00:00:00Z  shop') });
     expect(requests).toEqual([
-      { app: '', limit: 0 },
-      { app: 'shop', limit: 5 },
+      { app: '', limit: 0, withAudit: false },
+      { app: 'shop', limit: 5, withAudit: false },
     ]);
     expect(await covey(['history', '--limit', '0', ...peerArgs(served)])).toMatchObject({
       exitCode: 64,
