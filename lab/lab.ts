@@ -20,6 +20,7 @@ import {
 } from './machines.ts';
 import { withPeerImage } from './past-peer.ts';
 import { buildPeer, buildPeerPackage, loadPeerImage } from './peer-image.ts';
+import { cutPower } from './power-cut.ts';
 import { type Log, pipe, type RunOptions, type RunResult, step } from './run.ts';
 import { images, label, names, root, SERVER_RELEASES, systemdImage } from './settings.ts';
 import { composeUp, probes, waitFor } from './stack.ts';
@@ -241,7 +242,7 @@ export async function exec(
 /** Cuts a machine's power, which kills all its processes at once. */
 export async function kill(node: string): Promise<void> {
   const container = await mustExist(node);
-  await docker(['kill', container]);
+  await cutPower(['kill'], [container]);
 }
 
 /**
@@ -258,7 +259,7 @@ export function remove(node: string, options: LabOptions): Promise<void> {
   return withLabLock(options, async () => {
     const container = await mustExist(node);
     const { cgroupVersion } = await ensureDocker(options.log, options.signal);
-    await docker(['rm', '-f', '-v', container]);
+    await cutPower(['rm', '-f', '-v'], [container]);
     await runDiskCommand('drop', cgroupVersion, [node]);
   });
 }
@@ -288,7 +289,7 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
   const machines = await machineNames();
   if (containers.length > 0) {
     await step(log, `${containers.length} containers removed`, () =>
-      docker(['rm', '-f', '-v', ...containers]),
+      cutPower(['rm', '-f', '-v'], containers),
     );
   }
   const hasStore = await inspect('volume', names.store, '{{.Name}}');
