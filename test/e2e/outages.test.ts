@@ -35,6 +35,13 @@ async function untilPrinted(command: string, pattern: RegExp | string): Promise<
 async function powerCycle(node: string): Promise<void> {
   await lab.kill(node);
   await lab.start(node);
+  // Until the node's own peer listens, commands other than `doctor` connect to another peer.
+  await eventually(
+    () => covey(node, 'doctor'),
+    ({ stdout }) => stdout !== '',
+    120_000,
+    1_000,
+  );
 }
 
 beforeAll(async () => {
