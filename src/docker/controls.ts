@@ -104,7 +104,12 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
               STOP_MARGIN_SECONDS
             : graceSeconds + 30;
         const work = (abortSignal: AbortSignal) =>
-          container.stop({ abortSignal, ...(graceSeconds !== undefined && { t: graceSeconds }) });
+          container.stop({
+            abortSignal,
+            ...(graceSeconds !== undefined && { t: graceSeconds }),
+            // Otherwise Docker sends SIGTERM first, which delays the kill on a busy machine.
+            ...(graceSeconds === 0 && { signal: 'SIGKILL' }),
+          });
         await call(`stop container ${id}`, options, work, timeoutSeconds * 1_000);
       };
       await ignoreDockerStatus(stop(), [304, 404]); // 304: the container is already stopped.

@@ -32,6 +32,11 @@ export interface Engine
     AttachedContainerApi {
   /** Returns containers in any state, sorted by name: all, or those of a project or a volume. */
   containers(options?: DockerCallOptions & { project?: string; volume?: string }): Promise<Container[]>;
+  /**
+   * Returns the running, paused and restarting containers. Unlike `containers`, it does not inspect
+   * them, so it does not block while Docker cleans up after one that has exited.
+   */
+  activeContainers(options?: DockerCallOptions): Promise<Pick<Container, 'id' | 'project'>[]>;
   /** Returns the container with this name, in any state, or undefined if there is none. */
   container(name: string, options?: DockerCallOptions): Promise<Container | undefined>;
   /**
@@ -96,6 +101,14 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
 
   return {
     containers,
+    activeContainers: (options) =>
+      call('list containers', options, async (abortSignal) => {
+        const listed = await docker.listContainers({ abortSignal });
+        return listed.map(({ Id, Labels }) => ({
+          id: Id,
+          project: Labels?.['com.docker.compose.project'] ?? '',
+        }));
+      }),
     container: (name, options) =>
       call(`inspect container ${name}`, options, async (abortSignal) => {
         // Inspect treats an unknown name as an ID prefix, so "db" could match any container.

@@ -2,11 +2,12 @@ import { projectOf } from '../app/identity.ts';
 import type { Engine } from '../docker/engine.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { LEASE_STOP_TIMEOUT_MS } from './timing.ts';
+import { LEASE_STOP_TIMEOUT_MS, MAX_GRACEFUL_STOPS } from './timing.ts';
 
 /**
- * Stops all containers of the apps in parallel. Never throws. Returns the apps that were running,
- * and those that could not be stopped.
+ * Stops all containers of the apps in parallel, without the grace period if there are more than
+ * `MAX_GRACEFUL_STOPS`. Never throws. Returns the apps that were running, and those that could not
+ * be stopped.
  */
 export type StopApps = (
   apps: readonly string[],
@@ -15,29 +16,31 @@ export type StopApps = (
 
 /** Stops through Docker, so that the containers' restart policies do not start them again. */
 export function createAppStopper(
-  engine: Pick<Engine, 'containers' | 'stopContainer'>,
+  engine: Pick<Engine, 'activeContainers' | 'stopContainer'>,
   logger: Pick<Logger, 'error'>,
 ): StopApps {
-  return async (apps, { graceSeconds }) => {
-    const ran: string[] = [];
-    const failed: string[] = [];
+  async function findContainers(apps: readonly string[], signal: AbortSignal) {
+    const byProject = Map.groupBy(await engine.activeContainers({ signal }), ({ project }) => project);
+    return apps.flatMap((app) => (byProject.get(projectOf(app)) ?? []).map(({ id }) => ({ app, id })));
+  }
+
+  return async (apps, options) => {
+    const signal = AbortSignal.timeout(LEASE_STOP_TIMEOUT_MS);
+    const errors = new Map<string, unknown>();
+    const containers = await findContainers(apps, signal).catch((thrown) => {
+      for (const app of apps) errors.set(app, thrown);
+      return [];
+    });
+
+    const graceSeconds = containers.length > MAX_GRACEFUL_STOPS ? 0 : options.graceSeconds;
     await Promise.all(
-      apps.map(async (app) => {
-        const timeout = AbortSignal.timeout(LEASE_STOP_TIMEOUT_MS);
-        try {
-          const containers = await engine.containers({ project: projectOf(app), signal: timeout });
-          const running = containers.filter(({ state }) => !['created', 'exited', 'dead'].includes(state));
-          if (running.length === 0) return;
-          ran.push(app);
-          await Promise.all(
-            running.map(({ id }) => engine.stopContainer(id, { graceSeconds, signal: timeout })),
-          );
-        } catch (thrown) {
-          failed.push(app);
-          logger.error({ app }, `Cannot stop the app, will retry: ${asCoveyError(thrown).message}`);
-        }
-      }),
+      containers.map(({ app, id }) =>
+        engine.stopContainer(id, { graceSeconds, signal }).catch((thrown) => errors.set(app, thrown)),
+      ),
     );
-    return { ran, failed };
+
+    for (const [app, thrown] of errors)
+      logger.error({ app }, `Cannot stop the app, will retry: ${asCoveyError(thrown).message}`);
+    return { ran: [...new Set(containers.map(({ app }) => app))], failed: [...errors.keys()] };
   };
 }

@@ -28,6 +28,12 @@ export const LEASE_CHECK_INTERVAL_MS = 200;
 
 export const LEASE_KILL_AFTER_MS = 7_000;
 
+/**
+ * With more containers than this, all are killed at once. Docker runs a process for each signal, so
+ * after a grace period it could not kill them all before the slave takes over (bench/fencing.ts).
+ */
+export const MAX_GRACEFUL_STOPS = 30;
+
 /** If Docker does not confirm a stop within this time, the request is repeated. */
 export const LEASE_STOP_TIMEOUT_MS = 3_000;
 

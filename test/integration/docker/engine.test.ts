@@ -34,6 +34,21 @@ describe('containers', () => {
     await expect(engine.renameContainer(id, 'other')).rejects.toMatchObject({ code: 'not-found' });
   });
 
+  it('are active while running, paused or restarting, until a stop without a grace period', async () => {
+    const [running, paused] = [await startSleeper(), await startSleeper()];
+    await runCommand('docker', ['pause', paused]);
+    const crashing = await start('--restart', 'always', TINY_IMAGE, '/bin/sh', '-c', 'exit 1');
+    const states = async () => (await engine.containers({ project })).map(({ state }) => state);
+    await expect.poll(states, { timeout: 30_000 }).toContain('restarting');
+    const active = async () =>
+      (await engine.activeContainers()).flatMap((each) => (each.project === project ? [each.id] : []));
+    expect((await active()).toSorted()).toEqual([running, paused, crashing].toSorted());
+
+    for (const id of await active()) await engine.stopContainer(id, { graceSeconds: 0 });
+    await expect.poll(active, { timeout: 30_000 }).toEqual([]);
+    expect(await states()).toEqual(['exited', 'exited', 'exited']);
+  });
+
   it('report CPU, I/O and memory usage only while they run', async () => {
     const id = await start(TINY_IMAGE, '/bin/sh', '-c', 'while :; do :; done');
     const first = await engine.usage(id);

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import type { Container } from '../../../src/docker/engine.ts';
 import { createLeaseEnforcer } from '../../../src/lease/keeper.ts';
 import { createAppStopper } from '../../../src/lease/stopping.ts';
+import { MAX_GRACEFUL_STOPS } from '../../../src/lease/timing.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** Returns an app stopper on a fake Docker engine that has these containers, by project. */
-function stopperWith(states: Record<string, Record<string, Container['state']>>, failing: string[] = []) {
+function stopperWith(active: Record<string, string[]>, failing: string[] = []) {
   const stopped: string[] = [];
   const errors: string[] = [];
   const stop = createAppStopper(
     {
-      containers: async ({ project = '' } = {}) => {
-        if (failing.includes(project)) throw new CoveyError('unavailable', 'Docker does not answer');
-        return Object.entries(states[project] ?? {}).map(([id, state]) => ({ id, state }) as Container);
+      activeContainers: async () => {
+        if (failing.includes('list')) throw new CoveyError('unavailable', 'Docker does not answer');
+        return Object.entries(active).flatMap(([project, ids]) => ids.map((id) => ({ id, project })));
       },
       stopContainer: async (id, { graceSeconds } = {}) => {
         if (failing.includes(id)) throw new CoveyError('failed', 'it does not end');
@@ -26,30 +26,42 @@ function stopperWith(states: Record<string, Record<string, Container['state']>>,
 
 describe('stopping apps', () => {
   it('stops all active containers of the apps, and no others', async () => {
-    const { stop, stopped } = stopperWith({
-      am1: { web: 'running', db: 'restarting', job: 'exited', next: 'created', old: 'paused' },
-      bm1: { other: 'running' },
-    });
+    const { stop, stopped } = stopperWith({ am1: ['web', 'db', 'old'], bm1: ['other'] });
     expect(await stop(['a_m.1'], { graceSeconds: 2 })).toEqual({ ran: ['a_m.1'], failed: [] });
     expect(stopped).toEqual(['web within 2', 'db within 2', 'old within 2']);
     expect(await stop(['c_m.1'], { graceSeconds: 2 })).toEqual({ ran: [], failed: [] });
   });
 
   it('reports the apps that could not be stopped, and still stops the others', async () => {
-    const { stop, stopped, errors } = stopperWith({ am1: { web: 'running' }, bm1: { bad: 'running' } }, [
-      'bad',
-      'cm1',
-    ]);
-    const { ran, failed } = await stop(['a_m.1', 'b_m.1', 'c_m.1'], { graceSeconds: 0 });
-    expect([ran.toSorted(), failed.toSorted()]).toEqual([
-      ['a_m.1', 'b_m.1'],
-      ['b_m.1', 'c_m.1'],
-    ]);
-    expect(stopped).toEqual(['web within 0']);
-    expect(errors.toSorted()).toEqual([
-      'Cannot stop the app, will retry: Docker does not answer',
-      'Cannot stop the app, will retry: it does not end',
-    ]);
+    const { stop, stopped, errors } = stopperWith({ am1: ['web'], bm1: ['bad', 'db'] }, ['bad']);
+    expect(await stop(['a_m.1', 'b_m.1'], { graceSeconds: 0 })).toEqual({
+      ran: ['a_m.1', 'b_m.1'],
+      failed: ['b_m.1'],
+    });
+    expect(stopped).toEqual(['web within 0', 'db within 0']);
+    expect(errors).toEqual(['Cannot stop the app, will retry: it does not end']);
+  });
+
+  it('reports all apps as not stopped if Docker cannot list the containers', async () => {
+    const { stop, errors } = stopperWith({ am1: ['web'] }, ['list']);
+    expect(await stop(['a_m.1', 'b_m.1'], { graceSeconds: 0 })).toEqual({
+      ran: [],
+      failed: ['a_m.1', 'b_m.1'],
+    });
+    expect(errors).toEqual(Array(2).fill('Cannot stop the app, will retry: Docker does not answer'));
+  });
+
+  it.each([
+    [MAX_GRACEFUL_STOPS, 2],
+    [MAX_GRACEFUL_STOPS + 1, 0],
+  ])('gives %i containers a grace period of %i s', async (count, seconds) => {
+    const { stop, stopped } = stopperWith({
+      am1: ['web'],
+      bm1: Array(count - 1).fill('web'),
+      cm1: ['other'],
+    });
+    await stop(['a_m.1', 'b_m.1'], { graceSeconds: 2 });
+    expect(stopped).toEqual(Array(count).fill(`web within ${seconds}`));
   });
 });
 
