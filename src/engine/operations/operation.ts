@@ -99,7 +99,7 @@ export async function runOperation(
       journal.dropPrepared(prepared);
     } catch (thrown) {
       const { node, title } = prepared;
-      logger.warn({ err: thrown, node }, `Cannot undo the step "${title}" now, and will retry later`);
+      logger.warn({ err: thrown, target: node }, `Cannot undo the step "${title}" now, and will retry later`);
       hasLeftovers = true;
     }
   };

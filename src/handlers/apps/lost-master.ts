@@ -35,7 +35,10 @@ export function createLostMasterCheck(
       signal.throwIfAborted();
       // No error may prevent a failover, because a master that is lost can fail in any way.
       const reason = timeout.aborted ? 'timeout' : asCoveyError(thrown).message;
-      logger.info({ app, node, reason }, 'The master did not report its containers and is treated as lost');
+      logger.info(
+        { app, target: node, reason },
+        'The master did not report its containers and is treated as lost',
+      );
       return [];
     }
   }

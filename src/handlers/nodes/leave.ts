@@ -30,7 +30,7 @@ export function leaveHandler(
     await assertNoQuorumMember(node, kv, signal);
     await assertNodeHasNoApps(node, { kv, hint: DRAIN_HINT, signal });
     await assertNoOperationOnNode(node, kv, signal);
-    logger.info({ node, by: caller.name }, 'The node is leaving the cluster');
+    logger.info({ target: node, by: caller.name }, 'The node is leaving the cluster');
     // A node that removes itself cannot wait for confirmation, because its Consul agent stops.
     if (node === deps.node) await deps.membership.leave(signal);
     else await requestLeave(deps, node, signal);
@@ -78,7 +78,7 @@ async function waitUntilLeft(
   const state = async () => (await members()).find(({ name }) => name === node)?.state ?? 'left';
   while ((await state()) !== 'left') {
     if (Date.now() > deadline) {
-      logger.warn({ node }, 'The local Consul agent does not report yet that the node has left');
+      logger.warn({ target: node }, 'The local Consul agent does not report yet that the node has left');
       return false;
     }
     await sleepOrThrow(LEFT_POLL_INTERVAL_MS, signal);
@@ -107,7 +107,7 @@ export function removeNodeHandler(
     }
     await assertNodeHasNoApps(node, { kv, hint: FAILOVER_HINT, signal });
     if (state === 'failed') {
-      logger.info({ node, by: caller.name }, 'Removing the failed node from the cluster');
+      logger.info({ target: node, by: caller.name }, 'Removing the failed node from the cluster');
       await membership.remove(node, { forget: false, signal });
       await waitUntilLeft(deps, node, signal);
       // If only Raft listed the node here, the other agents have not been notified.
@@ -117,7 +117,7 @@ export function removeNodeHandler(
       // This also runs if only other nodes still list the node, so that repeating the command
       // completes an interrupted removal.
       if (!(await forgetEverywhere(deps, node, signal))) throw nodeNotFoundError(node);
-      logger.info({ node, by: caller.name }, 'Removed the node from the member list');
+      logger.info({ target: node, by: caller.name }, 'Removed the node from the member list');
     }
     return { node };
   };

@@ -40,7 +40,7 @@ export function cordonHandler({
       throw new CoveyError('conflict', `Another request has changed the cordon of ${node}.`, {
         hint: 'Run `covey nodes` to see its state, and try again.',
       });
-    logger.info({ node, cordon: requested }, 'Changed the cordon of the node');
+    logger.info({ target: node, cordon: requested }, 'Changed the cordon of the node');
     for await (const _ of memory.changes(AbortSignal.any([signal, AbortSignal.timeout(WATCH_TIMEOUT_MS)])))
       if ((ifAvailable(memory.view)?.cordons?.get(node) ?? '') === cordon) break;
     return { node, cordon, changed: true };

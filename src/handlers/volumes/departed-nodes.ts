@@ -41,7 +41,10 @@ export async function runDepartedNodeCleanup(
       const since = missingSince.get(node) ?? now();
       missingSince.set(node, since);
       if (now() < since + graceMs) continue;
-      logger.info({ node }, 'No longer retaining the snapshots shared with a node that has left the cluster');
+      logger.info(
+        { target: node },
+        'No longer retaining the snapshots shared with a node that has left the cluster',
+      );
       await logFailedWrite(logger, pins.forget({ peer: node }));
       await logFailedWrite(logger, replicas.forget(node));
     }

@@ -137,7 +137,7 @@ export function createNodeGossip(deps: {
       const { failures } = contacts.note(name, error);
       // Brief failures are normal. A persistent one is logged once.
       if (failures === FAILURES_UNTIL_WARNING)
-        logger.warn({ node: name }, `Cannot exchange gossip with ${name}: ${asCoveyError(error).message}`);
+        logger.warn({ target: name }, `Cannot exchange gossip with ${name}: ${asCoveyError(error).message}`);
     }
     publish('reach', reachFacts(contacts));
     const { wrong, witnesses } = clocks.compare();
