@@ -54,11 +54,10 @@ beforeAll(async () => {
   await postNote('node3', HOST, 'one');
   await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
   // The next write must fall between the first replication, right after the move, and the second,
-  // an hour later. Until the first one takes its snapshot, the newest snapshot is the move's, which
-  // both nodes have.
+  // an hour later. `covey volumes` cannot tell the first one from the transfer of the move.
   await eventually(
-    async () => JSON.parse((await covey('node2', 'volumes', app.name, '--json')).stdout),
-    ({ volumes: [volume] }) => volume.lagMs >= 0 && volume.lastSnapshotAt !== volume.lastReplicatedAt,
+    async () => JSON.parse(await must('node2', 'cat', '/var/lib/covey/replication.json')),
+    (states) => states[`${app.project}_data`]?.node1?.equalAt > 0,
   );
   await postNote('node3', HOST, 'later');
 });
