@@ -315,15 +315,17 @@ function isAsRecorded(
 }
 
 /**
- * Returns true if directories of other releases exist, and all containers belong to the recorded
- * one. An operation removes its own directories, unless its journal was lost with Consul's data.
+ * Returns true if directories of other releases exist, and no container was created from them.
+ * An operation removes its own directories, unless its journal was lost with Consul's data.
  */
 function hasUnusedReleaseDirs(situation: ReconcileSituation, { name, record }: RecordedApp): boolean {
   const { deployRoot, isCurrent, containers, folders } = situation;
   const recordedDir = deployDirectory(deployRoot, name, record);
   if (!isCurrent || record.commit === undefined || folders.length < 2 || !folders.includes(recordedDir))
     return false;
-  return containers.length > 0 && containers.every(({ workingDir }) => workingDir === recordedDir);
+  // Compose reuses an unchanged container in a redeploy, so its directory may no longer exist.
+  const others = folders.filter((folder) => folder !== recordedDir);
+  return containers.length > 0 && !containers.some(({ workingDir }) => others.includes(workingDir));
 }
 
 /** Returns true if there are directories to remove. A slave keeps its only one, of any release. */

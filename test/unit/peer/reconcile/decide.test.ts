@@ -109,6 +109,11 @@ describe('an app whose master is this node', () => {
     ],
     ['has the directories of other releases removed', { ...withOldDir, containers: [web()] }, 'clear'],
     [
+      'has them removed if a redeploy reused a container whose directory is gone',
+      { ...withOldDir, containers: [web({ workingDir: '/deploy/shop-first' })] },
+      'clear',
+    ],
+    [
       'keeps old directories until it has started',
       { ...withOldDir, isDue: true, containers: [web()] },
       'settled',
