@@ -32,6 +32,13 @@ export const IMAGE_LABEL = 'covey.image';
  */
 export const PRE_STOP_LABEL = 'covey.pre-stop';
 
+/**
+ * Container label with the number of a service's containers, if it has several. It makes Compose
+ * recreate all of them when the number changes. Reused containers would still belong to the previous
+ * release, and would get no requests.
+ */
+const SCALE_LABEL = 'covey.scale';
+
 /** Size limits of a container's log. Both are options of Docker's `json-file` driver. */
 export interface ContainerLogLimits {
   /** The size at which the log is rotated, such as `10m`. */
@@ -133,7 +140,7 @@ export function pinModel(
   const withoutLogging = logging ? Object.keys(services).filter((name) => !services[name]?.logging) : [];
   const replacedImages: Record<string, z.output<typeof replaced>> = {};
   const pinnedServices = Object.entries(services).map(([name, declared]) => {
-    const hooked = withPreStopLabel(declared, tenant !== undefined);
+    const hooked = withPreStopLabel(withScaleLabel(declared), tenant !== undefined);
     const placed = members?.services.includes(name) ? withMembers(hooked, members) : hooked;
     const limited = {
       ...placed,
@@ -178,7 +185,8 @@ export function unpinModel(model: unknown): unknown {
   const { services, [SOURCE]: source, ...rest } = data;
   const declaredServices = Object.entries(services).map(([name, service]) => {
     const nameOptions = { project: `${rest.name}`, empty: source.empty };
-    const { logging, ...withoutNames } = withoutScopedNames(name, withoutPreStopLabel(service), nameOptions);
+    const unlabelled = withoutLabel(withoutLabel(service, PRE_STOP_LABEL), SCALE_LABEL);
+    const { logging, ...withoutNames } = withoutScopedNames(name, unlabelled, nameOptions);
     const withoutPlacement = source.members.includes(name) ? withoutMembers(withoutNames) : withoutNames;
     const withoutPriority = source.trial ? withoutLowestPriority(withoutPlacement) : withoutPlacement;
     const restored = {
@@ -208,9 +216,14 @@ function withPreStopLabel(service: Service, isTenant: boolean): Service {
   return { ...service, labels: { ...service.labels, [PRE_STOP_LABEL]: hooks } };
 }
 
-function withoutPreStopLabel(service: Service): Service {
-  if (service.labels?.[PRE_STOP_LABEL] === undefined) return service;
-  const { labels: { [PRE_STOP_LABEL]: _, ...labels } = {}, ...rest } = service;
+function withScaleLabel(service: Service): Service {
+  const count = service.scale ?? service.deploy?.replicas ?? 1;
+  return count > 1 ? { ...service, labels: { ...service.labels, [SCALE_LABEL]: String(count) } } : service;
+}
+
+function withoutLabel(service: Service, label: string): Service {
+  if (service.labels?.[label] === undefined) return service;
+  const { labels: { [label]: _, ...labels } = {}, ...rest } = service;
   return Object.keys(labels).length > 0 ? { ...rest, labels } : rest;
 }
 

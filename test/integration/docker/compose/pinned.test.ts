@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { unpinRelease } from '../../../../src/docker/compose/release-files.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import { retainedImageName } from '../../../../src/docker/images/image-name.ts';
@@ -170,4 +170,25 @@ it('covey and a manual `up` start the pinned image after its name has moved to a
 it("loggingDriver returns Docker's default logging driver", async () => {
   const { stdout } = await runCommand('docker', ['info', '--format', '{{.LoggingDriver}}']);
   expect(await engine.loggingDriver()).toBe(stdout.trim());
+});
+
+it.each([
+  ['scale: 1', 'scale: 3'],
+  ['deploy: {replicas: 2}', 'deploy: {replicas: 3}'],
+])('all containers of a service belong to the release that changes `%s` to `%s`', async (...counts) => {
+  onTestFinished(async () => {
+    await plainCompose(['--project-name', project, 'down', '--timeout', '0'], '/');
+  });
+  const idle = `${image}, command: [/bin/sleep, "600"], stop_grace_period: 0s, network_mode: none`;
+  for (const [index, count] of counts.entries()) {
+    await write(`release${index}/compose.yml`, `services: {web: {${idle}, ${count}}, db: {${idle}}}`);
+    const release = path.join(dir, `release${index}`);
+    const declared = await compose.config(release, project);
+    await compose.pin(release, project, { images: {}, logLimits });
+    expect(await compose.config(release, project)).toEqual(declared);
+    await compose.up(release, project);
+  }
+  const containers = await engine.containers({ project });
+  const releases = containers.map(({ service, workingDir }) => `${service} ${path.basename(workingDir)}`);
+  expect(releases.toSorted()).toEqual(['db release0', 'web release1', 'web release1', 'web release1']);
 });
