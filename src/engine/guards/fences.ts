@@ -17,7 +17,18 @@ export interface Fences {
    * queried, `failed` if the number cannot be written to disk
    */
   pass(app: string, fence: number): Promise<void>;
+  /**
+   * Call before background work acquires the app's lock. If the lock's index is lower than a number
+   * that this process has accepted, a restore of Consul may have interrupted that operation. Its
+   * coordinator can rewrite the journal only until the lock is acquired again.
+   * @throws CoveyError `locked` for a limited time in that case, `unavailable` if Consul cannot be
+   * queried
+   */
+  assertNoLostJournal(app: string): Promise<void>;
 }
+
+/** A coordinator may notice a restore 30 s late, and then tries to rewrite its journal for 30 s. */
+const JOURNAL_REWRITE_MS = 60_000;
 
 interface FenceDeps {
   /** Reads the lock's index from the Consul leader. It changes on each acquire and release. */
@@ -59,7 +70,17 @@ export async function openFences(directory: string, deps?: FenceDeps): Promise<F
   const isInOrder = (app: string, fence: number) =>
     fence === lastOf(app) || fence > Math.max(lastOf(app), earlierOf(app));
 
+  /** The last number that this process accepted, and when it first found the lock's index lower. */
+  const accepted = new Map<string, { fence: number; lowerSince?: number }>();
+
   return {
+    assertNoLostJournal: async (app) => {
+      const last = accepted.get(app);
+      if (!last || ((await readLockIndex(app, deps)) ?? 0) >= last.fence) return;
+      last.lowerSince ??= performance.now();
+      if (performance.now() - last.lowerSince < JOURNAL_REWRITE_MS)
+        throw new CoveyError('locked', `A restore of Consul may have interrupted an operation on ${app}.`);
+    },
     pass: async (app, fence) => {
       while (!isInOrder(app, fence)) {
         const last = lastOf(app);
@@ -67,9 +88,11 @@ export async function openFences(directory: string, deps?: FenceDeps): Promise<F
         // If another number was accepted meanwhile, only Consul can tell which one is newer.
         if (lastOf(app) !== last) continue;
         const earlier = Math.max(last, earlierOf(app));
+        accepted.set(app, { fence });
         await file.set({ ...file.value(), [app]: fence, [`${EARLIER_PREFIX}${app}`]: earlier });
         return;
       }
+      accepted.set(app, { fence });
       await file.set({ ...file.value(), [app]: fence });
     },
   };

@@ -28,7 +28,7 @@ export type WithCopyLock = <T>(
  */
 export function createCopyLock(deps: {
   engine: EngineContext;
-  fences: Fences;
+  fences: Pick<Fences, 'pass'>;
   turns: StepTurns;
   stopping: AbortSignal;
 }): WithCopyLock {

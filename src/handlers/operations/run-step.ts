@@ -12,7 +12,7 @@ import type { StreamHandler } from '../../rpc/handler.ts';
 
 export interface StepDeps {
   actions: NodeActions;
-  fences: Fences;
+  fences: Pick<Fences, 'pass'>;
   faults: Faults;
   turns: StepTurns;
   /** Called before each step is run or undone. `by` is the name of the caller. */

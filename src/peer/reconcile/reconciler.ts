@@ -50,8 +50,14 @@ export function createReconciler(
     deployments: () => scanReleaseDirs(deployRoot),
     isCurrent: () => isCurrent,
     isUnrecorded: uncommitted.has,
-    leave: (app, signal) => removeLeftovers(engine, app, signal),
-    follow: (app, signal) => catchUpServices(engine, app, signal),
+    leave: async (app, signal) => {
+      await guards.fences.assertNoLostJournal(app);
+      await removeLeftovers(engine, app, signal);
+    },
+    follow: async (app, signal) => {
+      await guards.fences.assertNoLostJournal(app);
+      await catchUpServices(engine, app, signal);
+    },
   });
   return {
     ready: loop.ready,

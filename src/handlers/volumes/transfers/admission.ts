@@ -14,7 +14,7 @@ import type { VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
 export function createSnapshotAdmission(deps: {
   node: string;
   kv: Pick<Kv, 'get'>;
-  fences: Fences;
+  fences: Pick<Fences, 'pass'>;
 }): VolumeReceiverDeps['admit'] {
   const { node, kv, fences } = deps;
   return async ({ app, fence, volume, from }) => {

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
 
 let directory: string;
@@ -20,6 +20,31 @@ it('accepts the same number and higher ones, and rejects a lower one', async () 
     message: expect.stringContaining('foo'),
   });
   await fences.pass('foo', 9);
+});
+
+it.each([
+  ['an older index', 4],
+  ['no index', undefined],
+])('delays background work for a minute if a restore has left the lock with %s', async (_, restored) => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const lockIndex = vi.fn().mockResolvedValue(9);
+  const fences = await openFences(directory, { lockIndex, logger: { error: vi.fn() } });
+  await fences.pass('foo', 9);
+  await fences.assertNoLostJournal('foo');
+
+  lockIndex.mockResolvedValue(restored);
+  await fences.assertNoLostJournal('bar');
+  await expect(fences.assertNoLostJournal('foo')).rejects.toMatchObject({ code: 'locked' });
+
+  // Recovery has held the lock.
+  lockIndex.mockResolvedValueOnce(12);
+  await fences.assertNoLostJournal('foo');
+
+  now.mockReturnValue(59_999);
+  await expect(fences.assertNoLostJournal('foo')).rejects.toMatchObject({ code: 'locked' });
+  now.mockReturnValue(60_000);
+  await fences.assertNoLostJournal('foo');
 });
 
 it('tracks each app separately', async () => {
