@@ -234,8 +234,13 @@ export async function createFleetApp(name: string, hasFailover: boolean) {
     /**
      * Searches for every row acknowledged so far. Rows replaced by a restore, a failover or an undo
      * must be in a snapshot, and are counted in `aside`. All other rows must be in the app.
+     * @param wasRestored whether `covey restore` succeeded. A restore of Consul can erase that
+     * operation from the history in `done`.
      */
-    checkRows: async (done: PastOperations): Promise<{ lost: string[]; aside: number }> => {
+    checkRows: async (
+      done: PastOperations,
+      wasRestored = false,
+    ): Promise<{ lost: string[]; aside: number }> => {
       const expectedRows = [...acknowledged];
       const page = await eventually(
         () => requestVia('node3', { host, path: '/notes' }),
@@ -244,11 +249,13 @@ export async function createFleetApp(name: string, hasFailover: boolean) {
       );
       const missing = missingRows(expectedRows, page.body);
       for (const row of missing) acknowledged.delete(row);
-      const mayBeInSnapshot = done.some(
-        (each) =>
-          each.app === app.name &&
-          (each.takeover || each.operation === 'restore' || each.errorMessage.includes(SAVED_BY_UNDO)),
-      );
+      const mayBeInSnapshot =
+        wasRestored ||
+        done.some(
+          (each) =>
+            each.app === app.name &&
+            (each.takeover || each.operation === 'restore' || each.errorMessage.includes(SAVED_BY_UNDO)),
+        );
       if (missing.length === 0 || !mayBeInSnapshot) return { lost: missing, aside: 0 };
       const lost = missingRows(missing, await rowsInSnapshots(app.project, NODES));
       return { lost, aside: missing.length - lost.length };

@@ -227,7 +227,9 @@ async function runStrike(totals: Tally): Promise<void> {
     await waitUntilHealthy();
   }
   const done = await doneSince(startedAt);
-  const rowChecks = await Promise.all(members.map((member) => member.checkRows(done)));
+  // Every operation has succeeded by now, in its first attempt or in a retry.
+  const restored = new Set(works.filter(({ argv }) => argv[0] === 'restore').map(({ member }) => member));
+  const rowChecks = await Promise.all(members.map((member) => member.checkRows(done, restored.has(member))));
   const byNode = await Promise.all(NODES.map(writePeriodsByFile));
   await clearWriteLogs();
   const problemsFound: string[] = [];
