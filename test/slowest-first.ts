@@ -2,7 +2,14 @@ import type { TestSequencerConstructor } from 'vitest/node';
 import { BaseSequencer } from 'vitest/node';
 
 /** The slowest integration test files, longest first. */
-const SLOW = ['cli/drill', 'engine/actions/health', 'consul/lock', 'consul/cluster', 'lease/keeper'];
+const SLOW = [
+  'cli/drill',
+  'engine/actions/health',
+  'consul/lock',
+  'consul/cluster',
+  'lease/keeper',
+  'docker/tenant-isolation',
+];
 
 /**
  * Starts the slowest files first. Without timings from an earlier run, vitest starts with the

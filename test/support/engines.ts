@@ -12,6 +12,9 @@ export interface TestEngine {
   engine: Engine;
   /** The engine's address, for `docker --host`. */
   host: string;
+  socket: string;
+  /** The ID of the `dockerd` process, for entering its network namespace. */
+  pid: number;
   /** The engine's data root. */
   root: string;
   docker(...args: string[]): Promise<string>;
@@ -24,11 +27,15 @@ export interface TestEngine {
 }
 
 /**
- * Starts an engine that can store and build images. It has no network and cannot run containers.
+ * Starts an engine in its own network namespace, which has no link to the machine's network.
  * @param store `graph` uses the machine's Docker with the graph driver's image store. `containerd`
  * uses the containerd image store, with Docker 26 if the machine's Docker does not support it.
+ * @param hasBridges the engine manages bridges and firewall rules, so containers can have networks
  */
-export async function startTestEngine(store: 'graph' | 'containerd' = 'graph'): Promise<TestEngine> {
+export async function startTestEngine(
+  store: 'graph' | 'containerd' = 'graph',
+  { hasBridges = false } = {},
+): Promise<TestEngine> {
   await dockerTools();
   const isContainerd = store === 'containerd';
   const binaries = isContainerd ? await containerdCapableEngine() : undefined;
@@ -46,7 +53,7 @@ export async function startTestEngine(store: 'graph' | 'containerd' = 'graph'): 
     ...(isContainerd ? [] : ['--storage-driver', 'overlay2']),
     // dockerd uses the machine's containerd if one is running, and must not see its images.
     ...['--containerd-namespace', path.basename(directory)],
-    ...['--bridge', 'none', '--iptables=false', '--ip6tables=false'],
+    ...(hasBridges ? [] : ['--bridge', 'none', '--iptables=false', '--ip6tables=false']),
   ];
   const env = { PATH: `${pathPrefix}${baseEnvironment.PATH}` };
   // The engine gets its own network namespace. With `--bridge none`, Docker would otherwise delete
@@ -68,6 +75,8 @@ export async function startTestEngine(store: 'graph' | 'containerd' = 'graph'): 
   return {
     engine,
     host,
+    socket,
+    pid: child.pid as number,
     root,
     docker,
     async build(name, layers, from = 'scratch') {

@@ -16,14 +16,18 @@ import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 const UNUSED_GRACE_MS = 10 * 60_000;
 
 /**
- * Blocks the node's own ports and the cloud's metadata service for tenants, but not the sites. The
- * last rule is in the table `mangle`: Docker's nftables backend has no chain `DOCKER-USER`, and its
- * iptables backend puts its own rules first in the `FORWARD` chain of the table `filter`.
+ * Blocks the node's own ports, the cloud's metadata service and other Docker networks for tenants,
+ * but not the sites. The forwarding rules are in the table `mangle`: Docker's nftables backend has no
+ * chain `DOCKER-USER`, and its iptables backend puts its own rules first in the table `filter`.
  */
 export const TENANT_FIREWALL_RULES = [
   'iptables -I INPUT -i cvt-+ -m conntrack --ctstate NEW -j REJECT',
   'iptables -I INPUT -i cvt-+ -p tcp -m multiport --dports 80,443 -j ACCEPT',
   'iptables -t mangle -I FORWARD -i cvt-+ -d 169.254.0.0/16 -j DROP',
+  // Docker isolates its networks too, but deletes and reinserts that rule when it creates a network.
+  'iptables -t mangle -I FORWARD -i cvt-+ -o cvt-+ -m physdev ! --physdev-is-bridged -j DROP',
+  'iptables -t mangle -I FORWARD -i cvt-+ -o br-+ -j DROP',
+  'iptables -t mangle -I FORWARD -i cvt-+ -o docker0 -j DROP',
 ];
 
 const FIREWALL_HINT = `Run \`${TENANT_FIREWALL_RULES.join('; ')}\`, and configure the host to apply these rules at each boot.`;
