@@ -27,6 +27,19 @@ type CallGit = (
 const asBytes = (file: string): string => Buffer.from(file).toString('latin1');
 const onDisk = (listed: string): Buffer => Buffer.from(listed, 'latin1');
 
+const listPaths = async (git: CallGit, ...args: string[]): Promise<string[]> =>
+  (await git(args, { encoding: 'latin1' })).stdout.split('\0').filter((each) => each !== '');
+
+const LIST_DIFFERENCES = ['diff-files', '--name-only', '--ignore-submodules', '-z'];
+
+/** The result of comparing a checkout with its commit. */
+interface Comparison {
+  git: CallGit;
+  commit: string;
+  /** The paths that are modified or missing, as bytes. */
+  differing: readonly string[];
+}
+
 interface Checkout {
   files: string;
   /** The `.git` directory. For a submodule, it is inside the parent's. */
@@ -79,36 +92,16 @@ async function findRecreatable(
 ): Promise<string[] | undefined> {
   const { files, gitDir } = checkout;
   if (!(await isDirectory(gitDir)) || (await hasLocalCommits(checkout, signal))) return undefined;
-  const { same, ignored, submodules } = await withCommit(checkout, signal, async (git, commit) => {
-    const listed = async (...args: string[]) =>
-      (await git(args, { encoding: 'latin1' })).stdout.split('\0').filter((each) => each !== '');
-    const entries = (await listed('ls-files', '--stage', '-z')).flatMap((entry) => {
+  const { same, ignored, submodules } = await withCommit(checkout, signal, async (comparison) => {
+    const { git } = comparison;
+    const entries = (await listPaths(git, 'ls-files', '--stage', '-z')).flatMap((entry) => {
       const [, mode, name] = /^(\d+) \S+ \d\t(.+)$/s.exec(entry) ?? [];
       return name === undefined ? [] : [{ name, isModule: mode === '160000' }];
     });
-    const changed = new Set(await listed('diff-files', '--name-only', '--ignore-submodules', '-z'));
-    const modified = await listed(
-      'diff-files',
-      '--name-only',
-      '--ignore-submodules',
-      '--diff-filter=d',
-      '-z',
-    );
-    const inLfs = new Set(await listed('ls-files', '-z', '--', ':(attr:filter=lfs)'));
-    for (const name of modified) {
-      const file = path.join(files, onDisk(name).toString());
-      const committed = async () => {
-        const args = ['cat-file', '--batch', '--follow-symlinks'];
-        const { stdout } = await git(args, { input: onDisk(`${commit}:${name}\n`) });
-        return stdout.slice(stdout.indexOf('\n') + 1);
-      };
-      if (inLfs.has(name) && (await matchesLfsPointer(file, await committed()))) changed.delete(name);
-      if (name === rewritten && (await readIfExists(file))?.trimEnd() === (await committed()).trimEnd())
-        changed.delete(name);
-    }
+    const changed = await findChangedByOthers(comparison, files, rewritten);
     const ignoredFlags = ['--others', '--ignored', '--exclude-standard', '--directory'];
     return {
-      ignored: writable === undefined ? [] : await listed('ls-files', '-z', ...ignoredFlags),
+      ignored: writable === undefined ? [] : await listPaths(git, 'ls-files', '-z', ...ignoredFlags),
       same: entries.filter(({ name, isModule }) => !isModule && !changed.has(name)),
       submodules: entries.filter(({ isModule }) => isModule),
     };
@@ -129,6 +122,30 @@ async function findRecreatable(
     found.push(...below, asBytes(path.join(submodule.files, '.git')));
   }
   return found;
+}
+
+/** Returns the differing paths, except for those that only Git LFS or covey has changed. */
+async function findChangedByOthers(
+  { git, commit, differing }: Comparison,
+  files: string,
+  rewritten: string | undefined,
+): Promise<Set<string>> {
+  const changed = new Set(differing);
+  if (changed.size === 0) return changed;
+  const modified = await listPaths(git, ...LIST_DIFFERENCES, '--diff-filter=d');
+  const inLfs = new Set(await listPaths(git, 'ls-files', '-z', '--', ':(attr:filter=lfs)'));
+  for (const name of modified) {
+    const file = path.join(files, onDisk(name).toString());
+    const committed = async () => {
+      const args = ['cat-file', '--batch', '--follow-symlinks'];
+      const { stdout } = await git(args, { input: onDisk(`${commit}:${name}\n`) });
+      return stdout.slice(stdout.indexOf('\n') + 1);
+    };
+    if (inLfs.has(name) && (await matchesLfsPointer(file, await committed()))) changed.delete(name);
+    if (name === rewritten && (await readIfExists(file))?.trimEnd() === (await committed()).trimEnd())
+      changed.delete(name);
+  }
+  return changed;
 }
 
 /** Returns the submodule, or undefined if its repository is not in the parent's `.git/modules`. */
@@ -166,13 +183,13 @@ const checkoutEnv = ({ files, gitDir }: Checkout) => ({
 });
 
 /**
- * Calls `use` with a git that compares the files with their commit. Containers may have changed the
- * configuration and the index in `.git`, so it uses temporary ones and reads only the objects.
+ * Compares the files with their commit, and calls `use` with the result. Containers may have changed
+ * the configuration and the index in `.git`, so git uses temporary ones and reads only the objects.
  */
 async function withCommit<T>(
   checkout: Checkout,
   signal: AbortSignal,
-  use: (git: CallGit, commit: string) => Promise<T>,
+  use: (comparison: Comparison) => Promise<T>,
 ): Promise<T> {
   const { files, gitDir } = checkout;
   const runOptions = { cwd: files, signal, timeoutMs: COMPARE_TIMEOUT_MS };
@@ -190,7 +207,10 @@ async function withCommit<T>(
   };
   const git: CallGit = (args, options) =>
     runCommand('git', args, { ...runOptions, ...options, env, label: `git ${args[0]}` });
-  const compare = () => git(['update-index', '-q', '--refresh', '--ignore-submodules']);
+  const compare = async () => {
+    await git(['update-index', '-q', '--refresh', '--ignore-submodules']);
+    return listPaths(git, ...LIST_DIFFERENCES);
+  };
   try {
     await git([
       'init',
@@ -202,13 +222,13 @@ async function withCommit<T>(
     const attributes = path.join(scratch, 'info', 'attributes');
     await mkdir(path.dirname(attributes), { recursive: true });
     await writeFile(attributes, RAW_ATTRIBUTES);
-    await compare();
+    let differing = await compare();
     // The files of an upload were checked out without any conversion.
-    if (!isUploadCommit((await git(['cat-file', 'commit', commit])).stdout)) {
+    if (differing.length > 0 && !isUploadCommit((await git(['cat-file', 'commit', commit])).stdout)) {
       await rm(attributes);
-      await compare();
+      differing = await compare();
     }
-    return await use(git, commit);
+    return await use({ git, commit, differing });
   } finally {
     await rm(scratch, { recursive: true });
   }
