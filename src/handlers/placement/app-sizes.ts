@@ -28,6 +28,8 @@ interface Measurement {
   bytes: number | undefined;
   index: number;
   dueAt: number;
+  /** The earliest time at which a change of the record causes a new measurement. */
+  dueAfterChangeAt: number;
 }
 
 /** Rounds up by at most a sixteenth or to a MiB, so that small changes cause no gossip. */
@@ -67,14 +69,16 @@ export function createAppSizeMeter(
   ): Promise<void> {
     const last = results.get(app);
     const startedAt = now();
-    if (last?.index === index && startedAt < last.dueAt) return;
+    if (last && startedAt < (last.index === index ? last.dueAt : last.dueAfterChangeAt)) return;
     const bytes = await measure().then(roundUp, (thrown) => {
       signal.throwIfAborted();
       logger.warn({ app }, `Cannot measure the size of the app: ${asCoveyError(thrown).message}`);
       return last?.bytes;
     });
-    const pauseMs = Math.min(MAX_INTERVAL_MS, Math.max(MIN_INTERVAL_MS, (now() - startedAt) * PAUSE_FACTOR));
-    results.set(app, { bytes, index, dueAt: now() + pauseMs });
+    const pauseMs = Math.min(MAX_INTERVAL_MS, (now() - startedAt) * PAUSE_FACTOR);
+    // Walking a large volume after every start, stop or deploy would slow down the next operation.
+    const dueAfterChangeAt = results === data ? now() + pauseMs : 0;
+    results.set(app, { bytes, index, dueAt: now() + Math.max(MIN_INTERVAL_MS, pauseMs), dueAfterChangeAt });
   }
 
   return async (signal) => {

@@ -44,3 +44,46 @@ it("measures a master's running containers and data once a minute, and survives 
   dataSize = () => Promise.reject(new Error('du failed'));
   expect(await sizesAt(120)).toMatchObject([{ dataBytes: 4 * GIB }]);
 });
+
+it.each([
+  { walkMs: 10, walks: 2 },
+  { walkMs: 3_000, walks: 1 },
+])(
+  'a changed record causes a new walk of the volumes only if walks are quick: %j',
+  async ({ walkMs, walks }) => {
+    const counts = { walks: 0, memory: 0 };
+    let now = 0;
+    let index = 1;
+    const view = fakeMemory({ records: { shop: record('n1') } }).view();
+    const measure = createAppSizeMeter(
+      {
+        node: 'n1',
+        view: () => ({ ...view, apps: view.apps.map((app) => ({ ...app, index })) }),
+        containers: () => [{ project: 'shop', state: 'running' } as Container],
+        engine: {
+          usage: async () => {
+            now += 1_000;
+            counts.memory++;
+            return { cpu: 1, diskBytes: 0, memory: GIB, workingMemory: GIB };
+          },
+        },
+        dataSize: async () => {
+          now += walkMs;
+          counts.walks++;
+          return GIB;
+        },
+        publish: () => undefined,
+        logger: createLogger({ level: 'silent' }),
+      },
+      () => now,
+    );
+    await measure(signal);
+    index++;
+    now += 5_000;
+    await measure(signal);
+    expect(counts).toEqual({ walks, memory: 2 });
+    now += 600_000;
+    await measure(signal);
+    expect(counts.walks).toBe(walks + 1);
+  },
+);
