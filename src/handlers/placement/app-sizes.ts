@@ -60,12 +60,15 @@ export function createAppSizeMeter(
     return total;
   }
 
-  /** A failed measurement retains the previous value. */
+  /**
+   * A failed measurement retains the previous value.
+   * @param isCostly a changed record does not shorten the pause after a slow measurement
+   */
   async function refresh(
     results: Map<string, Measurement>,
     { name: app, index }: RecordedApp,
     measure: () => Promise<number>,
-    signal: AbortSignal,
+    { signal, isCostly = false }: { signal: AbortSignal; isCostly?: boolean },
   ): Promise<void> {
     const last = results.get(app);
     const startedAt = now();
@@ -76,8 +79,7 @@ export function createAppSizeMeter(
       return last?.bytes;
     });
     const pauseMs = Math.min(MAX_INTERVAL_MS, (now() - startedAt) * PAUSE_FACTOR);
-    // Walking a large volume after every start, stop or deploy would slow down the next operation.
-    const dueAfterChangeAt = results === data ? now() + pauseMs : 0;
+    const dueAfterChangeAt = isCostly ? now() + pauseMs : 0;
     results.set(app, { bytes, index, dueAt: now() + Math.max(MIN_INTERVAL_MS, pauseMs), dueAfterChangeAt });
   }
 
@@ -88,8 +90,9 @@ export function createAppSizeMeter(
       for (const name of results.keys()) if (!names.has(name)) results.delete(name);
     const facts = new Map<string, Fact<'size'>>();
     for (const app of apps) {
-      await refresh(memory, app, () => memoryOf(app, signal), signal);
-      await refresh(data, app, () => dataSize(app.record.volumes, signal), signal);
+      await refresh(memory, app, () => memoryOf(app, signal), { signal });
+      // Running `du` on a large volume after every start, stop or deploy would slow the next operation.
+      await refresh(data, app, () => dataSize(app.record.volumes, signal), { signal, isCostly: true });
       const memoryBytes = memory.get(app.name)?.bytes;
       const dataBytes = data.get(app.name)?.bytes;
       if (memoryBytes !== undefined && dataBytes !== undefined)
