@@ -1,45 +1,76 @@
 import { fileURLToPath } from 'node:url';
-import { loadPackageDefinition } from '@grpc/grpc-js';
-import { loadSync, type PackageDefinition } from '@grpc/proto-loader';
+import type { MethodDefinition } from '@grpc/grpc-js';
+import type { PackageDefinition } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
-import type { ProtoGrpcType as ClusterTypes } from '../generated/cluster.ts';
 import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { PeerDefinition } from '../generated/covey/v1/Peer.ts';
-import type { ProtoGrpcType as PeerTypes } from '../generated/peer.ts';
 import { encodeFileDescriptors } from './descriptors.ts';
 
 const FILES = ['covey/v1/cluster.proto', 'covey/v1/peer.proto', 'grpc/health/v1/health.proto'];
 const PROTO_DIRECTORY = fileURLToPath(new URL('../../proto/', import.meta.url));
 
-const loaded = loadPackageDefinition(
-  loadSync(FILES, {
-    includeDirs: [PROTO_DIRECTORY],
-    longs: Number,
-    enums: String,
-    defaults: true,
-    oneofs: true,
-    keepCase: false,
-  }),
-) as unknown as ClusterTypes & PeerTypes & HealthTypes;
+/** Must match the flags of `npm run generate`, which determine the generated types. */
+const CONVERSION: protobuf.IConversionOptions = {
+  longs: Number,
+  enums: String,
+  defaults: true,
+  oneofs: true,
+};
 
-/**
- * Returns the definitions for gRPC reflection. The files are loaded again, because proto-loader
- * does not preserve the original field names.
- */
-export function reflectionDefinition(): PackageDefinition {
+function loadProtoFiles(options: { keepCase: boolean }): protobuf.Root {
   const root = new protobuf.Root();
   root.resolvePath = (_, name) => PROTO_DIRECTORY + name;
-  const fileDescriptorProtos = encodeFileDescriptors(
-    root.loadSync(FILES, { keepCase: true }),
-    PROTO_DIRECTORY,
-  );
+  root.loadSync(FILES, options).resolveAll();
+  return root;
+}
+
+const loaded = loadProtoFiles({ keepCase: false });
+
+function codecOf(type: protobuf.Type) {
+  return {
+    serialize: (message: object) => type.encode(type.fromObject(message)).finish() as Buffer,
+    deserialize: (bytes: Buffer) => type.toObject(type.decode(bytes), CONVERSION),
+  };
+}
+
+/**
+ * Returns a service's methods in the form that gRPC expects. proto-loader would also build a
+ * descriptor of every message, which doubles the load time that each CLI command pays.
+ */
+function serviceDefinition<Definition>(name: string): Definition {
+  const service = loaded.lookupService(name);
+  const methods = service.methodsArray.map((method): [string, MethodDefinition<object, object>] => {
+    const request = codecOf(service.lookupType(method.requestType));
+    const response = codecOf(service.lookupType(method.responseType));
+    return [
+      method.name,
+      {
+        path: `/${name}/${method.name}`,
+        requestStream: Boolean(method.requestStream),
+        responseStream: Boolean(method.responseStream),
+        requestSerialize: request.serialize,
+        requestDeserialize: request.deserialize,
+        responseSerialize: response.serialize,
+        responseDeserialize: response.deserialize,
+      },
+    ];
+  });
+  return Object.fromEntries(methods) as Definition;
+}
+
+/**
+ * Returns the definitions for gRPC reflection. The files are loaded again, because descriptors
+ * need the original field names.
+ */
+export function reflectionDefinition(): PackageDefinition {
+  const fileDescriptorProtos = encodeFileDescriptors(loadProtoFiles({ keepCase: true }), PROTO_DIRECTORY);
   // The reflection service uses only the file descriptors of a definition.
   return { covey: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos } };
 }
 
-export const clusterMethods: ClusterDefinition = loaded.covey.v1.Cluster.service;
-export const peerMethods: PeerDefinition = loaded.covey.v1.Peer.service;
-export const healthMethods: HealthDefinition = loaded.grpc.health.v1.Health.service;
+export const clusterMethods = serviceDefinition<ClusterDefinition>('covey.v1.Cluster');
+export const peerMethods = serviceDefinition<PeerDefinition>('covey.v1.Peer');
+export const healthMethods = serviceDefinition<HealthDefinition>('grpc.health.v1.Health');
 
 /** Returns the method for a workflow's call. The workflow is responsible for the name and the type. */
 export const clusterMethodNamed = <Reply>(name: string): RpcMethod<object, Reply> =>
@@ -54,8 +85,4 @@ export interface RpcMethod<Req, Res> {
 
 interface HealthDefinition {
   Check: RpcMethod<{ service: string }, { status: string }>;
-}
-
-interface HealthTypes {
-  grpc: { health: { v1: { Health: { service: HealthDefinition } } } };
 }
