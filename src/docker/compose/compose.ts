@@ -276,6 +276,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     ...dockerEnvironment(settings),
     // BuildKit's attestation contains a timestamp, so each build would get a different image ID.
     BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
+    // Only the attestation uses the git metadata, which takes seven git processes per service.
+    BUILDX_GIT_INFO: 'false',
     ...settings.env,
   });
 

@@ -50,6 +50,16 @@ it('builds without attestations, whose timestamp would change the image ID', asy
   expect(lines).toEqual(['1']);
 });
 
+it('builds without collecting git metadata', async () => {
+  const services = JSON.stringify({ services: { web: { build: { context: '.' } } } });
+  const { dir, compose } = await composeWithFakeDocker(
+    `case "$*" in *config*) echo '${services}' ;; *) echo "$BUILDX_GIT_INFO" ;; esac`,
+  );
+  const lines: string[] = [];
+  await compose.build(dir, 'shop', { onLine: (line) => lines.push(line) });
+  expect(lines).toEqual(['false']);
+});
+
 it('falls back to a local image if a pull fails, but not for a tenant', async () => {
   const services = JSON.stringify({
     services: { web: { build: { context: '.' } }, db: { image: 'shop:1' } },
