@@ -1,12 +1,15 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { until } from '../../lab/run.ts';
 import type { DrillTarget } from '../../src/drill/connections/client.ts';
 import { openDrillLanes } from '../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../src/drill/load.ts';
 import type { DrillSample } from '../../src/drill/report.ts';
 import type { StepTimes } from './commands.ts';
 
-/** The load continues for this long after a run, so that late failures are counted too. */
+/** The load continues for this long after the site is back, so that late failures are counted too. */
 const COOL_DOWN_MS = 1_000;
+
+const RECOVERY_TIMEOUT_MS = 60_000;
 
 /** An operation to run while an app's site is under load. */
 export interface Scenario {
@@ -42,6 +45,17 @@ export async function measureRun(
     const startedAt = performance.now();
     steps = await scenario.run();
     durationMs = performance.now() - startedAt;
+    // An outage can outlast the command, and `longestOutage` needs the request that ends it.
+    load.mark('after');
+    await until(
+      async () => samples.find(({ phase, problem }) => phase === 'after' && problem === undefined),
+      {
+        timeout: RECOVERY_TIMEOUT_MS,
+        every: 50,
+        signal,
+        describe: () => `The site does not respond correctly ${RECOVERY_TIMEOUT_MS / 1000} s after the run.`,
+      },
+    );
     await pause(COOL_DOWN_MS, undefined, { signal });
   } finally {
     await load.stop({ drop: signal.aborted });
