@@ -30,3 +30,11 @@ it.each([
   expect(expected).not.toHaveLength(0);
   expect(describeMethods(methods)).toEqual(expected);
 });
+
+it('names the field that is set in a oneof, as proto-loader does', () => {
+  const { Exec } = reference['covey.v1.Cluster'] as ServiceDefinition;
+  const bytes = clusterMethods.Exec.requestSerialize({ start: {} });
+  const request = clusterMethods.Exec.requestDeserialize(bytes);
+  expect(request.input).toBe('start');
+  expect(request).toEqual(Exec?.requestDeserialize(bytes));
+});
