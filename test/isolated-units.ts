@@ -5,7 +5,7 @@ const UNIT_TESTS = 'test/unit';
 
 /** Code that replaces modules, or that changes or reads the state of the process. */
 const USES_GLOBAL_STATE =
-  /\bvi\s*\.(mock|doMock|resetModules|stub\w+|useFakeTimers|setSystemTime|spyOn)\(|\bprocess\.(env|exitCode|chdir)\b/;
+  /\bvi\s*\.(mock|doMock|resetModules|stub\w+|useFakeTimers|setSystemTime|spyOn)\(|\buseVirtualTimers\(|\bprocess\.(env|exitCode|chdir)\b/;
 
 /**
  * Returns the unit test files that need a process of their own. The others share their workers,

@@ -109,10 +109,10 @@ describe('a blocking query', () => {
     const onError = () => {
       if (++failures === 5) setImmediate(() => stop.abort());
     };
-    let abortedAt = 0;
-    stop.signal.addEventListener('abort', () => (abortedAt = performance.now()));
+    let hasWaited = false;
+    stop.signal.addEventListener('abort', () => setImmediate(() => (hasWaited = true)));
     for await (const _ of query(consul, stop.signal, { onError })) throw new Error('there was no answer');
     expect(failures).toBe(5);
-    expect(performance.now() - abortedAt).toBeLessThan(100);
+    expect(hasWaited).toBe(false);
   });
 });

@@ -1,9 +1,10 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
 import { waitUntilDrained } from '../../../src/engine/actions/drain.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { UpstreamRequests } from '../../../src/proxy/caddy/requests.ts';
 import type { StepFakes } from '../../support/steps.ts';
+import { finishTimeOf, useVirtualTimers } from '../../support/virtual-timers.ts';
 
 const NETWORK = 'cluster_default';
 const TO_WEB = '   1: 020012AC:D8F4 030012AC:1F90 01 x x x';
@@ -24,13 +25,14 @@ function node(
   { wait = 5_000, idle = async () => {}, caddyRequests = async () => [], only }: Node = {},
 ) {
   const reported: string[] = [];
-  let polls = 0;
+  const polledAt: number[] = [];
   const web = { id: 'c', name: 'web', networks: { [NETWORK]: '172.18.0.3' } };
   const deps = {
     engine: {
       containers: async () => [web] as unknown as Container[],
       exec: async () => {
-        const stdout = tables[Math.min(polls++, tables.length - 1)];
+        const stdout = tables[Math.min(polledAt.length, tables.length - 1)];
+        polledAt.push(performance.now());
         if (stdout === undefined) throw new CoveyError('not-found', 'there is no container covey-caddy');
         return { exitCode: 0, stdout, stderr: '' };
       },
@@ -44,39 +46,31 @@ function node(
   const options = { signal: new AbortController().signal, report };
   return {
     reported,
-    polls: () => polls,
+    polledAt,
     run: () => waitUntilDrained(deps, { project: 'foo', ...(only && { only }) }, options),
   };
 }
 
 it('the drain finishes after a period without connections, not at the first empty poll', async () => {
-  const { run, reported, polls } = node(['', TO_WEB, TO_WEB, '']);
-  const startedAt = performance.now();
-  await run();
-  expect(polls()).toBeGreaterThanOrEqual(6);
-  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(300);
+  const time = useVirtualTimers();
+  const { run, reported } = node(['', TO_WEB, TO_WEB, '']);
+  // The period of 300 ms starts at the fourth poll, at 150 ms.
+  expect(await finishTimeOf(time, run())).toBe(450);
   expect(reported).toEqual(['1 in flight']);
 });
 
 it('the drain waits until the proxies are idle, and then polls once more', async () => {
-  const proxiesIdle = Promise.withResolvers<void>();
-  const { run, polls } = node([''], { idle: () => proxiesIdle.promise });
-  let isFinished = false;
-  const running = run().then(() => {
-    isFinished = true;
-  });
-  await vi.waitUntil(() => polls() > 7);
-  expect(isFinished).toBe(false);
-  const before = polls();
-  proxiesIdle.resolve();
-  await running;
-  expect(polls()).toBeGreaterThan(before);
+  const time = useVirtualTimers();
+  const { run, polledAt } = node([''], { idle: () => new Promise((resolve) => time.at(420, resolve)) });
+  expect(await finishTimeOf(time, run())).toBe(450);
+  expect(polledAt.at(-1)).toBe(450);
 });
 
 it('the drain does not poll faster while it only waits for the proxies, since each poll is an exec', async () => {
-  const { run, polls } = node([''], { wait: 1_000, idle: () => new Promise(() => {}) });
-  await run();
-  expect(polls()).toBeLessThanOrEqual(20);
+  const time = useVirtualTimers();
+  const { run, polledAt } = node([''], { wait: 1_000, idle: () => new Promise(() => {}) });
+  expect(await finishTimeOf(time, run())).toBe(1_000);
+  expect(polledAt).toEqual(Array.from({ length: 20 }, (_, index) => index * 50));
 });
 
 it('the drain does not wait for streams or for other containers', async () => {

@@ -7,6 +7,7 @@ import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { createProxyRoutes } from '../../../src/proxy/routes.ts';
+import { useVirtualTimers } from '../../support/virtual-timers.ts';
 
 const sources = (index: number): ViewSources => ({
   apps: [
@@ -120,31 +121,30 @@ describe('routes', () => {
     );
   });
 
-  /** Makes three attempts fail, so that the next retry is 800 ms away. */
+  /** Makes three attempts fail, and stops the clock before the next retry. */
   const failThreeTimes = async ({ state, applied, routes }: ReturnType<typeof setUp>) => {
+    const time = useVirtualTimers();
     state.down = true;
     routes.update(sources(7));
-    await vi.waitFor(() => expect(applied).toHaveLength(3), { timeout: 5_000 });
+    await time.runTo(1_000);
+    expect(applied).toHaveLength(3);
     state.down = false;
   };
 
   it('apply a new view immediately, even during a backoff', async () => {
     const context = setUp();
     await failThreeTimes(context);
-    const startedAt = performance.now();
     context.routes.update(sources(8));
     await context.reached(8);
-    expect(performance.now() - startedAt).toBeLessThan(400);
     expect(context.applied).toEqual([7, 7, 7, 8]);
   });
 
   it('are reapplied immediately when a proxy has started', async () => {
     const context = setUp();
     await failThreeTimes(context);
-    const startedAt = performance.now();
     context.routes.reapply();
     await context.reached(7);
-    expect(performance.now() - startedAt).toBeLessThan(400);
+    expect(context.applied).toEqual([7, 7, 7, 7]);
     expect(context.state.forgotten).toBe(1);
   });
 

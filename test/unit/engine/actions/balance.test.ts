@@ -4,6 +4,7 @@ import type { BalanceState } from '../../../../src/cluster/view.ts';
 import { createBalanceStep } from '../../../../src/engine/actions/balance.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { StepFakes } from '../../../support/steps.ts';
+import { finishTimeOf, useVirtualTimers } from '../../../support/virtual-timers.ts';
 
 type Balance = Extract<Action, { kind: 'balance' }>;
 
@@ -58,10 +59,12 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
 
 describe('the balance step', () => {
   it('takes a node out by failing its checks, and removes its sites after every HAProxy has checked', async () => {
+    const time = useVirtualTimers();
     const { run, done: calls } = node();
-    const startedAt = performance.now();
-    await run({ ...action, in: false });
-    expect(performance.now() - startedAt).toBeGreaterThanOrEqual(CHECK_ROUND_MS - 1);
+    const running = run({ ...action, in: false });
+    await time.runTo(CHECK_ROUND_MS - 1);
+    expect(calls).toEqual(['shop leaving']);
+    await finishTimeOf(time, running);
     expect(calls).toEqual(['shop leaving', 'shop gone', 'idle']);
   });
 

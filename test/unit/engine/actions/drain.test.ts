@@ -9,6 +9,7 @@ import {
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { parseUpstreamRequests, type UpstreamRequests } from '../../../../src/proxy/caddy/requests.ts';
 import type { StepFakes } from '../../../support/steps.ts';
+import { finishTimeOf, useVirtualTimers } from '../../../support/virtual-timers.ts';
 
 const NETWORK = 'cluster_default';
 const inFlight = (host: string, kind: UpstreamRequests['kind'], count: number): UpstreamRequests => ({
@@ -66,12 +67,10 @@ function node(responses: UpstreamRequests[][], { wait = 5_000, exitCode = 0, flu
 }
 
 it('finishes when nothing is in flight, but not before just-accepted requests have been counted', async () => {
+  const time = useVirtualTimers();
   const { run, reported, looks: polls } = node([none, one, none]);
-  const startedAt = performance.now();
-  await run();
-  // On a busy machine, the third poll may be late enough to be the last.
-  expect(polls()).toBeGreaterThanOrEqual(3);
-  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(200);
+  expect(await finishTimeOf(time, run())).toBe(200);
+  expect(polls()).toBe(5);
   expect(reported).toEqual(['1 in flight']);
 });
 
