@@ -1,6 +1,7 @@
 import type { Browser } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { waitForPeer } from '../e2e/peer-settings.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
 import { configureSftpStore } from '../e2e/sftp-store.ts';
 import {
@@ -79,6 +80,8 @@ const greeting = () => fetchPage('node3', HOST, '/');
 
 async function restartPeer(): Promise<void> {
   await must('node1', 'docker', 'restart', 'covey-peer');
+  // `covey app` alone would succeed too early, because it falls back to another node's peer.
+  await waitForPeer('node1');
   await eventually(
     () => runOn('node1', ['covey', 'app', APP]),
     ({ exitCode }) => exitCode === 0,
@@ -365,20 +368,18 @@ async function serveAsSite(): Promise<void> {
   await fetchPage('node2', SITE, '/');
 }
 
+/** Calls a method through the site on node2. */
+async function callSite(method: string, key: string) {
+  const request = { path: `/api/${method}`, headers: { 'x-covey-key': key }, body: Buffer.from('{}') };
+  return await requestVia('node2', { host: SITE, ca: await rootCertificate('node2'), ...request });
+}
+
 /** Returns a token whose requests the site forwards to node1. The site chooses by a hash of the token. */
 async function tokenServedByNode1(): Promise<string> {
-  const ca = await rootCertificate('node2');
   const tryToken = async () => {
     const key = (await must('node1', 'covey', 'token', 'add', 'ui-admin')).trim();
-    const request = {
-      host: SITE,
-      ca,
-      path: '/api/Doctor',
-      headers: { 'x-covey-key': key },
-      body: Buffer.from('{}'),
-    };
     // Without a name, Doctor checks the node that receives the call.
-    return { key, node: JSON.parse((await requestVia('node2', request)).body).reply?.findings[0].node };
+    return { key, node: JSON.parse((await callSite('Doctor', key)).body).reply?.findings[0].node };
   };
   return (await eventually(tryToken, ({ node }) => node === 'node1', 180_000)).key;
 }
@@ -386,7 +387,8 @@ async function tokenServedByNode1(): Promise<string> {
 it('if the serving node is lost, the site continues on another node, and a direct page recovers later', async () => {
   await serveAsSite();
   const site = await openWebUi(browser, `https://${SITE}`);
-  await site.signIn(await tokenServedByNode1());
+  const key = await tokenServedByNode1();
+  await site.signIn(key);
   await ui.open('');
   const lostNode = '.node-card[aria-label=node1] .badge[data-tone=bad]';
   await lab.kill('node1');
@@ -395,6 +397,9 @@ it('if the serving node is lost, the site continues on another node, and a direc
     await site.page.waitForSelector(lostNode);
     await site.page.waitForSelector('[aria-label=Problems]');
     expect(await findAccessibilityViolations(site.page)).toEqual([]);
+    // The proxy must not try the lost node again, because it cannot repeat a POST request.
+    for (const end = Date.now() + 25_000; Date.now() < end; )
+      expect(await callSite('WhoAmI', key)).toMatchObject({ status: 200 });
     // Retry the reload, because the browser aborts one if the host's networks change, as they do here.
     await eventually(
       () => site.page.reload().then(() => site.page.waitForSelector(lostNode, { timeout: 20_000 })),
@@ -402,6 +407,7 @@ it('if the serving node is lost, the site continues on another node, and a direc
     );
   } finally {
     await lab.start('node1');
+    await waitForPeer('node1');
   }
   await site.page.waitForSelector(lostNode, { hidden: true });
   await ui.page.waitForSelector('[role=alert]', { hidden: true });
