@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Browser } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../lab/lab.ts';
@@ -369,17 +370,17 @@ async function serveAsSite(): Promise<void> {
 }
 
 /** Calls a method through the site on node2. */
-async function callSite(method: string, key: string) {
+function callSite(method: string, key: string, ca: string) {
   const request = { path: `/api/${method}`, headers: { 'x-covey-key': key }, body: Buffer.from('{}') };
-  return await requestVia('node2', { host: SITE, ca: await rootCertificate('node2'), ...request });
+  return requestVia('node2', { host: SITE, ca, ...request });
 }
 
 /** Returns a token whose requests the site forwards to node1. The site chooses by a hash of the token. */
-async function tokenServedByNode1(): Promise<string> {
+async function tokenServedByNode1(ca: string): Promise<string> {
   const tryToken = async () => {
     const key = (await must('node1', 'covey', 'token', 'add', 'ui-admin')).trim();
     // Without a name, Doctor checks the node that receives the call.
-    return { key, node: JSON.parse((await callSite('Doctor', key)).body).reply?.findings[0].node };
+    return { key, node: JSON.parse((await callSite('Doctor', key, ca)).body).reply?.findings[0].node };
   };
   return (await eventually(tryToken, ({ node }) => node === 'node1', 180_000)).key;
 }
@@ -387,7 +388,8 @@ async function tokenServedByNode1(): Promise<string> {
 it('if the serving node is lost, the site continues on another node, and a direct page recovers later', async () => {
   await serveAsSite();
   const site = await openWebUi(browser, `https://${SITE}`);
-  const key = await tokenServedByNode1();
+  const ca = await rootCertificate('node2');
+  const key = await tokenServedByNode1(ca);
   await site.signIn(key);
   await ui.open('');
   const lostNode = '.node-card[aria-label=node1] .badge[data-tone=bad]';
@@ -397,9 +399,10 @@ it('if the serving node is lost, the site continues on another node, and a direc
     await site.page.waitForSelector(lostNode);
     await site.page.waitForSelector('[aria-label=Problems]');
     expect(await findAccessibilityViolations(site.page)).toEqual([]);
-    // The proxy must not try the lost node again, because it cannot repeat a POST request.
-    for (const end = Date.now() + 25_000; Date.now() < end; )
-      expect(await callSite('WhoAmI', key)).toMatchObject({ status: 200 });
+    // A proxy that periodically tries the lost node again fails some POST requests, because it cannot
+    // repeat them. 25 s covers two periods of 10 s.
+    for (const end = Date.now() + 25_000; Date.now() < end; await pause(100))
+      expect(await callSite('WhoAmI', key, ca)).toMatchObject({ status: 200 });
     // Retry the reload, because the browser aborts one if the host's networks change, as they do here.
     await eventually(
       () => site.page.reload().then(() => site.page.waitForSelector(lostNode, { timeout: 20_000 })),
