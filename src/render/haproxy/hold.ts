@@ -96,15 +96,18 @@ export function holdSections(
   });
   return SCHEMES.flatMap((scheme) => {
     const [name, pass] = [`hold-${id}-${scheme}`, `pass-${id}-${scheme}`];
-    const http = ['mode http', `bind unix@${holdSocket(paths.run, id, scheme)} mode 600`];
+    const bind = `bind unix@${holdSocket(paths.run, id, scheme)} mode 600`;
     const waiting = [
       make('frontend', name, [
-        ...http,
+        'mode http',
+        // With several threads, two requests could both take the last place in the queue.
+        `${bind} thread 1`,
         // A rule rejects excess requests instead of `maxconn`. Connections beyond `maxconn` would
         // wait in the kernel's backlog for an unknown time, and a short backlog would reject
         // connections whenever HAProxy briefly gets no CPU time.
         `maxconn ${hold.queue + MAX_REJECTING_CONNECTIONS}`,
-        `http-request deny deny_status 503 if { fe_conn gt ${hold.queue} }`,
+        // The backend counts only admitted requests. `fe_conn` would also count the rest of a burst.
+        `http-request deny deny_status 503 if { be_conn(${name}) ge ${hold.queue} }`,
         `default_backend ${name}`,
       ]),
       make('backend', name, [
@@ -131,7 +134,8 @@ export function holdSections(
         ? waiting
         : [
             make('frontend', name, [
-              ...http,
+              'mode http',
+              bind,
               UNLIMITED_MAXCONN,
               `http-request return status ${HOLD_RELEASED_STATUS}`,
             ]),

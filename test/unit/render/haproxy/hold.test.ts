@@ -19,9 +19,9 @@ it('holds requests within the configured time and queue limits, and can resend t
   expect(texts.slice(0, 4)).toEqual([
     `frontend hold-ca978112ca1b-http
     mode http
-    bind unix@/run/covey/hold-ca978112ca1b-http.sock mode 600
+    bind unix@/run/covey/hold-ca978112ca1b-http.sock mode 600 thread 1
     maxconn 1020
-    http-request deny deny_status 503 if { fe_conn gt 20 }
+    http-request deny deny_status 503 if { be_conn(hold-ca978112ca1b-http) ge 20 }
     default_backend hold-ca978112ca1b-http
 `,
     `backend hold-ca978112ca1b-http
