@@ -20,6 +20,9 @@ const log = async () => {
   return stdout + stderr;
 };
 
+const hasUpgraded = async () =>
+  (await runOn(JOINER, ['test', '-s', `${volume()}/mariadb_upgrade_info`])).exitCode === 0;
+
 /** Inserts `count` rows, each in its own transaction. */
 async function insertFiller(count: number, bytes: number): Promise<void> {
   const insert = `INSERT INTO filler (what) VALUES (repeat('x', ${bytes}));\n`;
@@ -51,12 +54,29 @@ it('a member with a fresh copy retries an interrupted upgrade of its tables with
     return log();
   };
   await eventually(interruptUpgrade, (output) => output.includes('Upgrade failed'));
+  await eventually(hasUpgraded, Boolean, LONG_TIMEOUT_MS, 1_000);
+  expect(await startedAt(JOINER)).toBe(before);
+});
+
+it('users can be changed while a member upgrades its system tables', async () => {
+  await waitUntilHealthy();
+  await docker('stop');
+  await must(JOINER, 'rm', '-f', `${volume()}/mariadb_upgrade_info`);
+  await docker('start');
+  const before = await startedAt(JOINER);
   await eventually(
-    () => runOn(JOINER, ['test', '-s', `${volume()}/mariadb_upgrade_info`]),
+    () => runOn(JOINER, ['docker', 'exec', container(), 'healthy']),
     ({ exitCode }) => exitCode === 0,
     LONG_TIMEOUT_MS,
-    1_000,
   );
+  // A deadlock blocks these statements until `timeout` stops the client.
+  const client = ['docker', 'exec', '--interactive', container(), 'timeout', '90', 'mariadb'];
+  const input = 'CREATE USER visitor; DROP USER visitor;\n'.repeat(100);
+  do {
+    expect(await runOn(JOINER, client, { input })).toMatchObject({ exitCode: 0 });
+  } while (!(await hasUpgraded()) && !(await log()).includes('mariadb-upgrade is blocked'));
+  await eventually(hasUpgraded, Boolean, LONG_TIMEOUT_MS, 1_000);
+  await insertFiller(100, 1);
   expect(await startedAt(JOINER)).toBe(before);
 });
 
