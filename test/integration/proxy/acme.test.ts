@@ -12,6 +12,7 @@ import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
 import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import { type AcmeCa, startAcmeCa } from './acme-ca.ts';
+import { readStatistic } from './statistics.ts';
 import { type Node, startNode } from './support.ts';
 
 const signal = AbortSignal.timeout(900_000);
@@ -108,11 +109,8 @@ const servedSerial = async (app: string) => {
   return (await visitBothNodes(app))[0]?.serial;
 };
 /** Returns the number of connections that n1 has forwarded to n2. */
-async function forwardedCount(scheme: 'http' | 'https'): Promise<number> {
-  const [names = '', ...lines] = (await nodes.n1.runtime('show stat', signal)).split('\n');
-  const backend = lines.find((line) => line.startsWith(`node-n2-${scheme},BACKEND,`));
-  return Number(backend?.split(',')[names.split(',').indexOf('stot')] ?? 0);
-}
+const forwardedCount = async (scheme: 'http' | 'https') =>
+  (await readStatistic(nodes.n1, `node-n2-${scheme},BACKEND`, 'stot')) ?? 0;
 
 const acme = (option: string) => `tls {\n\t\tissuer acme {\n\t\t\t${option}\n\t\t}\n\t}`;
 

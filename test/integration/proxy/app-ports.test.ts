@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, request, type ServerResponse } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
+import { readStatistic } from './statistics.ts';
 import { type Node, startNode } from './support.ts';
 import { listening, type Upstream } from './upstream.ts';
 
@@ -45,11 +46,7 @@ async function visit(path: string) {
 }
 
 /** Returns the number of requests in HAProxy's queue for the container. */
-async function queued(): Promise<number> {
-  const [head = '', ...lines] = (await node.runtime('show stat', signal)).split('\n');
-  const line = lines.find((each) => each.startsWith('backend-shop,BACKEND,'));
-  return Number(line?.split(',')[head.split(',').indexOf('qcur')]);
-}
+const queued = () => readStatistic(node, 'backend-shop,BACKEND', 'qcur');
 
 it('removes the request of a disconnected client from the queue, so it never reaches the container', async () => {
   await visit('/first');

@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { HOLD_RELEASED_STATUS, holdId, holdSocket } from '../../../src/render/haproxy/hold.ts';
 import { type HoldNodes, startHoldNodes } from './hold-nodes.ts';
+import { readStatistic } from './statistics.ts';
 
 const QUEUE = 2;
 const BURST = 40;
@@ -15,12 +16,8 @@ let held: HoldNodes;
 afterEach(() => held.dispose());
 
 /** Returns the current number of sessions in the frontend or the backend of the app's hold. */
-async function countSessions(side: 'FRONTEND' | 'BACKEND'): Promise<number> {
-  const statistics = await held.nodes.n1.runtime('show stat', AbortSignal.timeout(5_000));
-  const [head = '', ...lines] = statistics.split('\n');
-  const line = lines.find((each) => each.startsWith(`hold-${id}-http,${side},`));
-  return Number(line?.split(',')[head.split(',').indexOf('scur')]);
-}
+const countSessions = (side: 'FRONTEND' | 'BACKEND') =>
+  readStatistic(held.nodes.n1, `hold-${id}-http,${side}`, 'scur');
 
 /** Sends Caddy's subrequest on an open connection, and returns the status of the response. */
 async function sendSubrequest(socket: Socket): Promise<number | undefined> {
