@@ -1,3 +1,4 @@
+import type { RunResult } from '../../lab/run.ts';
 import { must, NODES, type NodeName, type PublishedApp, runOn } from './support.ts';
 
 /** The directory in which a peer checks for armed fault points (src/lib/faults.ts). */
@@ -5,8 +6,11 @@ const FAULTS_DIR = '/var/lib/covey/faults';
 
 /** An armed fault point of a node's peer. */
 export interface ArmedPoint {
-  /** Resolves once the peer has reached the point. */
-  reached(): Promise<void>;
+  /**
+   * Resolves once the peer has reached the point. If `command` exits before that, it rejects with
+   * the command's output.
+   */
+  reached(command?: Promise<RunResult>): Promise<void>;
   /** Lets a peer that is waiting at the point continue. */
   release(): Promise<void>;
 }
@@ -21,9 +25,13 @@ export async function arm(node: string, point: string, mode: 'fail' | 'kill' | '
   const script = 'rm -f "$2.reached" && printf %s "$1" > "$2.new" && mv "$2.new" "$2"';
   await must(node, 'sh', '-c', script, 'sh', mode, `${FAULTS_DIR}/${point}`);
   return {
-    reached: async () => {
+    reached: async (command) => {
       const script = 'i=0; until [ -e "$1" ]; do i=$((i+1)); [ $i -lt 2400 ] || exit 1; sleep 0.05; done';
-      await must(node, 'sh', '-c', script, 'sh', `${FAULTS_DIR}/${point}.reached`);
+      const marker = must(node, 'sh', '-c', script, 'sh', `${FAULTS_DIR}/${point}.reached`);
+      const earlyExit = command?.then(({ exitCode, stdout, stderr }) => {
+        throw new Error(`The command exited with status ${exitCode} before ${point}:\n${stdout}${stderr}`);
+      });
+      await Promise.race(earlyExit ? [marker, earlyExit] : [marker]);
     },
     release: async () => {
       await must(node, 'rm', '-f', `${FAULTS_DIR}/${point}`, `${FAULTS_DIR}/${point}.reached`);
