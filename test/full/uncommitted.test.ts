@@ -40,7 +40,7 @@ const running = async (node: string) =>
 it('a new master that is partitioned before the commit stops the app, and the old master resumes it', async () => {
   const point = await arm('node3', 'end:start@node2', 'wait');
   const moving = covey('node3', 'deploy', app.http, 'master', ...MOVE);
-  await point.reached();
+  await point.reached(moving);
   expect(await running('node2')).toBe(1);
   await lab.partition('node2');
   await eventually(
@@ -62,13 +62,15 @@ it('a new master that is partitioned before the commit stops the app, and the ol
     ({ exitCode }) => exitCode === 0,
     120_000,
   );
+  // The node can be healthy while the Consul agents of the other nodes still report it as failed.
+  await waitUntilIdle([app]);
   await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
 });
 
 it('restarts the app on a new master that stopped it during a partition and missed the commit', async () => {
   const point = await arm('node3', 'begin:commit@node3', 'wait');
   const moving = covey('node3', 'deploy', app.http, 'master', ...MOVE);
-  await point.reached();
+  await point.reached(moving);
   await lab.partition('node2');
   await eventually(
     () => running('node2'),
