@@ -114,6 +114,8 @@ export const recordSchema = z.looseObject({
   former_sources: z.array(z.looseObject({ repo: text, branch: text })).nullish(),
   /** Set if the app was created from the backup of this other app. A user has then chosen its name. */
   restored_from: text.nullish(),
+  /** IDs of the warnings that the last `Up` reported in its plan, and that the CLI showed for its upload. */
+  accepted_warnings: z.looseObject({ plan: z.array(text), upload: z.array(text) }).nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

@@ -17,9 +17,10 @@ const withDefaults = (warning: Problem): ProblemMessage => ({
 
 export const planWarningFields = (
   warnings: readonly Problem[],
-): Pick<Plan, 'warnings' | 'warningDetails'> => ({
+): Pick<Plan, 'warnings' | 'warningDetails' | 'acceptedWarnings'> => ({
   warnings: warnings.map(problemText),
   warningDetails: warnings.map(withDefaults),
+  acceptedWarnings: [],
 });
 
 export const warningAsProgress = (app: string, warning: Problem): Progress => ({

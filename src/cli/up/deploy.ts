@@ -111,7 +111,10 @@ async function reviewPlan(
   const { app } = planned.plan;
   const risks = stored ? dataRisksOf(planned.plan, stored) : [];
   if (stored && risks.length === 0 && !isPlanOnly) return true;
-  printPlanned(session, planned, { stored, isAdoption, hasSteps: isPlanOnly || (isAdoption && !yes) });
+  // `--plan` is the way to see the accepted warnings again.
+  const accepted = isPlanOnly ? readWarnings({ warningDetails: planned.plan.acceptedWarnings }) : [];
+  const reviewed = { ...planned, warnings: [...planned.warnings, ...accepted] };
+  printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly || (isAdoption && !yes) });
   if (isPlanOnly || yes) return !isPlanOnly;
   const riskList = formatTitledList('This deploy affects data:', risks);
   const prompt = terminalPrompt(session.signal);

@@ -5,6 +5,7 @@ import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import { redactUrl } from '../../git/names.ts';
+import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { MEGABYTE } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
@@ -63,7 +64,12 @@ export async function upFromDirectory(
     const placement = placementRequestOf(flags, stored ? {} : declaredSettings(source.extension));
     // This comes first, so that a file edited during the upload is never treated as deployed.
     const uploadWithoutData = await commitWithoutData(source.root, analysis, stored?.volumes ?? [], signal);
-    const upload = await uploadSource(session, { source, target, analysis, placement });
+    const { upload, acceptedUploadWarnings } = await uploadSource(session, {
+      source,
+      target,
+      analysis,
+      placement,
+    });
     const { changes, variables } = analysis;
     const request = {
       ...changes,
@@ -71,6 +77,7 @@ export async function upFromDirectory(
       app: target.name,
       source: { upload },
       uploadWithoutData,
+      acceptedUploadWarnings,
       paths: pathChoicesOf(analysis),
       variables: variables.changes,
       update: flags.update ?? false,
@@ -153,17 +160,18 @@ interface UploadInput {
   placement: { master?: string; slave?: string };
 }
 
-/** Sends the files that the cluster does not have, and returns the commit of the upload. */
+/** Sends the files that the cluster does not have. Returns the upload's commit and its warnings' IDs. */
 async function uploadSource(
   session: CliSession,
   { source, target, analysis, placement }: UploadInput,
-): Promise<string> {
+): Promise<{ upload: string; acceptedUploadWarnings: string[] }> {
   const { root } = source;
   const volumes = target.existing?.stored.volumes ?? [];
   const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, volumes);
   await assertSeedsAreIdle(root, paths.data, session.signal);
   const prepared = await prepareUpload(root, paths, session.signal);
-  printLocalWarnings(session, target.name, prepared.warnings);
+  const accepted = target.existing?.stored.acceptedUploadWarnings ?? [];
+  printLocalWarnings(session, target.name, splitAcceptedWarnings(prepared.warnings, accepted).open);
   const { files, bytes } = prepared;
   printNote(session, `Uploading ${sanitizeLine(root)} (${countText(files, 'file')}, ${sizeText(bytes)})`);
   const { commit, sentBytes } = await sendUpload(prepared, { app: target.name, ...placement }, session);
@@ -178,7 +186,7 @@ async function uploadSource(
         session,
         `Local changes in ./${sanitizeLine(path)} are not uploaded: the app's volume has that data.`,
       );
-  return commit;
+  return { upload: commit, acceptedUploadWarnings: acceptWarnings(prepared.warnings) };
 }
 
 /**

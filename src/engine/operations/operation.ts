@@ -3,6 +3,7 @@ import type { Tenant } from '../../access/people.ts';
 import type { OperationDraft } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
@@ -139,9 +140,15 @@ export async function runOperation(
       repeated: (deployId, generation) =>
         emit({ outcome: { app, deployId, generation, elapsedMs: 0, silentNodes: [], snapshots: [] } }),
       execute: async (plan, existing, change, deployId) => {
-        emitPlan(emit, plan);
+        const placement = placementOf(existing, change);
+        const { accepted, open } = splitAcceptedWarnings(
+          plan.warnings,
+          existing?.record.accepted_warnings?.plan ?? [],
+          { isMove: placement.from?.master !== placement.to?.master },
+        );
+        emitPlan(emit, { ...plan, warnings: open }, accepted);
         if (dryRun) return;
-        log.plan(plan, placementOf(existing, change));
+        log.plan(plan, placement);
         const unlock = async () => source?.lock.release();
         const commitInput = { app, requestId, lock, existing, change, destroyed };
         const { claims, unnamed, rename } = recordUpdateOf(change) ?? {};

@@ -1,4 +1,5 @@
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import { createWatched } from '../../lib/watched.ts';
 import type { Plan } from '../plan.ts';
@@ -7,12 +8,14 @@ import type { StepChange } from '../runner.ts';
 /** Receives the progress messages of an operation. */
 export type EmitProgress = (progress: Progress) => void;
 
-export const emitPlan = (emit: EmitProgress, plan: Plan): void =>
+/** @param accepted the warnings that were removed from the plan because a user has accepted them */
+export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Problem[] = []): void =>
   emit({
     plan: {
       app: plan.app,
       operation: plan.operation,
       ...warningFields(plan.warnings.map((warning) => ({ app: plan.app, ...warning }))),
+      acceptedWarnings: accepted.map((warning) => ({ app: plan.app, ...warning })),
       snapshots: [...(plan.restores ?? [])],
       target: plan.target ?? '',
       from: plan.current ?? '',

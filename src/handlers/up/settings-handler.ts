@@ -64,6 +64,7 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
     adopted: settings.adopted ?? false,
     volumes: record.volumes,
     urls: siteUrls(record),
+    acceptedUploadWarnings: record.accepted_warnings?.upload ?? [],
   };
 }
 

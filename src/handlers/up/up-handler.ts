@@ -22,12 +22,14 @@ import type { Problem } from '../../lib/problem.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
+import { withRecordFields } from '../apps/deploy/record-fields.ts';
 import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
 import { changeReplica } from '../apps/replica/change.ts';
 import { assertMaster, liveMember } from '../operations/placement.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
+import { acceptedWarningsAfter, assertWarningIds } from './accepted-warnings.ts';
 import { defaultHostFor } from './base-domain.ts';
 import { checkHostDns, type DomainDnsDeps, domainDnsWarnings, siteAddressesOf } from './domain-dns.ts';
 import { changesProtection, requestedGoal } from './requested-goal.ts';
@@ -129,7 +131,10 @@ async function deployWithSettings(
     const allWarnings = [...plan.warnings, ...warnings, ...domainDnsWarnings(dns)];
     const { tenant, dryRun, signal } = operation;
     if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, request.app, tenant, signal);
-    await operation.execute({ ...plan, ...summary, warnings: allWarnings }, existing, change, deployId);
+    const accepting = withRecordFields(operation, () => ({
+      accepted_warnings: acceptedWarningsAfter(request, allWarnings, existing?.record),
+    }));
+    await accepting.execute({ ...plan, ...summary, warnings: allWarnings }, existing, change, deployId);
   };
   await deployRelease(deps, { ...operation, execute }, async ({ records }) => {
     resolved = await resolveUp(deps, request, records, operation);
@@ -153,6 +158,7 @@ async function resolveUp(
   assertRecordReadable(records, app);
   const existing = records.readable.find(({ name }) => name === app);
   assertImportAllowed(request, existing);
+  assertWarningIds(request);
   const { settings, commit } = requestedRelease(request, existing);
   const identity = identityOf(app, records, tenant);
 

@@ -124,6 +124,21 @@ test('a later covey up from a clone without .env keeps the settings and omits th
   expect(requests.at(-1)).toMatchObject({ planOnly: false, project, master: '', variables: { files: [] } });
 });
 
+test('a later covey up does not repeat the warnings about its upload', async () => {
+  const dir = await createProject({
+    ...FILES,
+    '.env.staging': 'TOKEN=other\n',
+    '.coveyignore': '!.env.staging\n',
+  });
+  const first = await run(['up', dir, '--yes']);
+  expect(first.stdout).toContain('.env.staging');
+  const { acceptedUploadWarnings } = first.requests.at(-1) ?? {};
+  const settings = { hasSettings: true, source: { upload: 'a'.repeat(40) }, acceptedUploadWarnings };
+  const later = await run(['up', dir, '--yes'], { app: { name: 'shop' }, settings });
+  expect(later).toMatchObject({ stderr: '', requests: [{ acceptedUploadWarnings }] });
+  expect(later.stdout).not.toContain('.env.staging');
+});
+
 test('covey up stores no guessed path if only the cluster has the variable that names it', async () => {
   const dir = await createProject({ 'compose.yaml': COMPOSE.replace('./data', '$DATA') });
   const variables = ['PASSWORD', 'DATA'].map((name) => ({ name, file: '.env' }));

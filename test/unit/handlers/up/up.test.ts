@@ -12,9 +12,11 @@ import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { defaultHostFor } from '../../../../src/handlers/up/base-domain.ts';
 import { settingsHandler } from '../../../../src/handlers/up/settings-handler.ts';
 import { type UpDeps, upHandler } from '../../../../src/handlers/up/up-handler.ts';
+import { acceptWarnings } from '../../../../src/lib/accepted-warnings.ts';
 import { GIB } from '../../../../src/lib/bytes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { readWarnings } from '../../../../src/lib/warnings.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
 import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
@@ -190,12 +192,25 @@ describe('Up', () => {
     [{ source: { ...git, branch: '--all' } }, 'Invalid branch name'],
     [{ removeDomains: ['blog.example.com'] }, 'do not have the domain'],
     [{ master: 'n9' }, 'no such node'],
+    [{ source: upload, acceptedUploadWarnings: ['<b>'] }, '12 hexadecimal digits'],
   ])('rejects %j before it locks the app', async (request, message) => {
     const legacy = { ...blog, branch: 'old', commit: undefined };
     const preview = { ...blog, branch: 'cart', trial: { of: BLOG, label: 'cart', hosts: {}, until: 0 } };
     const cluster = createCluster({ shop, [BLOG]: blog, legacy, preview });
     await expect(cluster.up(request)).rejects.toThrow(message);
     expect(cluster.locked).toEqual([]);
+  });
+
+  test('lists the warnings that an earlier request has accepted separately from the others', async () => {
+    const planOf = async (record: object) =>
+      (await createCluster({ shop: record }).up({})).find((message) => message.plan)?.plan;
+    const first = await planOf(shop);
+    const noRoutes = expect.objectContaining({ reason: 'no-routes' });
+    expect(first?.warningDetails).toContainEqual(noRoutes);
+    const accepted = { plan: acceptWarnings(readWarnings(first)), upload: [] };
+    const later = await planOf({ ...shop, accepted_warnings: accepted });
+    expect(later?.warningDetails?.map(({ reason }) => reason)).toEqual(['domain-not-pointed']);
+    expect(later?.acceptedWarnings).toContainEqual(noRoutes);
   });
 
   test.each([true, false])('with `planOnly: %s`, honors `listProblems` accordingly', async (planOnly) => {
