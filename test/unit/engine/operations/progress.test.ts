@@ -118,6 +118,7 @@ describe('progress messages', () => {
           operation: 'deploy',
           warnings: ['It is slow. Wait.'],
           warningDetails: [{ ...warning, app: 'foo' }],
+          acceptedWarnings: [],
           snapshots: [],
           target: '',
           from: '',
