@@ -2,19 +2,28 @@ import { stripVTControlCharacters } from 'node:util';
 import type { CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
+import { withSelectedCluster } from './suggestions.ts';
 
 export function print(line: string): void {
+  printVerbatim(withSelectedCluster(line));
+}
+
+/** Prints data, in which quoted commands must stay as they are. */
+export function printVerbatim(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
 export function printJson(value: unknown): void {
-  print(JSON.stringify(value));
+  printVerbatim(JSON.stringify(value));
 }
 
 /** Writes an error and its hint to standard error, as text or as `{"error": {…}}`. */
 export function printError({ code, message, hint }: CoveyError, json: boolean): void {
   if (json) printErrorJson(code, message, hint);
-  else writeError(`covey: ${sanitizeText(message)}\n${hint === undefined ? '' : `${sanitizeText(hint)}\n`}`);
+  else {
+    const lines = hint === undefined ? [message] : [message, hint];
+    writeError(`covey: ${withSelectedCluster(sanitizeText(lines.join('\n')))}\n`);
+  }
 }
 
 /** Redacts the text first: an error may quote a token that was typed as the wrong argument. */

@@ -5,7 +5,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
-import { print, printJson, sanitizeText, writeError } from '../output.ts';
+import { print, printJson, printVerbatim, sanitizeText, writeError } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { formatSettingsChange, formatSettingsList, nodeStateLines, overrideLines } from './text.ts';
 import { parseSettingArguments, readSettingInput, type SettingInputOptions } from './values.ts';
@@ -76,7 +76,7 @@ function getCommand(): Command {
             hint: `Run \`covey config set ${key}\` to set it.`,
           });
         if (json) printJson(setting);
-        else print(sanitizeText(setting.value) || '(secret)');
+        else printVerbatim(sanitizeText(setting.value) || '(secret)');
       });
     });
 }

@@ -3,6 +3,7 @@ import type { Progress__Output as Progress } from '../../generated/covey/v1/Prog
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import type { PeerConnection } from '../../rpc/connection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { withAppName } from '../suggestions.ts';
 import {
   type AppWithVolumes,
   createShortener,
@@ -32,6 +33,8 @@ export function withShortNames(connection: PeerConnection, signal: AbortSignal):
   let loading: Promise<void> | undefined;
   let shortener: Shortener | undefined;
   let currentApp: string | undefined;
+  /** The only app that the latest request concerns. Unlike `currentApp`, each request resets it. */
+  let requestedApp: string | undefined;
   /** The apps of all plans so far. The list lacks those that this command deploys or restores. */
   const plannedApps = new Set<string>();
 
@@ -47,7 +50,10 @@ export function withShortNames(connection: PeerConnection, signal: AbortSignal):
     await unlessAborted(request, AbortSignal.timeout(APP_LIST_WAIT_MS)).catch(() => undefined);
   }
 
-  async function shortenReply<Reply>(reply: Reply): Promise<Reply> {
+  async function shortenReply<Reply>(received: Reply): Promise<Reply> {
+    const app = requestedApp;
+    const reply =
+      app === undefined ? received : mapMessages(received, (message) => withAppName(message, app));
     let hasLongNames = false;
     mapMessages(reply, (message) => {
       hasLongNames ||= mayHaveLongNames(message);
@@ -66,12 +72,14 @@ export function withShortNames(connection: PeerConnection, signal: AbortSignal):
 
   function noteRequest(request: unknown): void {
     const { app } = request as { app?: unknown };
-    if (typeof app === 'string' && app !== '') currentApp = app;
+    requestedApp = typeof app === 'string' && app !== '' ? app : undefined;
+    currentApp = requestedApp ?? currentApp;
   }
 
   function notePlan({ plan }: Progress): void {
     if (!plan) return;
     currentApp = plan.app;
+    requestedApp = plan.app;
     plannedApps.add(plan.app);
     shortener = undefined;
   }
