@@ -1,6 +1,6 @@
 import { chmod, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
-import { shellQuote } from '../src/lib/command.ts';
+import { shellQuote } from '../src/lib/shell-quote.ts';
 import { engineOptions, ensureNetwork, mustExec } from './containers.ts';
 import { waitForEngine } from './disk.ts';
 import { docker, inspect } from './docker.ts';

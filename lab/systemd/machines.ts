@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { shellQuote } from '../../src/lib/command.ts';
+import { shellQuote } from '../../src/lib/shell-quote.ts';
 import { copyInto, execIn, mustExec, nestingOptions } from '../containers.ts';
 import { containersLabelled, docker, inspect } from '../docker.ts';
 import { ensureDocker, hostMtu } from '../host/engine.ts';

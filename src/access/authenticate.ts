@@ -174,7 +174,7 @@ function signedInAs(
   const match = matchUserName(names, name);
   if (match === undefined && names.length > 1) {
     throw new CoveyError('denied', `The name ${name} matches several users: ${names.join(', ')}.`, {
-      hint: 'Ask an admin to bind your account to one of them with `covey user bind`.',
+      hint: 'Ask an admin to bind your account to one of them with `covey user bind NAME --next`.',
     });
   }
   return callerOf(match ?? name, users.get(match ?? name));

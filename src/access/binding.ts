@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 import { foldCase, STAFF_ROLES } from './people.ts';
 
 /** An account at an OpenID Connect provider: the claims `iss` and `sub`, which never change. */
@@ -61,7 +62,7 @@ export function assertUnbound(taken: readonly { name: string; value: Binding }[]
   const [binding] = taken;
   if (binding === undefined) return;
   const { name, value } = binding;
-  const hint = `If the name is yours, ask an admin to run \`covey user bind ${name} --subject ${JSON.stringify(account.subject)}\`.`;
+  const hint = `If the name is yours, ask an admin to run \`covey user bind ${name} --subject ${shellQuote(account.subject)}\`.`;
   if (value.subject === undefined)
     throw new CoveyError('denied', `Signing in through the provider is disabled for ${name}.`, { hint });
   throw new CoveyError('denied', `The name ${name} is bound to another account.`, { hint });

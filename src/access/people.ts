@@ -143,7 +143,7 @@ export function parseUser(name: string, value: string): User {
       joinSentences([`Cannot read the user ${name}: ${(cause as Error).message}`]),
       {
         cause,
-        hint: `Correct the key \`covey/users/${name}\` in Consul, or recreate the user with \`covey user remove\` and \`covey user add\`.`,
+        hint: `Correct the key \`covey/users/${name}\` in Consul, or recreate the user with \`covey user remove ${name}\` and \`covey user add ${name} --role ROLE\`.`,
       },
     );
   }

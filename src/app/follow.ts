@@ -110,7 +110,7 @@ export function parseGitApiUrl(text: string, repo: string, { anyHost = false } =
     'invalid',
     `${JSON.stringify(text.slice(0, 200))} is not a valid API URL for ${host ?? 'the git server'}.`,
     {
-      hint: 'Use https://api.github.com for GitHub, https://HOST/api/v4 for GitLab, or https://HOST/api/v1 for Gitea and Forgejo. For an API on another host, an operator must run `covey follow` with `--report-other-host`.',
+      hint: 'Use https://api.github.com for GitHub, https://HOST/api/v4 for GitLab, or https://HOST/api/v1 for Gitea and Forgejo. For an API on another host, an operator must run `covey follow APP --report URL --report-other-host`.',
     },
   );
 }

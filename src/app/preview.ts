@@ -62,7 +62,9 @@ export function describePreview(
     throw new CoveyError(
       'refused',
       `Cannot create a preview of ${source.name}: it was uploaded from a directory, so it has no branches.`,
-      { hint: 'Run a second instance with `covey up --name NAME`, and copy the data with `covey migrate`.' },
+      {
+        hint: `In its directory, create a second instance with \`covey up --name NAME\`. Copy the data with \`covey migrate ${source.name} NAME\`.`,
+      },
     );
   const code = gitSourceOf(source.record);
   if (normaliseRepo(repo) !== target.repoUrl || [branch, code.branch].includes(target.branch))
@@ -72,7 +74,7 @@ export function describePreview(
     );
   if (target.record && !target.record.trial)
     throw new CoveyError('refused', `${target.name} already exists and is not a preview.`, {
-      hint: 'Use `covey deploy` to deploy that app, or `covey migrate` to copy data into it.',
+      hint: `Use \`covey deploy REPO BRANCH\` to deploy that app, or \`covey migrate ${source.name} ${target.name}\` to copy data into it.`,
     });
   if (balanced?.quorum)
     throw new CoveyError(

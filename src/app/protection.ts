@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 import { coversHost, EVERY_SITE, splitProtectedSite } from '../render/protection.ts';
 
 /** Makes some of an app's sites private. The record field `protection` is a list of these rules. */
@@ -65,7 +66,7 @@ export function withoutProtectedSite(
   if (wider === undefined || wider === 'ambiguous') return others;
   const scope = wider.site === EVERY_SITE ? `all sites of ${app} are` : `${wider.site} is`;
   throw new CoveyError('refused', `Cannot make only ${site} public, because ${scope} protected.`, {
-    hint: `Protect each private site with \`covey domain protect ${app} HOST\`, then remove the wider protection with \`covey domain unprotect ${app} '${wider.site}'\`.`,
+    hint: `Protect each private site with \`covey domain protect ${app} HOST\`, then remove the wider protection with \`covey domain unprotect ${app} ${shellQuote(wider.site)}\`.`,
   });
 }
 

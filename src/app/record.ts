@@ -243,7 +243,7 @@ export function assertNoVolumeLost(
   const noun = lost.length === 1 ? 'volume' : 'volumes';
   throw new CoveyError('refused', `The master ${master} has lost ${noun} ${lost.join(', ')}.`, {
     hint: upperFirst(
-      `${replica}restore a snapshot on ${master} with \`covey restore\`. To start with an empty volume instead, run \`docker volume create --driver anybox/buttervolume:latest --opt empty=true VOLUME\` on ${master}.`,
+      `${replica}restore a snapshot on ${master} with \`covey restore APP\`. To start with an empty volume instead, run \`docker volume create --driver anybox/buttervolume:latest --opt empty=true VOLUME\` on ${master}.`,
     ),
   });
 }

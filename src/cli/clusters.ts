@@ -131,7 +131,7 @@ export async function findSavedCluster(name: string): Promise<SavedCluster> {
   throw new CoveyError('not-found', `There is no saved cluster named ${name}.`, {
     hint:
       names === ''
-        ? 'Create a cluster with `covey cluster init`, or log in to one with `covey login`.'
+        ? 'Create a cluster with `covey cluster init root@NODE`, or log in to one with `covey login NODE`.'
         : `Use one of the saved clusters: ${names}.`,
   });
 }

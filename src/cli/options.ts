@@ -102,7 +102,7 @@ export async function loadPeerAccess(command: Command): Promise<PeerAccess> {
 }
 
 /**
- * Returns the keys for the token from the environment, or else for the one that `covey login`
+ * Returns the keys for the token from the environment, or else for the one that `covey login NODE`
  * stored in `savedDir`. Returns undefined if there is no token, or if `--cert` is set.
  */
 async function tokenKeys(
@@ -116,7 +116,7 @@ async function tokenKeys(
   const ca = file === undefined ? undefined : await readIfExists(file);
   if (file !== undefined && ca === undefined)
     throw new CoveyError('not-found', `The CA certificate ${file} does not exist.`, {
-      hint: 'Correct `--ca`, or run `covey login` again.',
+      hint: 'Correct `--ca`, or run `covey login NODE` again.',
     });
   return await loadKeysForToken(token, { ca, peers: sources.peers });
 }
@@ -130,7 +130,7 @@ async function loadCertificateKeys(
   const exists = async (file: string) => (await readIfExists(join(dir, file))) !== undefined;
   if (tlsDir === undefined && options.ca === undefined && !(await exists('ca.pem'))) {
     throw new CoveyError('not-found', `No cluster is selected, and ${dir} contains no certificates.`, {
-      hint: 'Select a cluster with `covey cluster use`, log in with `covey login`, or pass `--peer` and `--tls-dir`.',
+      hint: 'Select a cluster with `covey cluster use NAME`, log in with `covey login NODE`, or pass `--peer` and `--tls-dir`.',
     });
   }
   const load = (base: string, extra: { renewed?: string } = {}) =>

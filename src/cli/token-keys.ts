@@ -17,7 +17,7 @@ export async function loadKeysForToken(
   const { pin } = readToken(text);
   if (ca !== undefined && caPinOf(ca) !== pin) {
     throw new CoveyError('invalid', 'The token and the CA certificate belong to different clusters.', {
-      hint: "Select the token's cluster with `--cluster`, or log in to it with `covey login`.",
+      hint: "Select the token's cluster with `--cluster`, or log in to it with `covey login NODE`.",
     });
   }
   return { ca: ca ?? (await fetchCaCertificate(await peers(), pin)), cert: '', key: '', token: text.trim() };

@@ -87,6 +87,6 @@ export function assertSupportedByAllNodes(
  * @throws CoveyError `refused`, naming the nodes
  */
 export function assertSettingsSupported(nodes: readonly ReportedPeer[], records: AppRecords): void {
-  const meanwhile = 'Until then, use `covey deploy` or `covey push`.';
+  const meanwhile = 'Until then, use `covey deploy REPO BRANCH` or `covey push`.';
   assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
 }

@@ -5,7 +5,7 @@ export const cliVariables = {
   COVEY_CLUSTER: {
     fallback: '',
     meaning:
-      'the cluster to use instead of the one set with `covey cluster use`; `--cluster` takes precedence',
+      'the cluster to use instead of the one that `covey cluster use` set; `--cluster` takes precedence',
   },
   COVEY_PEERS: {
     fallback: '127.0.0.1:7700',

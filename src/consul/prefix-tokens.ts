@@ -49,7 +49,7 @@ export async function ensurePrefixToken(
     if (code !== 'denied') throw thrown;
     throw new CoveyError('denied', `Cannot create a Consul token: ${message}`, {
       cause,
-      hint: 'Add the rule `acl = "write"` to the token of the peer. Alternatively, create a token with `consul acl token create` and store it with `covey secret set`.',
+      hint: 'Add the rule `acl = "write"` to the token of the peer. Alternatively, create a token with `consul acl token create` and store it with `covey secret set APP NAME`.',
     });
   }
 }

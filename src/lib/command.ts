@@ -40,10 +40,6 @@ export const baseEnvironment: Readonly<Record<string, string>> = {
   LANG: 'C.UTF-8',
 };
 
-/** Quotes one word for a shell, for a command that a user pastes or that ssh sends. */
-export const shellQuote = (word: string): string =>
-  /^[\w./:=@,+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
-
 const TAIL_LINES = 20;
 
 /** Errors are truncated to 4,000 characters on their way to the user, and the end matters most. */

@@ -203,6 +203,6 @@ function noReplicaWarning(app: string, master: string, reason: string): Problem 
   return createWarning('no-replica-node', {
     node: master,
     message: `${app} has no replica, so its data is only on ${master}: ${reason}.`,
-    fix: 'When another node is available, covey adds the replica. If automatic rebuilds are off, run `covey up --slave NODE`.',
+    fix: `When another node is available, covey adds the replica. If automatic rebuilds are off, run \`covey move ${app} --to ${master} --slave NODE\`.`,
   });
 }

@@ -1,4 +1,5 @@
 import { DAY_MS } from '../lib/durations.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -135,7 +136,7 @@ export async function readCa(
   if (certText === undefined || keyText === undefined) {
     const missing = certText === undefined ? 'ca.pem' : 'ca.key';
     throw new CoveyError('not-found', `There is no CA in ${dir}: ${missing} is missing.`, {
-      hint: `Check the directory, or run \`covey ca init --dir ${dir}\` to create a CA.`,
+      hint: `Check the directory, or run \`covey ca init --dir ${shellQuote(dir)}\` to create a CA.`,
     });
   }
   let cert: x509.X509Certificate;

@@ -62,7 +62,7 @@ const UNAUTHENTICATED_STATUS: StatusObject = {
       'denied',
       'Authentication failed: the request has neither a certificate of the cluster nor a valid token.',
       {
-        hint: 'Ask an admin of the cluster for a token, then run `covey login`.',
+        hint: 'Ask an admin of the cluster for a token, then run `covey login NODE`.',
       },
     ),
   ),

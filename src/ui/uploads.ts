@@ -64,7 +64,7 @@ export function createUiUploads(): UiUploads {
       const file = fileSchema.parse(request);
       if (file.size > MAX_UPLOAD_BYTES)
         throw new CoveyError('invalid', 'The web UI uploads files of at most 2 GiB.', {
-          hint: 'Use `covey cp` for larger files.',
+          hint: 'Use `covey cp FILE APP:SERVICE:PATH` for larger files.',
         });
       const id = randomUUID();
       using cleanup = new DisposableStack();

@@ -178,7 +178,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     const source = volumePath(volume);
     if (!(await subvolumeExists(source)))
       throw new CoveyError('not-found', `Volume ${volume} is missing from the volume store of this node.`, {
-        hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore`.',
+        hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore APP`.',
       });
     return source;
   }

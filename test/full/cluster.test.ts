@@ -151,7 +151,7 @@ describe('two fresh machines', () => {
 
   it.each([
     [['init', 'root@server2'], 'home', 'Cannot set up root@server2 as a node'],
-    [['init', 'root@server2'], 'home', 'Add the machine with `covey cluster add`'],
+    [['init', 'root@server2'], 'home', 'Add the machine with `covey cluster add root@NODE`'],
     [['add', 'root@server2', '--name', 'server1'], 'home', "a node's name and address cannot change"],
     [['init', 'root@server1'], 'elsewhere', 'belongs to another cluster as server1'],
     [['add', 'root@server1'], 'elsewhere', 'was not created from this machine'],

@@ -48,7 +48,7 @@ export async function locateDirectory(request: FilesRequest, signal: AbortSignal
   throw new ApiError({
     code: 'refused',
     message: t('A node runs a version of covey that cannot receive uploads from the browser.'),
-    hint: t('Upgrade the cluster, or use `covey cp`.'),
+    hint: t('Upgrade the cluster, or use `covey cp FILE APP:SERVICE:PATH`.'),
   });
 }
 

@@ -117,7 +117,8 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   '{} is not a directory.': '{} n’est pas un répertoire.',
   'A node runs a version of covey that cannot receive uploads from the browser.':
     'Un nœud exécute une version de covey qui ne peut pas recevoir de fichiers du navigateur.',
-  'Upgrade the cluster, or use `covey cp`.': 'Mettez le cluster à niveau ou utilisez `covey cp`.',
+  'Upgrade the cluster, or use `covey cp FILE APP:SERVICE:PATH`.':
+    'Mettez le cluster à niveau ou utilisez `covey cp FILE APP:SERVICE:PATH`.',
   'The download is incomplete: received {} of {}.': 'Le téléchargement est incomplet : {} reçus sur {}.',
   'Try again. The node may be shutting down, or the file may have been truncated.':
     'Réessayez. Le nœud est peut-être en cours d’arrêt, ou le fichier a été tronqué.',

@@ -59,8 +59,8 @@ const REFUSED: Record<string, string> = {
   // Compose itself rejects these, but only when it creates the container.
   'configs.*.external': USE_FILE,
   'configs.*.template_driver': USE_FILE,
-  'secrets.*.driver': 'use `external: true` and `covey secret set`',
-  'secrets.*.template_driver': 'use `external: true` and `covey secret set`',
+  'secrets.*.driver': 'use `external: true` and `covey secret set APP NAME`',
+  'secrets.*.template_driver': 'use `external: true` and `covey secret set APP NAME`',
 };
 
 /** The image of a mount of type `image` would be neither pinned nor copied to other nodes. */

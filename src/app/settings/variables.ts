@@ -115,7 +115,7 @@ function toVariable({ name, value }: NamedValue, file: string): AppVariable {
   }
   const bytes = Buffer.from(value);
   const text = bytes.toString();
-  const hint = 'Store it with `covey secret set`, and mount the secret as a file.';
+  const hint = 'Store it with `covey secret set APP NAME`, and mount the secret as a file.';
   if (bytes.length > MAX_VALUE_BYTES) {
     const message = `The value of ${name}${origin} is larger than ${MAX_VALUE_BYTES / 1024} KiB.`;
     throw new CoveyError('invalid', message, { hint });
@@ -139,7 +139,7 @@ function assertWithinLimits(variables: readonly AppVariable[]): void {
   const bytesOf = (value: unknown) => Buffer.byteLength(JSON.stringify(value));
   const refuse = (message: string) =>
     new CoveyError('invalid', message, {
-      hint: 'Remove unused variables from the env files, or with `covey env unset`.',
+      hint: 'Remove unused variables from the env files, or with `covey env unset APP NAME`.',
     });
   if (variables.length > MAX_VARIABLES)
     throw refuse(`The app would have ${variables.length} variables, and the limit is ${MAX_VARIABLES}.`);

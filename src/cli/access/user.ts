@@ -57,7 +57,7 @@ export function userCommand(): Command {
     await updateUser(subcommand, name, (current) => {
       if (current === undefined) return toUserSpec(options, undefined);
       throw new CoveyError('conflict', `User ${name} already exists.`, {
-        hint: `Run \`covey user set ${name}\` to change the user.`,
+        hint: `Run \`covey user set ${name} --role ROLE\` to change the role.`,
       });
     });
   });

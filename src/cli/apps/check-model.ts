@@ -6,6 +6,7 @@ import { loadToolEnvironment } from '../../config/cli-environment.ts';
 import { createCompose } from '../../docker/compose/compose.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { withNodeView } from './ignored-files.ts';
 
 interface LocalSettings {
@@ -37,7 +38,7 @@ export async function assertCurrentCompose(symptom: string, signal: AbortSignal)
   throw new CoveyError(
     'unavailable',
     `The local Docker Compose ${version} is older than version ${NODE_COMPOSE} on the nodes, and ${symptom}.`,
-    { hint: `Install Docker Compose ${NODE_COMPOSE} or later, or run \`covey deploy --plan\`.` },
+    { hint: `Install Docker Compose ${NODE_COMPOSE} or later, or run \`covey deploy REPO BRANCH --plan\`.` },
   );
 }
 
@@ -122,7 +123,7 @@ function withAdvice(error: CoveyError): CoveyError {
   const hint = message.includes('undefined network cluster_default')
     ? 'Add `networks: { cluster_default: { external: true } }` at the top level of the compose file. With `covey up --domain HOST`, you can remove the network instead.'
     : variable &&
-      `Set ${variable} in a committed .env. For a password, use \`covey up --env ${variable}=VALUE\` or \`covey up --generate ${variable}\`, which store it encrypted.`;
+      `Set ${variable} in a committed .env. For a password, use \`covey up --env ${shellQuote(variable)}=VALUE\` or \`covey up --generate ${shellQuote(variable)}\`, which store it encrypted.`;
   // The same error, with a hint.
   return hint ? new CoveyError(code, message, { cause: error, hint }) : error;
 }

@@ -2,8 +2,8 @@ import { relative } from 'node:path';
 import { appPorts } from '../../app/definition/describe.ts';
 import { replicationIntervalMs, schedulesOf, snapshotIntervalMs } from '../../app/definition/schedules.ts';
 import type { Release } from '../../app/release.ts';
-import { shellQuote } from '../../lib/command.ts';
 import { formatDuration } from '../../lib/durations.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason } from '../../lib/warnings.ts';
 import { indentMessage, sanitizeLine } from '../output.ts';
 import {
@@ -71,7 +71,7 @@ function detailLines(result: ProjectCheckResult): string[] {
     ...summaryLines(summary),
     ...section('sites from CADDYFILE', release.caddyfile === '' || summary.sites.length > 0 ? [] : ownSites),
     ...section('services on several nodes', balancedLines(release)),
-    ...section('secrets to set with `covey secret set`', secretLines({ ...release, variables: [] })),
+    ...section('secrets to set with `covey secret set APP NAME`', secretLines({ ...release, variables: [] })),
   ];
 }
 
@@ -134,7 +134,7 @@ function releaseLines({ serviceJson, checks, unprotected }: ProjectCheckResult, 
       unprotected.map(({ path, mounts }) => [path, mounts.filter((mount) => mount !== path).join(', ')]),
     ),
     ...needLines(externalNeeds(release)),
-    ...section('secrets to set with `covey secret set`', secretLines(release)),
+    ...section('secrets to set with `covey secret set APP NAME`', secretLines(release)),
     ...section(serviceJson ? 'checks from service.json' : 'checks', checks),
   ];
 }

@@ -45,7 +45,7 @@ export const ignoredFilesWarning = (files: readonly string[]): Problem =>
   createWarning('file-not-deployed', {
     subject: files.join(', '),
     message: `The compose project uses files that git ignores, so they are not deployed: ${files.join(', ')}.`,
-    fix: 'Commit settings, and set passwords with `covey secret set`.',
+    fix: 'Commit settings, and set passwords with `covey secret set APP NAME`.',
   });
 
 /**

@@ -160,7 +160,9 @@ export function findClusterConflicts(
   )
     problems.push(clusterExistsProblem(cluster, existingCa));
   if (action === 'upgrade' && !isNode)
-    problems.push(`The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add\`.`);
+    problems.push(
+      `The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add root@NODE\`.`,
+    );
   // The package would overwrite the clone.
   if (isNode && facts.files === 'other' && (action === 'upgrade' || !isRunningNode(facts)))
     problems.push(
@@ -173,5 +175,5 @@ const clusterExistsProblem = (
   cluster: string,
   { firstNodeAddress, dir }: Pick<ClusterCa, 'firstNodeAddress' | 'dir'>,
 ) =>
-  `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey cluster add\`, or create another cluster with \`--cluster NAME\`. ` +
+  `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey cluster add root@NODE\`, or create another cluster with \`--cluster NAME\`. ` +
   `If the node at ${firstNodeAddress} was never used, move ${dir} to another path. Do not delete it: it contains the only copy of the CA key.`;

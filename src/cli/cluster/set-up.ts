@@ -279,7 +279,7 @@ async function existingNodes(
     'not-found',
     `The cluster ${cluster} was not created from this machine, or its setup did not finish.`,
     {
-      hint: 'Run `covey cluster init` to create the cluster or finish its setup. To add a node to a manually installed cluster, use `covey ca bundle` (docs/guides/nodes.md).',
+      hint: 'Run `covey cluster init root@NODE` to create the cluster or finish its setup. To add a node to a manually installed cluster, create a join bundle as described in docs/guides/nodes.md.',
     },
   );
 }

@@ -1,8 +1,9 @@
 import { isIPv6 } from 'node:net';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
-import { lastLines, runCommand, shellQuote } from '../../lib/command.ts';
+import { lastLines, runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 
 /**
  * A machine that the CLI reaches through the local `ssh`, with the user's configuration and keys.

@@ -98,7 +98,7 @@ async function planRemoval(
   const members = nodes.filter(({ state }) => state !== 'left');
   if (targets.length === 0) {
     const hint =
-      'To use other SSH destinations, list all nodes in the command. Remove a lost node with `covey remove` first.';
+      'To use other SSH destinations, list all nodes in the command. Remove a lost node with `covey remove NODE` first.';
     return {
       machines: await onAllMachines(members, (node) => inspectNode(client, node, hint, signal)),
       isWholeCluster: true,

@@ -40,7 +40,7 @@ export function parseCopyArguments(source: string, destination: string): CopyDir
     });
   if (local === '-')
     throw new CoveyError('invalid', '`covey cp` does not support tar archives on standard input or output.', {
-      hint: 'Use `covey exec` with `tar`. For a file that is named "-", write "./-".',
+      hint: 'Use `covey exec APP -- tar -c PATH`. For a file that is named "-", write "./-".',
     });
   return { direction: from ? 'download' : 'upload', local, remote };
 }

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import type { SecretsReply__Output as SecretsReply } from '../../generated/covey/v1/SecretsReply.ts';
 import type { SetSecretReply__Output as SetSecretReply } from '../../generated/covey/v1/SetSecretReply.ts';
-import { shellQuote } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';

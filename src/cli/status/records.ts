@@ -125,7 +125,7 @@ export function describeResolution(resolution: Resolution, record: DisputedRecor
   const absent = volumes.filter(({ live }) => !live);
   const missing = absent.filter(({ newest }) => newest === '');
   if (missing.length > 0)
-    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${volumeList(missing)}. To move the data there, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
+    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${volumeList(missing)}. To move the data there, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master} --same-commit\`.`;
   const removalNote = `${lastKnown.master} will remove its copy of the app, and data that is not replicated will be lost.`;
   if (absent.length === 0)
     return `${app}: The app will run on ${master} with the data on that node. ${removalNote}`;

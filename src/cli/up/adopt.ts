@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { CoveyError } from '../../lib/errors.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { assertCanConfirm } from '../operate.ts';
@@ -42,7 +43,7 @@ export function adoptCommand(): Command {
             hint: 'Change them with `covey up`, `covey domain` or `covey env`.',
           });
         if (await deployWithSettings(session, { ...changes, app, adopt: true }, flags))
-          printNote(session, `To undo the conversion, run \`covey rollback ${typed}\`.`);
+          printNote(session, `To undo the conversion, run \`covey rollback ${shellQuote(typed)}\`.`);
       });
     });
 }

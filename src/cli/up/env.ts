@@ -72,7 +72,7 @@ function setCommand(): Command {
       const assignments = texts.map(parseAssignment);
       if (!process.stdin.isTTY && assignments.filter(({ value }) => value === undefined).length > 1)
         throw new CoveyError('invalid', 'Standard input can provide the value of only one variable.', {
-          hint: 'Write the others as NAME=VALUE, or use `covey env import`.',
+          hint: 'Write the others as NAME=VALUE, or use `covey env import APP FILE`.',
         });
       await runSettingsChange(command, app, async (_, { signal }) => {
         const variables: { name: string; value: string }[] = [];

@@ -92,7 +92,7 @@ export async function findUpTarget(
   if (others.length > 0) {
     const names = [app, ...others].map((each) => `\`${each.name}\``).join(', ');
     throw new CoveyError('conflict', `Several existing apps match the name ${name}: ${names}.`, {
-      hint: 'Choose one with `--name`, after converting it with `covey adopt`. For a new app, choose another name.',
+      hint: 'Choose one with `--name`, after converting it with `covey adopt NAME`. For a new app, choose another name.',
     });
   }
   const stored = await connection.call(clusterMethods.Settings, { app: app.name }, { signal });

@@ -69,7 +69,7 @@ async function loadError({ dir, file }: ModelSource, thrown: unknown): Promise<C
     });
   const reason = cause.message.replace(LOGGED_WARNING, '');
   const hint =
-    'Commit the env file, or set its passwords with `covey secret set`. Nodes have only committed files.';
+    'Commit the env file, or set its passwords with `covey secret set APP NAME`. Nodes have only committed files.';
   const name = file ?? (await findComposeFile(dir));
   return new CoveyError('invalid', `${name} is not a valid compose file: ${reason}`, {
     cause,

@@ -48,7 +48,7 @@ function unsetVariableWarnings(log: string): Problem[] {
     createWarning('variable-unset', {
       subject: names.join(', '),
       message: `The ${subject} not set, so compose uses an empty string. Nodes read variables only from a committed .env.`,
-      fix: 'For a password, write `NAME:` without a value under `environment`, and run `covey secret set`.',
+      fix: 'For a password, write `NAME:` without a value under `environment`, and run `covey secret set APP NAME`.',
     }),
   ];
 }
@@ -76,7 +76,7 @@ async function unsetSourceWarnings({ config }: ModelSource, model: unknown): Pro
       createWarning('secret-source-unset', {
         subject: `${kind} ${name}`,
         message: `The ${kind} ${name} has no value: the variable ${variable} is not set in a committed .env.`,
-        fix: 'For a password, use a secret with `external: true`, and run `covey secret set`.',
+        fix: 'For a password, use a secret with `external: true`, and run `covey secret set APP NAME`.',
       }),
     );
 }

@@ -2,9 +2,9 @@ import { withoutUrlCredentials } from '../../access/repositories.ts';
 import { type HostNeeds, isSamePort, type PublishedPort } from '../../app/definition/host-needs.ts';
 import { blocksBindAddress, type KernelListener } from '../../docker/connections.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { shellQuote } from '../../lib/command.ts';
 import { CoveyError, type ErrorReason } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 
 /** Information about the node that does not come from the Docker API. */
 export interface HostProbe {

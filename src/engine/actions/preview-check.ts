@@ -37,7 +37,7 @@ export async function checkPreview(options: {
   ];
   if (refusals.length === 0) return notes.warnings;
   throw new CoveyError('refused', `The preview could reach live data: ${refusals.join('; ')}.`, {
-    hint: 'Remove or change these settings in the branch, and address services by their service names. A variable without a value can be set for the preview alone with `covey secret set`.',
+    hint: 'Remove or change these settings in the branch, and address services by their service names. A variable without a value can be set for the preview alone with `covey secret set REPO NAME --branch BRANCH`.',
   });
 }
 

@@ -73,7 +73,9 @@ function assertNoNamesUnderProject(app: NamedRecord, others: readonly NamedRecor
   throw new CoveyError(
     'conflict',
     `The app name ${app.name} is not available, because the app would own these names: ${names.join(', ')}.`,
-    { hint: 'Choose another name with `--name`. To convert the existing app instead, run `covey adopt`.' },
+    {
+      hint: 'Choose another name with `--name`. To convert the existing app instead, run `covey adopt NAME`.',
+    },
   );
 }
 

@@ -71,7 +71,7 @@ function explainStep({ step: { action, title, node }, ms, result }: HeldStep): E
     return {
       reason: 'script',
       cause: `the script ${action.script}`,
-      fix: 'Move the work that does not need a stopped app into the image, or run it afterwards with `covey run`.',
+      fix: 'Move the work that does not need a stopped app into the image, or run it afterwards with `covey run APP SERVICE -- COMMAND`.',
     };
   const bytes = stepKindOf(action).bytes?.(result) ?? 0;
   if (bytes < LARGE_TRANSFER_BYTES) return plain;

@@ -119,7 +119,7 @@ export function setUserHandler(deps: UserDeps): RpcHandlers['Cluster']['SetUser'
     const existing = previous && 'value' in previous && previous.value.removed ? undefined : previous;
     if (generation === 0 && existing) {
       throw new CoveyError('conflict', `The user ${name} already exists.`, {
-        hint: `Run \`covey user set ${name}\` to change the user.`,
+        hint: `Run \`covey user set ${name} --role ROLE\` to change the role.`,
       });
     }
     if (generation !== 0 && existing?.index !== generation) {

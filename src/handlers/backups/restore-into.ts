@@ -57,7 +57,7 @@ async function* restoreBackupInto(
     {
       subject: '`covey restore --from`',
       feature: 'restoring a backup into another app',
-      meanwhile: 'Until then, restore the app under its own name and use `covey migrate`.',
+      meanwhile: 'Until then, restore the app under its own name and use `covey migrate SOURCE TARGET`.',
     },
     reportedPeers(deps.gossip, members),
     records,

@@ -97,7 +97,7 @@ function identifyingSource({ app, backup, record, records }: RestoredAppInput) {
     'conflict',
     `Cannot create ${app} from the backup: ${other.name} is deployed from ${redactUrl(repo)} (${branch}), and only one app can be.`,
     {
-      hint: `Deploy another branch, or run \`covey preview ${other.name} BRANCH\`. Then restore the data into that app with \`covey restore APP --from ${backup.app} --from-backup\`.`,
+      hint: `Deploy another branch, or run \`covey preview ${other.name} BRANCH\`. Then restore the data into that app with \`covey restore TARGET --from ${backup.app} --from-backup\`.`,
     },
   );
 }

@@ -165,7 +165,7 @@ const tooLargeError = (): CoveyError =>
     'invalid',
     `A cluster can have at most ${MAX_SETTINGS} settings, with ${MAX_DOCUMENT_BYTES / 1024} KB in total.`,
     {
-      hint: 'Remove unused settings with `covey config unset`.',
+      hint: 'Remove unused settings with `covey config unset KEY`.',
     },
   );
 

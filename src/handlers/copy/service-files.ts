@@ -24,6 +24,7 @@ import {
 } from '../../lib/file-copy/entries.ts';
 import { describeFileError } from '../../lib/file-copy/file-errors.ts';
 import { isDirectory } from '../../lib/files.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ContainerArchives } from './container-archives.ts';
 import { type DeclaredMounts, mountContaining, mountsOfComposeModel, type ServiceMount } from './mounts.ts';
@@ -151,7 +152,9 @@ function inMemoryError(app: string, path: ByteString, { target }: ServiceMount):
   return new CoveyError(
     'refused',
     `Cannot access ${quotePath(path)}: ${quotePath(target)} exists only in the memory of the running container.`,
-    { hint: `Use \`covey exec ${app}\` with \`cat\` or \`tar\` for this path.` },
+    {
+      hint: `Read it with \`covey exec ${app} -- cat ${shellQuote(path)}\`, or with \`tar\` for a directory.`,
+    },
   );
 }
 

@@ -98,6 +98,8 @@ function overQuotaError({ tenant, freeBytes }: TenantSpace): CoveyError {
   return new CoveyError(
     'refused',
     `The copy exceeds the disk quota of ${tenant}, of which ${formatFree(freeBytes)} is free. No file was changed.`,
-    { hint: `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set\`.` },
+    {
+      hint: `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set ${tenant} --disk SIZE\`.`,
+    },
   );
 }

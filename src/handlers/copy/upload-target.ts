@@ -39,7 +39,7 @@ export async function findUploadTarget(
   const { name, record } = files.app;
   if (record.importing)
     throw new CoveyError('refused', `${name} is being imported, and the import would overwrite the files.`, {
-      hint: 'Finish the import with `covey import` first.',
+      hint: 'Run the same `covey import` again to finish the import first.',
     });
   const destination = await resolveContainerPath(files, request.path, { followsLastLink: true });
   const path = chooseCopyTarget(
@@ -110,7 +110,7 @@ export function unprotectedFilesError({ path }: UploadTarget, count: number): Co
     'refused',
     `The copy would replace ${existing} at ${quotePath(path)}, which no snapshot can protect. No file was changed.`,
     {
-      hint: 'Download the existing files with `covey cp` if you need them, then use `--force` to replace them.',
+      hint: 'Download the existing files with `covey cp APP:SERVICE:PATH DIR` if you need them, then use `--force` to replace them.',
     },
   );
 }

@@ -28,6 +28,6 @@ export function checkStoreMetadata({ size, metadataFree, unusedInDataChunks }: B
   if (metadataFree >= warningBytes) return okFinding(found);
   return (metadataFree < warningBytes / 4 ? errorFinding : warningFinding)(
     `only ${found}; without it, writes fail although data chunks have ${formatSize(unusedInDataChunks)} free`,
-    'Enlarge the volume store with `covey cluster grow`. See docs/guides/disk-health.md.',
+    'Enlarge the volume store with `covey cluster grow root@NODE --size SIZE`. See docs/guides/disk-health.md.',
   );
 }

@@ -14,7 +14,7 @@ export function dnsZoneProblems({ zone, settings, state }: StoredDnsZone): Probl
     statusProblem('dns-update-failed', {
       subject: zone,
       message: `Cannot update the DNS records of ${zone}: ${reason}`,
-      fix: `Check the provider. To replace its settings, run \`covey dns set ${zone} --provider …\`.`,
+      fix: `Check the provider. To replace its settings, run \`covey dns set ${zone} --provider NAME\`.`,
     });
   if (settings === undefined) return [failure('its settings in Consul are unreadable')];
   if (settings.names.length === 0) return [];

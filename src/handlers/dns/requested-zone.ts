@@ -67,7 +67,10 @@ export function requestedZoneSettings(
   const [added, removed] = [request.addNames.map(parseDnsName), request.removeNames.map(parseDnsName)];
   const outside = added.find((name) => !isInZone(name, zone));
   if (outside)
-    throw invalid(`${outside} is not in the zone ${zone}.`, 'Run `covey dns set` once for each zone.');
+    throw invalid(
+      `${outside} is not in the zone ${zone}.`,
+      'Run `covey dns set ZONE --name NAME` once for each zone.',
+    );
   const unknown = removed.find((name) => !old?.names.includes(name) || added.includes(name));
   if (unknown)
     throw invalid(

@@ -93,7 +93,7 @@ function assertCommitKnown(app: string, { commit }: AppRecord): void {
     'refused',
     `The running commit of ${app} is unknown, because another program wrote its record.`,
     {
-      hint: 'Deploy the app once with `covey deploy`, which records the commit.',
+      hint: 'Deploy the app once with `covey deploy REPO BRANCH`, which records the commit.',
     },
   );
 }

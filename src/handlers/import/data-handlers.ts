@@ -149,7 +149,7 @@ async function admitTransfer(deps: ReceiveDataDeps, { app, volume }: DataStart, 
 function assertImportingVolume({ name, record }: ExistingRecord, volume: string): void {
   if (!record.importing)
     throw new CoveyError('refused', `Cannot import data into ${name}, because it is not being imported.`, {
-      hint: 'To write files to a running app, use `covey cp`.',
+      hint: `To write files to a running app, use \`covey cp FILE ${name}:SERVICE:PATH\`.`,
     });
   if (!record.volumes.includes(volume))
     throw new CoveyError('not-found', `${name} has no replicated volume ${JSON.stringify(volume)}.`, {

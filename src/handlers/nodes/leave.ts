@@ -87,8 +87,8 @@ async function waitUntilLeft(
 }
 
 const FAILOVER_HINT =
-  'If the node is the master of an app, fail over with `covey move APP --to NODE --from-replica`, or remove the app with `covey destroy --lost`. ' +
-  'If it is the slave of an app, run `covey deploy` with another slave or without one.';
+  'If the node is the master of an app, fail over with `covey move APP --to NODE --from-replica`, or remove the app with `covey destroy APP --lost`. ' +
+  'If it is the slave of an app, run `covey move APP --to MASTER --slave NODE`, or pass `--no-slave` instead of `--slave`.';
 
 /**
  * Removes a permanently lost node from the cluster. A node that has already left is removed from

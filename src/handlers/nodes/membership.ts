@@ -65,7 +65,7 @@ export function assertNodeMayLeave(node: string, members: readonly Member[]): vo
       },
     );
   const failed = servers.filter(({ state: otherState }) => otherState !== 'alive').map(({ name }) => name);
-  const hint = 'Bring the failed nodes back first, or remove them with `covey remove`.';
+  const hint = 'Bring the failed nodes back first, or remove each with `covey remove NODE`.';
   throw new CoveyError(
     'refused',
     `Consul would lose its majority without ${node}, because ${failed.join(', ')} failed.`,

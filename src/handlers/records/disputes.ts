@@ -209,7 +209,7 @@ async function surveyDisputedVolumes(
 function assertHasData(app: string, master: string, volumes: readonly DisputedVolume[]): void {
   const missing = volumes.filter(({ live, newest }) => !live && !newest).map(({ volume = '' }) => volume);
   if (missing.length === 0) return;
-  const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
+  const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master} --same-commit\`.`;
   throw new CoveyError(
     'refused',
     `Consul's record of ${app} names ${master} as the master, but that node has neither a live copy nor a snapshot of ${formatVolumeList(missing)}.`,

@@ -49,7 +49,10 @@ export function assertNewNameAllowed({ from, to }: NameChange, records: AppRecor
 export function assertRenamable({ name, record }: NamedRecord, others: readonly NamedRecord[]): void {
   const refuse = (reason: string, hint: string) => renameRefusedError(name, reason, hint);
   if (record.importing)
-    throw refuse('its import is not finished', 'Run `covey import` again to finish it, then rename the app.');
+    throw refuse(
+      'its import is not finished',
+      'Run the same `covey import` again to finish it, then rename the app.',
+    );
   if (record.trial) throw refuse('it is a preview', `Rename the original app, ${record.trial.of}, instead.`);
   if (record.commit === undefined || !record.outside)
     throw refuse(

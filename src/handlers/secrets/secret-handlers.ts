@@ -9,6 +9,7 @@ import {
 } from '../../cluster/records.ts';
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { isVariableVersion } from './variable-versions.ts';
 import type { SecretHolder } from './vault/cipher.ts';
@@ -50,7 +51,7 @@ export function setSecretHandler(deps: SecretHandlerDeps): RpcHandlers['Cluster'
     const value = request.place === '' ? request.value : await createConsulToken(deps, request, call);
     if (value.length === 0)
       throw new CoveyError('invalid', `The value of the secret ${name} is empty.`, {
-        hint: 'Provide a value, or remove the secret with `covey secret remove`.',
+        hint: `Provide a value, or remove the secret with \`covey secret remove APP ${shellQuote(name)}\`.`,
       });
     if (value.length > MAX_SECRET_BYTES)
       throw new CoveyError(

@@ -22,7 +22,7 @@ function bypassWarnings({ haproxy }: AppRecord, ports: readonly PublishedPort[])
   return [
     createWarning('protection-bypassed', {
       message: `The protection of sites does not apply to ${[...new Set(bypasses)].join(', ')}.`,
-      fix: 'If a port leads to private content, remove it from the compose file or close it with `covey up --unpublish PORT`.',
+      fix: 'If a port leads to private content, remove it from the compose file or add `--unpublish PORT` to `covey up`.',
     }),
   ];
 }

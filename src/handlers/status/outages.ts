@@ -8,9 +8,9 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import { MAX_VOTERS } from '../../consul/raft.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import { shellQuote } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { redactText } from '../../lib/redact.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 
 /** One consistent reading of the nodes and of Consul, as this peer sees them. */
 export interface ClusterHealth {
@@ -157,7 +157,7 @@ export function lostSlaveFix(app: ExistingRecord): string {
   if (settings?.source)
     return (
       `The next \`covey up\` chooses a slave. To add one now, run \`${moveCommand(app, master)} --slave NODE\`. ` +
-      'To continue without one, run `covey up --no-slave`.'
+      `To continue without one, run \`${moveCommand(app, master)} --no-slave\`.`
     );
   const deploy = `${deployCommand(app)} --same-commit`;
   return (

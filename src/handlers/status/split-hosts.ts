@@ -7,8 +7,9 @@ import type { Problem } from '../../lib/problem.ts';
 export function splitHostProblems(apps: readonly Pick<ExistingRecord, 'name' | 'record'>[]): Problem[] {
   return findSharedHosts(apps).flatMap(([host, sharing]) =>
     sharing.flatMap((app) => {
-      const others = sharing.filter((other) => isSplit(host, app, other));
-      if (others.length === 0) return [];
+      const others = sharing.filter((each) => isSplit(host, app, each));
+      const [other] = others;
+      if (other === undefined) return [];
       const { master } = app.record;
       const otherNodes = [...new Set(others.map(({ record }) => record.master))].join(', ');
       return statusProblem('host-split', {
@@ -18,7 +19,7 @@ export function splitHostProblems(apps: readonly Pick<ExistingRecord, 'name' | '
         message:
           `The host ${host} is split between nodes: ${app.name} runs on ${master}, and other apps run on ` +
           `${otherNodes}. Only the apps of one node are reachable at that host.`,
-        fix: `Move all apps of ${host} to one node with \`covey move\`.`,
+        fix: `Move all apps of ${host} to one node, for example with \`covey move ${app.name} --to ${other.record.master} --same-commit\`.`,
       });
     }),
   );

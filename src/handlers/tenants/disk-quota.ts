@@ -146,7 +146,7 @@ export function checkDiskQuota(tenant: string, { use, limits }: Measurement): Fi
     const subject = kind === 'disk' ? 'volumes and containers' : 'images';
     const found = `the ${subject} of ${tenant} use ${formatGib(use[kind])} of ${formatGib(limit)} GiB on this node`;
     if (use[kind] < limit * WARNING_FRACTION) return okFinding(found);
-    const hint = `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set\`.`;
+    const hint = `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set ${tenant} ${kind === 'images' ? '--images' : '--disk'} SIZE\`.`;
     return use[kind] > limit ? errorFinding(found, hint) : warningFinding(found, hint);
   });
   return combineFindings(findings);

@@ -65,6 +65,6 @@ function assertAdoptable(app: string, existing: ExistingRecord | undefined): voi
   if (commit === undefined)
     throw refuse(
       'its running commit is unknown, because another program wrote its record',
-      'Deploy the app once with `covey deploy`, which records the commit.',
+      'Deploy the app once with `covey deploy REPO BRANCH`, which records the commit.',
     );
 }

@@ -160,7 +160,7 @@ export function volumePairWarnings(
     ...skipped,
     createWarning('variables-differ', {
       message: `${name} keeps its own variables. The data may need the passwords of ${source.app}.`,
-      fix: `Set them with \`covey env set ${name}\` before the restore.`,
+      fix: `Set them with \`covey env set ${name} NAME=VALUE\` before the restore.`,
     }),
   ];
 }

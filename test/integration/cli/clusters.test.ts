@@ -55,6 +55,14 @@ describe('saved clusters', () => {
     expect(await clusterUsedBy(['--cluster', 'lab', '--peer', addressOf(office)], env)).toBe('office');
   });
 
+  test('a command that an error suggests runs against the cluster that `--cluster` selected', async () => {
+    await startSavedCluster('office');
+    await startSavedCluster('club');
+    const { stderr } = await runCli(['--cluster', 'club', 'move', 'nothing', '--to', 'node2']);
+    const [, suggested = ''] = /`covey ([^`]+)`/.exec(stderr) ?? [];
+    expect((await runCli(suggested.split(' '))).stdout).toContain('app-of-club');
+  });
+
   test('an unreachable peer is skipped, and the one that responds is tried first next time', async () => {
     const stopped = await startFakePeer({});
     await stopped.stop(0);
@@ -116,7 +124,7 @@ describe('saved clusters', () => {
     const none = await runCli(['cluster', 'use', 'office']);
     expect(none).toMatchObject({
       exitCode: 66,
-      stderr: expect.stringContaining('Create a cluster with `covey cluster init`'),
+      stderr: expect.stringContaining('Create a cluster with `covey cluster init root@NODE`'),
     });
     await startSavedCluster('office');
     for (const args of [

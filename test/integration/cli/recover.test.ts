@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
-import { shellQuote } from '../../../src/lib/command.ts';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();

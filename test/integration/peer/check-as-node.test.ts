@@ -66,7 +66,7 @@ it('only warns about a missing .env, as a node would, and lists the expected sec
   const checked = await check({ 'compose.yaml': service(keys) });
   expect(checked.problems).toEqual([]);
   expect(checkResultText(checked, false)).toContain(
-    'secrets to set with `covey secret set`:\n  key  file for web\n  TOKEN  variable for web; unset if the secret is missing\n' +
+    'secrets to set with `covey secret set APP NAME`:\n  key  file for web\n  TOKEN  variable for web; unset if the secret is missing\n' +
       'warning: The `env_file` .env of web',
   );
 });

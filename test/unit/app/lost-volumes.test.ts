@@ -19,7 +19,7 @@ describe('assertNoVolumeLost', () => {
     ],
     [
       null,
-      /^Restore a snapshot on n1 with `covey restore`\. .* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
+      /^Restore a snapshot on n1 with `covey restore APP`\. .* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
     ],
   ])('names the lost volume and how to recover it, with slave %s', (slave, hint) => {
     expect(() => assertNoVolumeLost({ ...record, slave }, ['db', 'files'], ['files'])).toThrow(

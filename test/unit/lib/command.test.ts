@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { shellQuote } from '../../../src/lib/command.ts';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
 
 test('a shell reads any quoted string as exactly that one word', () => {
   const characters = fc.constantFrom(...'ab \'"$`\\;&|<>*?~#!()[]{}\n\t=-äö');

@@ -1,6 +1,8 @@
 // The firewall's part in `covey cluster add`.
+
 import { asCoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { SshMachine } from '../ssh.ts';
 import { admitAddresses, applyFirewall, planFirewall, readInstalledFirewall } from './host.ts';
 
@@ -48,7 +50,7 @@ export async function findClusterFirewall(
       const reasons = [...problems, ...closes.map((port) => `The rules would close ${port}.`)];
       if (reasons.length === 0) return await applyFirewall(machine, exceptions, signal);
       note(
-        `${machine.target} has no firewall yet. ${reasons.join(' ')} Run \`covey cluster firewall ${machine.target}\` to review the rules.`,
+        `${machine.target} has no firewall yet. ${reasons.join(' ')} Run \`covey cluster firewall ${shellQuote(machine.target)}\` to review the rules.`,
       );
     },
   };

@@ -110,7 +110,7 @@ export function mapData(input: DataMapInput): DataMap {
       );
     else if (origins.some(({ isAttachedOnDemand }) => isAttachedOnDemand))
       map.problems.push(
-        `${path} cannot be copied, because its storage is mounted only while a container runs. Remove \`--data ${path}\`, or pass \`--leave ${path}\` and copy it later with \`covey cp\`.`,
+        `${path} cannot be copied, because its storage is mounted only while a container runs. Remove \`--data ${path}\`, or pass \`--leave ${path}\` and copy it later with \`covey cp DIR APP:SERVICE:PATH\`.`,
       );
     else if (sources[0] !== undefined) {
       const exclude = [...new Set(separate.flatMap((each) => subpathOf(path, each) ?? []))];

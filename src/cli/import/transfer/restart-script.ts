@@ -1,4 +1,4 @@
-import { shellQuote } from '../../../lib/command.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { HostContainer } from '../discover/containers.ts';
 
 type RecordedContainer = Pick<HostContainer, 'id' | 'restartPolicy'>;

@@ -20,7 +20,7 @@ export function uploadWarnings({ entries, special }: SourceScan, leftOut: LeftOu
     }),
     ...warningAbout('file-not-deployed', leftOut.gitInData, {
       text: 'A `.git` in a data directory cannot be uploaded, so the volume starts without it',
-      fix: 'Pack it into an archive, and unpack that in the container with `covey exec`.',
+      fix: 'Pack it into an archive, and unpack that in the container with `covey exec APP -- tar -xf ARCHIVE`.',
     }),
     ...warningAbout('file-not-deployed', special, {
       text: 'Sockets, FIFOs and devices are not uploaded',

@@ -204,7 +204,7 @@ function withMissingNames(thrown: unknown, names: readonly string[]): unknown {
   const missing = `These variables have no value and no default: ${names.toSorted().join(', ')}.`;
   return new CoveyError('invalid', joinSentences([missing, message]), {
     cause: thrown,
-    hint: 'Set them in .env, or with `covey up --env NAME=VALUE` or `covey up --generate NAME`.',
+    hint: 'Set them in .env, or add `--env NAME=VALUE` or `--generate NAME` to `covey up`.',
   });
 }
 

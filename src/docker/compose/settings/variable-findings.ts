@@ -66,7 +66,7 @@ export async function findExampleEnvFile(root: string, projectPath: string): Pro
 function missingVariableProblems(names: readonly string[], exampleFile: string | undefined): string[] {
   const [subject, name] = names.length === 1 ? ['it', names[0]] : ['each of these variables', 'NAME'];
   const advice = [
-    `Set ${subject} in .env, or with \`covey up --env ${name}=VALUE\` or \`covey up --generate ${name}\`.`,
+    `Set ${subject} in .env, or add \`--env ${name}=VALUE\` or \`--generate ${name}\` to \`covey up\`.`,
     ...(exampleFile === undefined ? [] : [`The project has a template for .env: ${exampleFile}.`]),
   ];
   return names.map((each, index) =>

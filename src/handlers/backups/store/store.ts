@@ -8,6 +8,7 @@ import type { Kv } from '../../../consul/kv.ts';
 import { parseInterval, parseRetention } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { isDirectory } from '../../../lib/files.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { Vault } from '../../secrets/vault/vault.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
 import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
@@ -132,7 +133,7 @@ export function createBackupStore(deps: {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'invalid' && code !== 'not-found') throw thrown;
       throw new CoveyError(code, `Cannot read the password of the backup store from Consul: ${message}`, {
-        hint: `Set it again with \`covey backup-store ${settings.url}\`.`,
+        hint: `Set it again with \`covey backup-store ${shellQuote(settings.url)}\`.`,
       });
     }
   }

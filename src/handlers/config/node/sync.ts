@@ -104,4 +104,4 @@ export function createSettingsSync(deps: {
 }
 
 const SETTINGS_LOST =
-  'Consul has lost the cluster settings, so this node uses its own copy. To store that copy again, run `covey config set` for any setting.';
+  'Consul has lost the cluster settings, so this node uses its own copy. To store that copy again, run `covey config set KEY=VALUE` for any setting.';

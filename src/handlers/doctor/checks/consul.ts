@@ -105,7 +105,7 @@ export function checkConsulAccess({ server, api }: ConsulExposure, insecure = fa
   if (open.length === 0) return okFinding('only nodes and holders of the Consul token can change records');
   return warningFinding(
     `${open.join(' and ')} can change all records`,
-    'Run `covey cluster secure root@NODE...` on a machine with SSH access to the nodes. ' +
+    'Run `covey cluster secure root@NODE`, with one argument for each node, on a machine with SSH access to them. ' +
       'See docs/guides/secure-consul.md, "Close an open cluster".',
   );
 }

@@ -3,7 +3,7 @@ import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { isAppStopped } from '../../../app/stopped.ts';
 import type { RecordedApp, ViewedApp } from '../../../cluster/view.ts';
 import type { RecoveredApp__Output as RecoveredApp } from '../../../generated/covey/v1/RecoveredApp.ts';
-import { shellQuote } from '../../../lib/command.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 
 /** Describes what a recovery with these survivors means for an app, and the next step. */
 export function describeRecoveredApp(app: ViewedApp, survivors: readonly string[]): RecoveredApp {

@@ -23,7 +23,7 @@ it("describes which data the node in Consul's record has, and the next step", ()
     '`covey restore shop --volume db`,',
   );
   expect(accept([volume('db', false), volume('files', true)])).toMatch(
-    /because n1 has neither the live data nor a snapshot of volume db\. .* `covey records restore shop`, then `covey move shop --to n1`/,
+    /because n1 has neither the live data nor a snapshot of volume db\. .* `covey records restore shop`, then `covey move shop --to n1 --same-commit`/,
   );
   expect(accept([], 'n1 does not answer')).toContain(
     'Cannot check which of its data is on n1: n1 does not answer',

@@ -1,0 +1,81 @@
+// Finds the `covey` commands that the messages and help texts of the source quote in backticks.
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import ts from 'typescript';
+import { root } from '../../../docs/generate/root.ts';
+
+export interface QuotedCommand {
+  /** `FILE:LINE` of the message. */
+  location: string;
+  /** The command, with `VALUE` in place of each value that the message inserts. */
+  text: string;
+  /** The source code of the inserted values. */
+  values: string[];
+  /** True if the message tells the user to run the command, and does not only name it. */
+  isSuggestion: boolean;
+  isHelp: boolean;
+}
+
+export const VALUE = 'value';
+
+/** Surrounds the index of an inserted value while a template is searched. */
+const MARK = '\u0001';
+const MARKED = new RegExp(`${MARK}(\\d+)${MARK}`, 'g');
+
+/** "The same `covey import`" and "as with `covey preview`" refer to a command without suggesting it. */
+const SUGGESTS = /(?<!\bas )\b(run|then|with|use|see)[ \n]$/i;
+
+/** Returns each form of a text. A condition between two literals gives two forms. */
+function formsOf(node: ts.Node, values: string[]): string[] {
+  if (ts.isStringLiteralLike(node)) return [node.text];
+  if (ts.isConditionalExpression(node) && [node.whenTrue, node.whenFalse].every(isText))
+    return [...formsOf(node.whenTrue, values), ...formsOf(node.whenFalse, values)];
+  if (!ts.isTemplateExpression(node)) return [`${MARK}${values.push(node.getText()) - 1}${MARK}`];
+  return node.templateSpans.reduce(
+    (starts, { expression, literal }) => {
+      const middles = formsOf(expression, values);
+      return starts.flatMap((start) => middles.map((middle) => start + middle + literal.text));
+    },
+    [node.head.text],
+  );
+}
+
+const isText = (node: ts.Node): boolean => ts.isStringLiteralLike(node) || ts.isTemplateExpression(node);
+
+/** Help texts are constants whose name ends with "help", or arguments of Commander's methods. */
+function isHelpText({ parent }: ts.Node): boolean {
+  if (ts.isVariableDeclaration(parent)) return /help$|^footer$/i.test(parent.name.getText());
+  return ts.isCallExpression(parent) && /\.(option|argument|addHelpText)$/.test(parent.expression.getText());
+}
+
+function commandsIn(path: string): QuotedCommand[] {
+  const source = readFileSync(join(root, path), 'utf8');
+  if (!source.includes('`covey ')) return [];
+  const file = ts.createSourceFile(path, source, ts.ScriptTarget.Latest, true);
+  const found = new Map<string, QuotedCommand>();
+  const visit = (node: ts.Node): void => {
+    const all: string[] = [];
+    for (const form of isText(node) ? formsOf(node, all) : [])
+      for (const { 1: marked = '', index } of form.matchAll(/`((?:[^`|]* \| )?covey [^`]*)`/g)) {
+        const location = `${path}:${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}`;
+        const text = marked.replace(MARKED, VALUE).replaceAll('\n', ' ');
+        const isHelp = isHelpText(node);
+        found.set(`${location} ${text}`, {
+          location,
+          text,
+          values: [...marked.matchAll(MARKED)].map(([, at]) => all[Number(at)] ?? ''),
+          isSuggestion: !isHelp && SUGGESTS.test(form.slice(0, index)),
+          isHelp,
+        });
+      }
+    ts.forEachChild(node, visit);
+  };
+  visit(file);
+  return [...found.values()];
+}
+
+export function findQuotedCommands(): QuotedCommand[] {
+  return globSync('{src,web}/**/*.{ts,tsx}', { cwd: root, exclude: ['src/generated', 'web/french'] }).flatMap(
+    commandsIn,
+  );
+}

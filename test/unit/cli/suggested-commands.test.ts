@@ -1,0 +1,102 @@
+// Passes every command that a message quotes through a shell and through the CLI's parser.
+// `test/full/up/suggestions.test.ts` runs the suggestions of common situations against a cluster.
+import { type Command, CommanderError } from 'commander';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import { loadProgram } from '../../../src/cli/program.ts';
+import { findQuotedCommands, type QuotedCommand, VALUE } from './quoted-commands.ts';
+
+const quoted = findQuotedCommands();
+const suggestions = quoted.filter(({ isSuggestion }) => isSuggestion);
+const describe = ({ location, text }: QuotedCommand, fault = '') => `${location}: \`${text}\` ${fault}`;
+
+/** Returns the arguments that a shell passes to covey for each command. */
+async function argumentsInShell(commands: readonly QuotedCommand[]): Promise<string[][]> {
+  // The shell runs no program: its PATH is empty, and redirections and pipes are removed.
+  const lines = commands.map(({ text }) => text.replace(/^.* \| (?=covey )| [<>|] .*$/g, ''));
+  const input = [`PATH=; covey() { printf '%s\\037' "$@"; echo; }`, ...lines].join('\n');
+  const { stdout, stderr } = await execa('sh', { input });
+  expect(stderr).toBe('');
+  const results = stdout.split('\n').map((line) => line.split('\u001f').slice(0, -1));
+  expect(results).toHaveLength(commands.length);
+  return results;
+}
+
+function disarm(command: Command): void {
+  command.configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
+  // A command that only groups others has no action, and must still reject an unknown subcommand.
+  if (Reflect.get(command, '_actionHandler')) command.action(() => undefined);
+  for (const subcommand of command.commands) disarm(subcommand);
+}
+
+/** Returns the parser's error for each command, or undefined if it accepts the command. */
+async function parseAll(commands: readonly QuotedCommand[]): Promise<(CommanderError | undefined)[]> {
+  const program = await loadProgram();
+  disarm(program);
+  return (await argumentsInShell(commands)).map((args) => {
+    try {
+      program.parse(args, { from: 'user' });
+    } catch (thrown) {
+      if (!(thrown instanceof CommanderError)) throw thrown;
+      // The parser cannot judge a placeholder or an inserted value.
+      const isUnknown = /'(value|[A-Z]+)'/.test(thrown.message);
+      const hasInsertedFlags = thrown.code === 'commander.excessArguments' && args.at(-1) === VALUE;
+      if (thrown.exitCode !== 0 && !isUnknown && !hasInsertedFlags) return thrown;
+    }
+    return undefined;
+  });
+}
+
+test('the search finds suggestions in the peer, the CLI and the web UI', () => {
+  for (const directory of ['src/handlers/', 'src/cli/', 'web/'])
+    expect(suggestions.some(({ location }) => location.startsWith(directory))).toBe(true);
+});
+
+test('every suggested command has all the arguments that it requires', async () => {
+  const errors = await parseAll(suggestions);
+  expect(suggestions.flatMap((each, at) => (errors[at] ? describe(each, errors[at].message) : []))).toEqual(
+    [],
+  );
+});
+
+test('every quoted command and flag exists', async () => {
+  const errors = await parseAll(quoted);
+  const unknown = quoted.filter((_, at) => errors[at]?.code.startsWith('commander.unknown'));
+  expect(unknown.map((each) => describe(each))).toEqual([]);
+});
+
+test('no suggestion is abbreviated with an ellipsis', () => {
+  expect(suggestions.filter(({ text }) => /…|\.\.\./.test(text)).map((each) => describe(each))).toEqual([]);
+});
+
+/** Values with these names are validated names and IDs, or literals, which a shell leaves unchanged. */
+const PLAIN_VALUE =
+  /(^|\.)(app|name|node|master|slave|to|from|of|owner|user|id|key|zone|cluster|snapshot|volume|command|kind|operation|tenant|service|base|opposite|theirs|saved|[A-Z_]+)$|^\w+\[0\]$|^ownerOf\(/;
+
+/** These values are flags or lists of validated names, which the shell is meant to split. */
+const SEVERAL_WORDS = /^(san|branch|flag|words|\w+Flags)$|\.join\(' '\)$/;
+
+test('every other value that a message inserts into a command is quoted for the shell', () => {
+  const unquoted = quoted.flatMap((each) =>
+    each.values
+      .filter((value) => ![PLAIN_VALUE, SEVERAL_WORDS, /shellQuote/].some((form) => form.test(value)))
+      .map((value) => describe(each, value)),
+  );
+  expect(unquoted).toEqual([]);
+});
+
+test('the cluster never suggests a `covey up` with flags that could deploy another directory', () => {
+  const fromCluster = suggestions.filter(({ location }) =>
+    /^src\/(handlers|placement|engine|cluster)\//.test(location),
+  );
+  const unnamed = fromCluster.filter(
+    ({ text }) => text.startsWith('covey up --') && !text.includes('--name'),
+  );
+  expect(unnamed.map((each) => describe(each))).toEqual([]);
+});
+
+test('a suggested `covey move` keeps the running commit', () => {
+  const moves = suggestions.filter(({ text }) => text.startsWith(`covey move ${VALUE}`));
+  const deploying = moves.filter(({ text }) => !/--same-commit|--from-replica|--(no-)?slave/.test(text));
+  expect(deploying.map((each) => describe(each))).toEqual([]);
+});
