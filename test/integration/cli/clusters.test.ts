@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { preferPeer, saveCluster } from '../../../src/cli/clusters.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import { certificates, covey, startFakePeer, useCertificates } from './run-cli.ts';
 
@@ -57,8 +58,12 @@ describe('saved clusters', () => {
 
   test('a command that an error suggests runs against the cluster that `--cluster` selected', async () => {
     await startSavedCluster('office');
-    await startSavedCluster('club');
-    const { stderr } = await runCli(['--cluster', 'club', 'move', 'nothing', '--to', 'node2']);
+    const served = await startFakePeer({
+      Apps: async () => ({ apps: [{ name: 'app-of-club' }] }),
+      Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey apps`.' })),
+    });
+    await saveCluster({ name: 'club', peers: [addressOf(served)], keys: await aliceKeys() });
+    const { stderr } = await runCli(['--cluster', 'club', 'nodes']);
     const [, suggested = ''] = /`covey ([^`]+)`/.exec(stderr) ?? [];
     expect((await runCli(suggested.split(' '))).stdout).toContain('app-of-club');
   });
