@@ -10,7 +10,11 @@ import type { SnapshotSetDeps } from './snapshots.ts';
 export type SendVolumeToNode = (
   volume: string,
   to: string,
-  options: ActionOptions & { snapshot?: string | undefined; passing?: boolean | undefined },
+  options: ActionOptions & {
+    snapshot?: string | undefined;
+    passing?: boolean | undefined;
+    background?: boolean | undefined;
+  },
 ) => Promise<{ snapshot: string; bytes: number }>;
 
 interface DropDeps {
@@ -34,6 +38,8 @@ const schema = z.object({
   from: z.string().optional(),
   /** The target needs the snapshot only for this operation, so neither side pins it as a base. */
   passing: z.boolean().optional(),
+  /** The snapshots are earlier ones. The transfer gives way to all others. */
+  background: z.boolean().optional(),
   /** The receiving operation, if it belongs to another app. The coordinator fills it in. */
   landsFor: z.object({ app: z.string(), fence: z.number() }).optional(),
 });
@@ -54,7 +60,7 @@ export const sendStep = defineNodeStep({
   },
   run: async (
     { handOff, sets }: { handOff: SendVolumeToNode } & SnapshotSetDeps,
-    { volumes, to, rounds, snapshots: sourceSnapshots = {}, passing, landsFor = {} },
+    { volumes, to, rounds, snapshots: sourceSnapshots = {}, passing, background, landsFor = {} },
     options,
   ) => {
     const mandate = { ...options.mandate, ...landsFor };
@@ -70,7 +76,11 @@ export const sendStep = defineNodeStep({
       let bytes = 0;
       const send = async (volume: string) => {
         const overrides = { report, mandate, passing, snapshot: sourceSnapshots[volume] ?? set?.[volume] };
-        const received = await handOff(volume, to, { ...options, ...overrides });
+        const received = await handOff(volume, to, {
+          ...options,
+          ...overrides,
+          ...(background && { background }),
+        });
         snapshots[volume] = received.snapshot;
         bytes += received.bytes;
       };

@@ -1,7 +1,7 @@
 import type { VolumeStore } from '../store.ts';
 import { sendVolumeResumably } from './first-copy.ts';
 import { createTransferMeter, type TransferProgress } from './progress.ts';
-import type { SendVolumeOptions, SentSnapshot } from './send.ts';
+import { type SendVolumeOptions, type SentSnapshot, sendVolume } from './send.ts';
 
 export interface HandOffOptions extends Omit<SendVolumeOptions, 'store' | 'snapshot' | 'meter' | 'inParts'> {
   store: SendVolumeOptions['store'] & Pick<VolumeStore, 'snapshot'>;
@@ -31,7 +31,9 @@ export async function handOff({
   const snapshot = options.snapshot ?? (await store.snapshot(volume, { signal }));
   const meter = createTransferMeter(onProgress);
   try {
-    return await sendVolumeResumably({ ...options, snapshot, meter });
+    // The next replication would delete the parts of a background transfer.
+    const send = options.background ? sendVolume : sendVolumeResumably;
+    return await send({ ...options, snapshot, meter });
   } finally {
     meter.stop();
   }

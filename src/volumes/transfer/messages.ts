@@ -49,6 +49,8 @@ const hello = z.object({
   identity: uuid,
   /** The snapshot is needed for only one operation, so neither side pins it as the common one. */
   passing: z.boolean().optional(),
+  /** The snapshot is an earlier one, for which no other transfer waits. Version 0.3.0 ignores this. */
+  background: z.boolean().optional(),
   /** The possible parents of an increment, best first. */
   parents: z.array(z.object({ name: snapshot, identity: uuid })).max(5_000),
   /** The newest stream version that S can send (see stream-version.ts). The default is 1. */

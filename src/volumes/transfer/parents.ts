@@ -21,17 +21,22 @@ export function snapshotIdentityOf({ subvolume }: Pick<VolumeSnapshot, 'subvolum
 
 /**
  * Returns the possible parents for an incremental transfer of `snapshot`, or of the live volume if
- * `snapshot` is omitted. The best come first: plain snapshots and sent markers, newest first,
- * because the least has changed since them. Safety snapshots follow, because they diverged from the
- * history of `snapshot`. Parts of an initial copy come last, because they contain the least data.
+ * `snapshot` is omitted. The best come first: plain snapshots and sent markers, the closest earlier
+ * one first, because the least has changed since it. Later ones follow, the closest first. Then come
+ * safety snapshots, because they diverged from the history of `snapshot`. Parts of an initial copy
+ * come last, because they contain the least data.
  */
 export function listParentCandidates(all: VolumeSnapshot[], snapshot?: VolumeSnapshot): ParentCandidate[] {
   const identity = snapshot && snapshotIdentityOf(snapshot);
+  const isLater = (one: VolumeSnapshot) =>
+    snapshot !== undefined && rank(one) === 0 && bySnapshotDate(one, snapshot) > 0;
+  const byDistance = (a: VolumeSnapshot, b: VolumeSnapshot) =>
+    isLater(a) || isLater(b) ? bySnapshotDate(a, b) : bySnapshotDate(b, a);
   const usable = all
     .filter(
       (one) => one.subvolume.readonly && one.name !== snapshot?.name && snapshotIdentityOf(one) !== identity,
     )
-    .sort((a, b) => rank(a) - rank(b) || bySnapshotDate(b, a));
+    .sort((a, b) => rank(a) - rank(b) || byDistance(a, b));
   return usable
     .map((one) => ({ name: one.name, identity: snapshotIdentityOf(one) }))
     .slice(0, MAX_PARENT_CANDIDATES);

@@ -87,15 +87,16 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
         });
       }
       const hello = await link.receive('hello');
-      const { app, fence, operation, volume, snapshot } = hello;
+      const { app, fence, operation, volume, snapshot, background } = hello;
       if (assertSnapshotName(snapshot).volume !== volume) {
         throw new CoveyError('invalid', `Snapshot ${snapshot} does not belong to volume ${volume}.`);
       }
       const checkAdmission = () => admit({ app, fence, operation, volume, snapshot, from: caller.name });
       await checkAdmission();
       // The lock makes the second of two transfers of a snapshot find that the snapshot exists.
+      // A background transfer has a lock of its own, so that no replication waits for it.
       const received = await guard.transfer(volume, () =>
-        locked(volume, async () => {
+        locked(background ? `${volume}@background` : volume, async () => {
           // The connection may have been lost during the wait for the lock.
           link.signal.throwIfAborted();
           const all = await store.snapshots(volume, { parts: true });
@@ -104,7 +105,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
             checkAdmission,
             all,
           });
-          if (!outcome.later && assertSnapshotName(snapshot).kind !== 'part')
+          if (!outcome.later && !background && assertSnapshotName(snapshot).kind !== 'part')
             await removeSnapshotParts(deps, all);
           return outcome;
         }),

@@ -36,6 +36,8 @@ export interface SendVolumeOptions extends Mandate {
   snapshot: string;
   /** The other node needs the snapshot for only one operation, so nothing is pinned. */
   passing?: boolean | undefined;
+  /** The snapshot is an earlier one, for which no other transfer waits. */
+  background?: boolean | undefined;
   /** The name of the receiving node. */
   to: string;
   /** Opens a stream to that node. The transfer then owns the stream. */
@@ -87,7 +89,8 @@ export async function sendVolume(options: SendVolumeOptions): Promise<SentSnapsh
   const all = await options.store.snapshots(assertSnapshotName(options.snapshot).volume, { parts: true });
   const outcome = await runSession(options, all);
   if ('send' in outcome) return outcome.send();
-  if (assertSnapshotName(options.snapshot).kind !== 'part') await removeSnapshotParts(options, all);
+  if (!options.background && assertSnapshotName(options.snapshot).kind !== 'part')
+    await removeSnapshotParts(options, all);
   return outcome;
 }
 
@@ -123,7 +126,7 @@ async function runSession(
     pace: options.pace,
   });
   try {
-    const { app, fence, operation, passing } = options;
+    const { app, fence, operation, passing, background } = options;
     const identity = snapshotIdentityOf(snapshot);
     link.send({
       kind: 'hello',
@@ -135,6 +138,7 @@ async function runSession(
       snapshot: snapshot.name,
       identity,
       passing,
+      background,
       parents: offered,
       stream: await newestSendStreamVersion(),
       copyOnWrite: await usesCopyOnWrite(snapshot.subvolume.path, link.signal),

@@ -85,6 +85,7 @@ interface HandOverOptions {
   signal?: AbortSignal;
   snapshot?: string;
   passing?: boolean;
+  background?: boolean;
   fence?: number;
   pace?: RateLimiter;
   times?: typeof times;

@@ -53,6 +53,13 @@ describe('parent selection', () => {
     ]);
   });
 
+  it('offers the closest earlier snapshot first for an old snapshot, and then the closest later one', () => {
+    const all = [1, 2, 3, 4, 5].map((number) => snapshot(day(number), `uuid${number}`));
+    expect(listParentCandidates(all, all[2]).map(({ name }) => name)).toEqual(
+      [2, 1, 4, 5].map((n) => day(n)),
+    );
+  });
+
   it('chooses the first offered snapshot that exists locally, as the original or as a received copy', () => {
     const local = [
       snapshot(day(1), 'one'),

@@ -14,6 +14,7 @@ import type { VolumeStore } from '../../../volumes/store.ts';
 import { createVolumeGuard, type VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { handOff } from '../../../volumes/transfer/handoff.ts';
 import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/pins.ts';
+import { createTransferPriority } from '../../../volumes/transfer/priority.ts';
 import type { TransferProgress } from '../../../volumes/transfer/progress.ts';
 import { createRateLimiter, type RateLimiter } from '../../../volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver } from '../../../volumes/transfer/receive.ts';
@@ -67,30 +68,32 @@ export async function startVolumeTransfers(deps: {
     );
   };
 
-  const common = { store, pins, log: logger, open, pace };
+  const common = { store, pins, log: logger, open };
   const withLock = createKeyedLock();
-  /**
-   * Serializes the transfers of a volume to a node. A concurrent one would resend the data that the
-   * first is still sending in parts.
-   */
-  const send = <T>(volume: string, to: string, signal: AbortSignal, work: () => Promise<T>) =>
-    guard.transfer(volume, () => withLock(`${volume} on its way to ${to}`, work, signal));
+  const priority = createTransferPriority(pace);
 
   return {
-    handOff: (volume, to, { signal, report, mandate, snapshot, passing }) =>
-      send(volume, to, signal, () =>
+    handOff: (volume, to, { signal, report, mandate, snapshot, passing, background }) => {
+      const send = () =>
         handOff({
           ...mandate,
           ...common,
           volume,
           snapshot,
           passing,
+          background,
+          pace: background ? priority.backgroundPace : pace,
           to,
           signal,
           onProgress: (progress) =>
             report(transferPercent(progress), `${volume}: ${describeTransferProgress(progress)}`),
-        }),
-      ),
+        });
+      // The transfers of a volume to a node run one at a time. A concurrent one would resend the data
+      // that the first is still sending in parts.
+      const sendInTurn = () =>
+        withLock(`${volume} on its way to ${to}`, () => priority.foreground(send), signal);
+      return guard.transfer(volume, background ? send : sendInTurn);
+    },
     isShared: (snapshot, node) => pins.common(assertSnapshotName(snapshot).volume, node).includes(snapshot),
     isPinned: pins.isPinned,
     pins,
