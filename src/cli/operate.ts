@@ -36,7 +36,7 @@ export async function runOperationCommand<Request extends OperationRequest>(
   method: RpcMethod<Request, Progress>,
   request: NoInfer<Request> | ((session: CliSession) => Promise<NoInfer<Request>>),
   options: ConfirmationOptions & {
-    question?: string | undefined;
+    question?: string | ((plan: Plan | undefined) => string) | undefined;
     /** Returns request fields that pin the confirmed plan, whatever changed during the prompt. */
     pinToPlan?: (plan: Plan) => Partial<Request>;
   },
@@ -50,7 +50,8 @@ export async function runOperationCommand<Request extends OperationRequest>(
     const run = (overrides: Partial<Request>) =>
       runOperationOnPeer(session, method, { ...baseRequest, ...overrides });
     const shownPlan = plan || !yes ? (await run({ planOnly: true } as Partial<Request>)).plan : undefined;
-    if (plan || (!yes && !(await askForConfirmation(question ?? '', session)))) return;
+    const prompt = typeof question === 'function' ? question(shownPlan) : (question ?? '');
+    if (plan || (!yes && !(await askForConfirmation(prompt, session)))) return;
     const { outcome } = await run({
       ...(shownPlan && pinToPlan?.(shownPlan)),
       planOnly: false,

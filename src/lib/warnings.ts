@@ -54,6 +54,7 @@ export const WARNING_REASONS = {
   ],
   restore: [
     'release-rolled-back',
+    'setting-rolled-back',
     'volume-restored',
     'volume-replaced',
     'volume-skipped',

@@ -1,23 +1,37 @@
 import { Command } from 'commander';
+import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
 import type { RollbackRequest } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { hasReason } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withFullAppName } from '../call-and-print.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import { sanitizeLine } from '../output.ts';
 
 const help = `
 Stops the app, restores its replicated volumes to their state when the earlier
 release was replaced, and starts that release with its original images.
-update.sh does not run.
+update.sh does not run. Variables, domains and other settings roll back with the
+code, and the plan lists each one that changes.
 
-covey saves the current data as snapshots. To undo a rollback, run the command
-again. This does not undo a rollback with \`--data-only\`.
+covey saves the current data as snapshots named VOLUME@TIME@+before-rollback.
+To undo a rollback, run the command again. This does not undo a rollback with
+\`--data-only\`.
 
 Examples:
   covey rollback shop --plan
   covey rollback shop
   covey rollback shop --to 4f8d2c --code-only`;
+
+/** Returns the confirmation question, which names the settings that change. */
+export function rollbackQuestion(plan: Pick<Plan, 'warningDetails'> | undefined): string {
+  const settings = (plan?.warningDetails ?? []).filter((warning) =>
+    hasReason(warning, 'setting-rolled-back'),
+  );
+  if (settings.length === 0) return 'Roll back the app?';
+  return `Roll back the app, which also changes ${sanitizeLine(settings.map(({ subject }) => subject).join(', '))}?`;
+}
 
 export function rollbackCommand(): Command {
   return new Command('rollback')
@@ -45,7 +59,7 @@ export function rollbackCommand(): Command {
         (session) => withFullAppName({ ...options, app }, session),
         {
           ...options,
-          question: 'Roll back the app?',
+          question: rollbackQuestion,
           pinToPlan: ({ target, from }) => ({ to: target, from }),
         },
       );

@@ -67,6 +67,13 @@ export interface AppVariables {
     changes: RequestedVariableChanges,
     signal: AbortSignal,
   ): Promise<boolean>;
+  /** Returns the names of the variables that differ between two versions. Errors: `not-found`. */
+  compare(
+    holder: SecretHolder,
+    current: VariablesReference | undefined,
+    next: VariablesReference | undefined,
+    signal: AbortSignal,
+  ): Promise<{ name: string; change: 'added' | 'removed' | 'changed' }[]>;
   /**
    * Stores the first variables of a preview: the values that its original has for previews. Returns
    * undefined if it has none. Errors: as `change`.
@@ -144,6 +151,25 @@ export function createAppVariables(deps: {
     async isUnchanged(holder, current, changes, signal) {
       const before = current ? (await read(holder, current.version, signal)).variables : [];
       return isDeepStrictEqual(changeVariables(before, changes, randomValue), before);
+    },
+    async compare(holder, current, next, signal) {
+      if (current?.version === next?.version) return [];
+      // A name can occur in several env files, in any order.
+      const byName = async (reference: VariablesReference | undefined) => {
+        const variables = reference ? (await read(holder, reference.version, signal)).variables : [];
+        return Map.groupBy(
+          variables.toSorted((a, b) => a.file.localeCompare(b.file)),
+          ({ name }) => name,
+        );
+      };
+      const [before, after] = [await byName(current), await byName(next)];
+      return [...new Set([...before.keys(), ...after.keys()])]
+        .filter((name) => !isDeepStrictEqual(before.get(name), after.get(name)))
+        .sort()
+        .map((name) => ({
+          name,
+          change: before.has(name) ? (after.has(name) ? 'changed' : 'removed') : 'added',
+        }));
     },
     async copyForPreview(original, current, preview, by, signal) {
       if (!current?.names.some(({ name }) => name.startsWith(PREVIEW_VARIABLE_PREFIX))) return undefined;

@@ -10,7 +10,9 @@ import { type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { surveyAdditionalNodes } from '../../operations/survey.ts';
 import { locateImages } from '../../releases/releases.ts';
+import { rolledBackSettingWarnings } from '../../releases/rollback-changes.ts';
 import { secretWarnings } from '../../secrets/secret-warnings.ts';
+import { createAppVariables } from '../../secrets/variable-versions.ts';
 import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { earlierDataElsewhereWarnings } from './earlier-data.ts';
@@ -70,6 +72,9 @@ export async function planRelease(
           host: release.host,
         }),
     warnings: [
+      ...(existing && spec.target
+        ? await rolledBackSettingWarnings(createAppVariables(deps), existing, record, signal)
+        : []),
       ...deploy.quotaWarnings,
       ...deploy.claimWarnings,
       ...deploy.architectureWarnings,
