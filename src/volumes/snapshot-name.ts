@@ -25,6 +25,9 @@ export const DIVERGED_LABEL = 'diverged';
 
 export const BEFORE_RESTORE_LABEL = 'before-restore';
 
+/** Labels the writes that a rollback has discarded. */
+export const BEFORE_ROLLBACK_LABEL = 'before-rollback';
+
 export const BEFORE_MIGRATE_LABEL = 'before-migrate';
 
 /** Labels a volume before `covey cp` replaced files. No other safety snapshots expire. */

@@ -55,8 +55,9 @@ function imagesCell({ hasImages, imagesFrom }: PastRelease): string {
   return imagesFrom ? `on ${sanitizeLine(imagesFrom)}` : 'needs build';
 }
 
-function dataCell({ snapshots, missing, endedAt }: PastRelease): string {
+function dataCell({ snapshots, missing, snapshotsFrom, endedAt }: PastRelease): string {
   if (endedAt === 0) return 'live';
   if (snapshots.length === 0) return 'none';
+  if (snapshotsFrom.length > 0) return `on ${sanitizeLine(snapshotsFrom.join(', '))}`;
   return missing.length === 0 ? 'there' : `missing ${missing.join(', ')}`;
 }

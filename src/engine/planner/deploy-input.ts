@@ -14,8 +14,8 @@ export type ReleaseData =
   /** The current data. It stays in place, or moves to the new master. */
   | { from: 'volumes' }
   /**
-   * Snapshots on the master, for an app that stays there or is being recreated. A volume without a
-   * chosen snapshot keeps its data.
+   * Snapshots, for an app that stays on its master or is being recreated. A volume without a chosen
+   * snapshot keeps its data.
    */
   | { from: 'snapshots'; choices: readonly SnapshotChoice[] }
   /**

@@ -1,12 +1,13 @@
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { onlyRunningField } from '../../app/stopped.ts';
+import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
 import type { DeployInput, ReleaseData } from './deploy-input.ts';
 import { addHidingVolumeRemoval, addVolumeImport } from './driver-change.ts';
 import { addCertificates } from './release-steps.ts';
-import { addRestore } from './restore.ts';
+import { addRestore, addSnapshotFetch } from './restore.ts';
 import { MAX_SEND_ROUNDS } from './rounds.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
@@ -79,6 +80,8 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   const { identity, record, data, survey, ofBoth = [] } = input;
   const { master } = record;
   const { project } = identity;
+  const choices = data.from === 'snapshots' ? data.choices : [];
+  addSnapshotFetch(steps, master, choices);
   addStop(steps, input, old);
   // The import removes containers, and the undo of the copy makes up for that, so it must run later.
   addMountCopy(steps, input);
@@ -93,9 +96,16 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   const volumes = all.filter((volume) => !ofBoth.includes(volume));
   if (volumes.length === 0) return '';
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'snapshot', volumes, project });
-  if (data.from !== 'snapshots' || data.choices.length === 0) return from;
+  if (choices.length === 0) return from;
+  // The release's own snapshots expire with it, but no other copy has the discarded writes.
+  const discarded = choices.map(({ volume }) => volume).filter((volume) => survey.volumes.includes(volume));
+  const safety = { kind: 'snapshot', volumes: discarded, project, label: BEFORE_ROLLBACK_LABEL } as const;
+  const saved =
+    discarded.length > 0
+      ? steps.add(master, 'take safety snapshots of the current data', safety, 'safety')
+      : from;
   const title = 'restore the data of the target release';
-  addRestore(steps, { master, project, survey, title, from }, data.choices);
+  addRestore(steps, { master, project, survey, title, from: saved }, choices);
   return from;
 }
 

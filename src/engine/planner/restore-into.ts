@@ -1,6 +1,12 @@
 import { createPlanBuilder, type Plan } from '../plan.ts';
 import { addFinalSnapshots } from './migrate.ts';
-import { addDataReplacement, type RestoreInput, restoreWarnings } from './restore.ts';
+import {
+  addDataReplacement,
+  addFetchedSnapshotRemoval,
+  addSnapshotFetch,
+  type RestoreInput,
+  restoreWarnings,
+} from './restore.ts';
 import { restartSteps } from './snapshot.ts';
 
 interface RestoreIntoInput extends RestoreInput {
@@ -18,18 +24,8 @@ export function planRestoreInto(input: RestoreIntoInput): Plan {
   const { existing, choices, holder, onMaster } = input;
   const { master } = existing.record;
   const steps = createPlanBuilder(input.coordinator);
-  const missing = choices.map(({ snapshot }) => snapshot).filter(({ name }) => !onMaster.includes(name));
-  const snapshots = Object.fromEntries(missing.map(({ volume, name }) => [volume, name]));
-  if (missing.length > 0) {
-    steps.add(master, 'prepare to receive the snapshots', { kind: 'expect', snapshots, from: '' });
-    const send = { kind: 'send', to: master, rounds: 1, passing: true } as const;
-    steps.add(
-      holder,
-      `send the snapshots to ${master}`,
-      { ...send, volumes: Object.keys(snapshots), snapshots },
-      'source',
-    );
-  }
+  const located = choices.map((each) => (onMaster.includes(each.snapshot.name) ? each : { ...each, holder }));
+  const fetched = addSnapshotFetch(steps, master, located);
   const app = restartSteps(steps, input);
   app.stop();
   addDataReplacement(steps, input, input.project, choices);
@@ -40,8 +36,7 @@ export function planRestoreInto(input: RestoreIntoInput): Plan {
     input,
     choices.map(({ volume }) => volume),
   );
-  if (missing.length > 0)
-    steps.add(master, 'remove the received snapshots', { kind: 'drop', snapshots, from: '' });
+  addFetchedSnapshotRemoval(steps, master, fetched);
   return {
     app: existing.name,
     operation: 'restore',

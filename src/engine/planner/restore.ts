@@ -21,17 +21,18 @@ export interface RestoreInput extends VolumePlanInput {
 
 /**
  * Plans to restore an app's volumes from snapshots while the app is stopped. The current data is
- * saved as safety snapshots.
+ * saved as safety snapshots with `label`.
  */
-export function planRestore(input: RestoreInput): Plan {
+export function planRestore(input: RestoreInput, label = BEFORE_RESTORE_LABEL): Plan {
   const { existing, choices, live } = input;
   const { name, record } = existing;
   // The import would start the app on the restored data if its final copy has already finished.
   assertNotImporting(existing, 'replace the data of');
   const steps = createPlanBuilder(input.coordinator);
   const app = restartSteps(steps, input);
+  addSnapshotFetch(steps, record.master, choices);
   app.stop();
-  addDataReplacement(steps, input, input.project, choices);
+  addDataReplacement(steps, input, input.project, choices, label);
   app.start();
   steps.seal('mark the restore as complete');
   addSnapshotPromotion(steps, { record, choices, live });
@@ -39,18 +40,22 @@ export function planRestore(input: RestoreInput): Plan {
     app: name,
     operation: 'restore',
     steps: steps.list,
-    warnings: restoreWarnings(input, steps),
+    warnings: restoreWarnings(input, steps, label),
     restores: choices.map(({ snapshot }) => snapshot.name),
   };
 }
 
 /** Returns the warnings of a plan that replaces an app's volumes with snapshots. */
-export function restoreWarnings(input: RestoreInput, steps: PlanBuilder): Problem[] {
+export function restoreWarnings(
+  input: RestoreInput,
+  steps: PlanBuilder,
+  label = BEFORE_RESTORE_LABEL,
+): Problem[] {
   const { existing, choices, live, survey, now } = input;
   return [
     ...staysStoppedWarnings(existing),
     ...choices.map((choice) => volumeRestoredWarning(choice, now)),
-    safetySnapshotWarning(existing.name, BEFORE_RESTORE_LABEL),
+    safetySnapshotWarning(existing.name, label),
     ...outdatedReplicaWarnings({ record: existing.record, choices, live }),
     ...slowStopWarnings(steps.list, survey),
     ...volumeInUseWarnings(steps.list, survey),
@@ -62,8 +67,12 @@ export function planRestoreToVolume(input: RestoreInput & { choice: SnapshotChoi
   const { choice, to, existing, survey } = input;
   const steps = createPlanBuilder(input.coordinator);
   const exists = survey.volumes.includes(to);
+  const { master } = existing.record;
+  const fetched = addSnapshotFetch(steps, master, [choice]);
   addDataReplacement(steps, input, '', [{ ...choice, volume: to }]);
   steps.seal('mark the restore as complete');
+  // The app's data stays as it is, so a later snapshot from another node must not become its newest.
+  addFetchedSnapshotRemoval(steps, master, fetched);
   return {
     app: existing.name,
     operation: 'restore',
@@ -84,15 +93,50 @@ export function planRestoreToVolume(input: RestoreInput & { choice: SnapshotChoi
   };
 }
 
+/**
+ * Sends the master the chosen snapshots that other nodes hold. An undo removes them again. They are
+ * not pinned, so the base of the next replication stays the same. Returns their names by volume.
+ */
+export function addSnapshotFetch(
+  steps: PlanBuilder,
+  master: string,
+  choices: readonly SnapshotChoice[],
+): Record<string, string> {
+  const missing = choices.flatMap(({ holder, snapshot }) => (holder ? { ...snapshot, holder } : []));
+  const byVolume = (some: typeof missing) =>
+    Object.fromEntries(some.map(({ volume, name }) => [volume, name]));
+  const fetched = byVolume(missing);
+  if (missing.length > 0)
+    steps.add(master, 'prepare to receive the snapshots', { kind: 'expect', snapshots: fetched, from: '' });
+  for (const [holder, held] of Map.groupBy(missing, (each) => each.holder)) {
+    const snapshots = byVolume(held);
+    const send = { kind: 'send', to: master, rounds: 1, passing: true } as const;
+    const title = `send the snapshots to ${master}`;
+    steps.add(holder, title, { ...send, volumes: Object.keys(snapshots), snapshots }, 'source');
+  }
+  return fetched;
+}
+
+/** Removes the snapshots that `addSnapshotFetch` has returned. */
+export function addFetchedSnapshotRemoval(
+  steps: PlanBuilder,
+  master: string,
+  snapshots: Record<string, string>,
+): void {
+  if (Object.keys(snapshots).length > 0)
+    steps.add(master, 'remove the received snapshots', { kind: 'drop', snapshots, from: '' });
+}
+
 /** Saves the current data as safety snapshots, and then replaces it with the chosen snapshots. */
 export function addDataReplacement(
   steps: PlanBuilder,
   input: VolumePlanInput,
   project: string,
   choices: readonly SnapshotChoice[],
+  label = BEFORE_RESTORE_LABEL,
 ): void {
   const replaced = choices.map(({ volume }) => volume);
-  const { from } = addSafetySnapshots(steps, input, replaced, { label: BEFORE_RESTORE_LABEL, project });
+  const { from } = addSafetySnapshots(steps, input, replaced, { label, project });
   const { survey } = input;
   const { master } = input.existing.record;
   addRestore(

@@ -15,13 +15,19 @@ export const formatVolumeList = (volumes: readonly string[]): string =>
 export interface SnapshotChoice {
   volume: string;
   snapshot: SnapshotName;
+  /** The node to fetch the snapshot from. Absent if the master has it. */
+  holder?: string | undefined;
 }
 
-/** The snapshots on the app's master. `unfinished` names those that were only partly received. */
-export interface MasterSnapshots {
-  node: string;
+/** The snapshots to choose from. `unfinished` names those that were only partly received. */
+export interface AvailableSnapshots {
   snapshots: readonly string[];
   unfinished: readonly string[];
+}
+
+/** The snapshots on one node. */
+export interface MasterSnapshots extends AvailableSnapshots {
+  node: string;
 }
 
 /**
@@ -32,7 +38,7 @@ export interface MasterSnapshots {
  */
 export function chooseNewestSnapshots(
   volumes: readonly string[],
-  available: MasterSnapshots,
+  available: AvailableSnapshots,
   at: number | null,
   missing: readonly string[] = [],
 ): SnapshotChoice[] {
@@ -48,7 +54,7 @@ export function chooseNewestSnapshots(
     const timeLimit = at === null ? '' : ` from ${new Date(at / 1000).toISOString()} or earlier`;
     throw new CoveyError(
       'not-found',
-      `${available.node} has no snapshot of ${formatVolumeList(without)}${timeLimit}.`,
+      `No live node has a snapshot of ${formatVolumeList(without)}${timeLimit}.`,
       {
         hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
       },
@@ -65,7 +71,7 @@ export function chooseNewestSnapshots(
  */
 export function chooseNamedSnapshots(
   requested: readonly string[],
-  available: MasterSnapshots,
+  available: AvailableSnapshots,
   isAllowed: (volume: string) => boolean,
 ): SnapshotChoice[] {
   const choices = requested.map((name) => {
@@ -88,13 +94,9 @@ export function chooseNamedSnapshots(
         },
       );
     if (!available.snapshots.includes(name))
-      throw new CoveyError(
-        'not-found',
-        `${available.node}, the master of the app, has no snapshot ${name}.`,
-        {
-          hint: 'Run `covey snapshots APP` to list the snapshots on all nodes.',
-        },
-      );
+      throw new CoveyError('not-found', `No live node has snapshot ${name}.`, {
+        hint: 'Run `covey snapshots APP` to list the snapshots on all nodes.',
+      });
     return { volume: snapshot.volume, snapshot };
   });
   const volumes = choices.map(({ volume }) => volume);

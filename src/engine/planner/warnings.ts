@@ -4,6 +4,7 @@ import type { PastRelease } from '../../app/releases.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, hasReason, readWarnings } from '../../lib/warnings.ts';
+import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { arrivingVolumes } from './release-data.ts';
 import { abbreviateCommit, droppedVolumes } from './release-steps.ts';
@@ -158,6 +159,7 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
   const others = record.volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
   const staying = others.filter((volume) => survey.volumes.includes(volume));
   const empty = others.filter((volume) => !survey.volumes.includes(volume));
+  const codeOnly = `covey rollback ${identity.name} --to ${target.record.deploy_id} --code-only`;
   const allSkipped = createWarning('volume-skipped', {
     message: 'The data is not rolled back, so the older release must be able to read it.',
   });
@@ -170,6 +172,10 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
     createWarning('release-rolled-back', {
       subject: target.record.deploy_id ?? '',
       message: `${identity.name} is rolled back from ${describeCommit(old)} to ${describeCommit(target.record)}.`,
+      ...(choices.length > 0 &&
+        old.commit === target.record.commit && {
+          fix: `Both releases have the same code. To keep the current data, run \`${codeOnly}\` instead.`,
+        }),
     }),
     ...choices.map((choice) => volumeRolledBackWarning(choice, input)),
     ...(data.from === 'volumes' ? [allSkipped] : staying.map(skipped)),
@@ -210,6 +216,6 @@ function volumeRolledBackWarning(choice: SnapshotChoice, { identity, survey, now
   return {
     ...warning,
     message: `${warning.message} The app loses ${lost}.`,
-    fix: `The current data is saved as a snapshot first. To get it back, run \`covey rollback ${identity.name}\` again.`,
+    fix: `The current data is saved in safety snapshots named VOLUME@TIME@+${BEFORE_ROLLBACK_LABEL}. To get it back, run \`covey rollback ${identity.name}\` again.`,
   };
 }

@@ -11,15 +11,11 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
+import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import { skipCommit } from '../follow/follow.ts';
 import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
-import {
-  assertSnapshotsOnMaster,
-  findRollbackTarget,
-  releaseInventoryRequest,
-  releaseSnapshotChoices,
-} from '../releases/releases.ts';
+import { findRollbackTarget, locateReleaseSnapshots, releaseSnapshotChoices } from '../releases/releases.ts';
 import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
 import { rollbackSettings } from './deploy/adoption.ts';
 import { deployRelease } from './deploy/deploy-release.ts';
@@ -69,9 +65,8 @@ async function resolveRollbackSpec(
   const releases = await loadReleases(deps.kv, app, signal);
   const target = findRollbackTarget(existing, releases, request);
   const { settings, volumes } = rollbackSettings(existing.record, target, releases);
-  const held = await deps.peer(master).Snapshots(releaseInventoryRequest(app, [target]), { signal });
-  const choices = request.codeOnly ? [] : releaseSnapshotChoices(target, volumes);
-  await assertSnapshotsOnMaster(deps, { existing, target, choices, held, live, signal });
+  const chosen = request.codeOnly ? [] : releaseSnapshotChoices(target, volumes);
+  const choices = await locateReleaseSnapshots(deps, existing, { target, choices: chosen }, signal);
   return {
     identity: { name: app, project: projectOf(app), repoUrl, branch },
     commit: target.record.commit ?? '',
@@ -94,7 +89,7 @@ async function planDataRollback(
   request: RollbackRequest__Output,
   input: MasterPlanInput,
 ): Promise<Plan> {
-  const { existing, live, signal } = input;
+  const { existing, signal } = input;
   const { name, record } = existing;
   const target: PastRelease = findRollbackTarget(
     existing,
@@ -109,9 +104,8 @@ async function planDataRollback(
   }
   const replaced = choices.map(({ volume }) => volume);
   assertVolumesNotShared(existing, replaced, input.records);
-  const held = await deps.peer(record.master).Snapshots(releaseInventoryRequest(name, [target]), { signal });
-  await assertSnapshotsOnMaster(deps, { existing, target, choices, held, live, signal });
-  const plan = planRestore({ ...input, choices, now: Date.now() });
+  const located = await locateReleaseSnapshots(deps, existing, { target, choices }, signal);
+  const plan = planRestore({ ...input, choices: located, now: Date.now() }, BEFORE_ROLLBACK_LABEL);
   return {
     ...plan,
     operation: 'rollback',

@@ -1,24 +1,26 @@
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
-import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
+import { appNotFoundError, type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { type ClusterView, liveMemberNames, recordOf } from '../../cluster/view.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { readVolumePath, VolumeEntry } from '../../volumes/read-path.ts';
-import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
+import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { type BackupDeps, readBackupFiles } from '../backups/catalog.ts';
 import { mountsOfComposeModel } from '../copy/mounts.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
+import { type HolderLookupDeps, holderOf, querySnapshotsElsewhere } from '../volumes/history/holders.ts';
 import { findContainerPath } from './container-path.ts';
 
 /**
- * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.
+ * Reads files from an app's volume or release directory on its master, from a snapshot on any live
+ * node, or from a backup.
  */
 export function filesHandler(
-  deps: Pick<BackupDeps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
+  deps: Pick<BackupDeps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'> & HolderLookupDeps,
 ): RpcHandlers['Cluster']['Files'] {
   return async function* (request, { signal, caller }) {
     const { app, path, release, locate } = request;
@@ -45,14 +47,31 @@ export function filesHandler(
         },
       );
     }
-    assertMasterAlive(existing, liveMemberNames(await deps.members()));
+    const holder = snapshot === '' || locate ? undefined : await findHolder(deps, existing, snapshot, signal);
+    if (holder === undefined) assertMasterAlive(existing, liveMemberNames(await deps.members()));
     const location = { app, volume, snapshot, path, release };
     deps.logger.info(
       { ...location, caller: caller.name },
       `Reading files from a ${release ? 'release' : 'volume'}`,
     );
-    yield* deps.peer(existing.record.master).VolumeFiles({ ...location, locate }, { signal });
+    yield* deps.peer(holder ?? existing.record.master).VolumeFiles({ ...location, locate }, { signal });
   };
+}
+
+/** Returns another node that has the snapshot, if the master is down or lacks it. */
+async function findHolder(
+  deps: HolderLookupDeps,
+  existing: ExistingRecord,
+  snapshot: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { master } = existing.record;
+  const volumes = [assertSnapshotName(snapshot).volume];
+  if (liveMemberNames(await deps.members()).includes(master)) {
+    const { snapshots = [] } = await deps.peer(master).Snapshots({ project: '', volumes }, { signal });
+    if (snapshots.includes(snapshot)) return undefined;
+  }
+  return holderOf(snapshot, await querySnapshotsElsewhere(deps, existing, volumes, signal));
 }
 
 const toFilesMessage = (item: VolumeEntry | Buffer) =>

@@ -7,6 +7,7 @@ import {
   parseReleases,
   releaseImageIds,
   releaseMovedTo,
+  snapshotsOfReleases,
 } from '../../app/releases.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
@@ -21,6 +22,13 @@ import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackR
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
+import {
+  type HolderLookupDeps,
+  holderOf,
+  missingSnapshotHint,
+  querySnapshotsElsewhere,
+  withHolders,
+} from '../volumes/history/holders.ts';
 
 export function releasesHandler(deps: ClusterContext): RpcHandlers['Cluster']['Releases'] {
   return async ({ app }, { signal }) => {
@@ -57,7 +65,7 @@ const summarizeRelease = ({ record, ended }: PastRelease) => ({
 });
 
 /**
- * Lists an app's releases, with their missing snapshots and the node that has their images. Errors:
+ * Lists an app's releases, with the nodes that have their snapshots and images. Errors:
  * `invalid` if the stored list is unreadable.
  */
 export async function listAppReleases(
@@ -82,17 +90,29 @@ export async function listAppReleases(
   const hasAllImages = ids.every((id) => here.includes(id));
   const lookup = { app, master, live: hasAllImages ? [] : liveMemberNames(await deps.members()), signal };
   const holders = await findImagesByNode(deps, lookup, { ids, here });
+  const isMissing = (name: string) => problem === '' && !masterReply.snapshots?.includes(name);
+  const elsewhere = snapshotsOfReleases(stored).some(isMissing)
+    ? await querySnapshotsElsewhere(
+        deps,
+        { name: app, record },
+        releaseInventoryRequest(app, stored).volumes,
+        signal,
+      )
+    : undefined;
   return {
     problem,
     releases: stored.map((release, at) => {
       const { images, ended } = release;
       const snapshots = Object.values(ended?.snapshots ?? {});
       const from = imageSourceOf(images, holders, master);
+      const missing = snapshots.filter(isMissing);
+      const sources = missing.flatMap((name) => (elsewhere && holderOf(name, elsewhere)) ?? []);
       return {
         app,
         ...summarizeRelease(release),
         snapshots,
-        missing: problem === '' ? snapshots.filter((name) => !masterReply.snapshots?.includes(name)) : [],
+        missing,
+        snapshotsFrom: sources.length === missing.length ? [...new Set(sources)] : [],
         hasImages: from === master,
         imagesFrom: from === master ? '' : (from ?? ''),
         movedTo: releaseMovedTo(stored, at) ?? '',
@@ -104,7 +124,7 @@ export async function listAppReleases(
 /**
  * Returns the `Snapshots` request that asks a node for the snapshots and images of these releases.
  */
-export function releaseInventoryRequest(
+function releaseInventoryRequest(
   app: string,
   releases: readonly PastRelease[],
 ): { project: string; volumes: string[]; images: string[] } {
@@ -223,42 +243,28 @@ export function findRollbackTarget(
 }
 
 /**
- * Checks, before anything is changed, that the app's master has every snapshot to be restored.
- * @throws CoveyError `refused`, naming the missing snapshots and the nodes that have them
+ * Finds the node that provides each snapshot of a rollback, before anything is changed.
+ * @throws CoveyError `refused` if no live node has one of them
  */
-export async function assertSnapshotsOnMaster(
-  deps: Pick<ClusterContext, 'peer' | 'timeouts'>,
-  options: {
-    existing: ExistingRecord;
-    target: PastRelease;
-    choices: readonly SnapshotChoice[];
-    held: NodeSnapshotsReply;
-    live: readonly string[];
-    signal: AbortSignal;
-  },
-): Promise<void> {
-  const { existing, target, choices, held, live, signal } = options;
-  const { master } = existing.record;
-  const missing = choices.filter(({ snapshot }) => !held.snapshots?.includes(snapshot.name));
-  if (missing.length === 0) return;
-  const others = live.filter((node) => node !== master);
-  const elsewhere = await queryNodeSnapshots(
-    deps,
-    others,
-    releaseInventoryRequest(existing.name, [target]),
-    signal,
-  );
-  const lines = missing.map(({ volume, snapshot: { name } }) => {
-    const holders = elsewhere.filter(({ snapshots }) => snapshots?.includes(name)).map(({ node }) => node);
-    const where = holders.length > 0 ? `found on ${holders.join(', ')}` : 'not found on any live node';
-    return `snapshot ${name} of volume ${volume} (${where})`;
-  });
+export async function locateReleaseSnapshots(
+  deps: HolderLookupDeps,
+  existing: ExistingRecord,
+  { target, choices }: { target: PastRelease; choices: readonly SnapshotChoice[] },
+  signal: AbortSignal,
+): Promise<readonly SnapshotChoice[]> {
+  const { name, record } = existing;
+  const request = releaseInventoryRequest(name, [target]);
+  const { snapshots: onMaster = [] } = await deps.peer(record.master).Snapshots(request, { signal });
+  if (choices.every(({ snapshot }) => onMaster.includes(snapshot.name))) return choices;
+  const elsewhere = await querySnapshotsElsewhere(deps, existing, request.volumes, signal);
+  const located = withHolders(choices, onMaster, elsewhere);
+  const lost = located.filter(({ snapshot, holder }) => !holder && !onMaster.includes(snapshot.name));
+  if (lost.length === 0) return located;
+  const codeOnly = `covey rollback ${name} --to ${target.record.deploy_id} --code-only`;
   throw new CoveyError(
     'refused',
-    `${master}, the master of ${existing.name}, is missing ${lines.join('; ')}.`,
-    {
-      hint: 'Use `--code-only` to roll back the code and keep the current data, or first move the app to a node that has the snapshots.',
-    },
+    `No live node has snapshot ${lost.map(({ snapshot }) => snapshot.name).join(' or ')}, which the rollback of ${name} needs.`,
+    { hint: `${missingSnapshotHint(name, elsewhere)} To keep the current data, run \`${codeOnly}\`.` },
   );
 }
 

@@ -2,16 +2,19 @@ import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import type { Plan } from '../../engine/plan.ts';
-import { planRestore, planRestoreToVolume } from '../../engine/planner/restore.ts';
+import { planRestore, planRestoreToVolume, type RestoreInput } from '../../engine/planner/restore.ts';
 import { planClone, planSnapshot } from '../../engine/planner/snapshot.ts';
 import {
+  type AvailableSnapshots,
   chooseNamedSnapshots,
   chooseNewestSnapshots,
-  type MasterSnapshots,
   type SnapshotChoice,
 } from '../../engine/planner/snapshot-choice.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { withoutIncompleteSets } from '../../volumes/sets.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
@@ -23,10 +26,11 @@ import {
   resolveAppVolumes,
   resolveReplaceableVolumes,
 } from './app-volumes.ts';
+import { missingSnapshotHint, querySnapshotsElsewhere, withHolders } from './history/holders.ts';
 import { periodicSetVolumesOf } from './sets/members.ts';
 
 /**
- * Restores an app's volumes from snapshots on its master. With `to`, restores one snapshot into
+ * Restores an app's volumes from snapshots on any live node. With `to`, restores one snapshot into
  * another volume instead.
  */
 export function restoreSnapshotsHandler(deps: EngineContext): RpcHandlers['Cluster']['Restore'] {
@@ -45,21 +49,22 @@ async function planRestoreRequest(
   found: MasterPlanInput,
 ): Promise<Plan> {
   const { to } = request;
-  const { existing, project, signal } = found;
-  const { master } = existing.record;
-  const volumes = snapshottedVolumes(existing.record);
   if (to !== '') assertVolumeNameUnused(to, found.records);
-  const reply = await deps.peer(master).Snapshots({ project, volumes }, { signal });
-  const { snapshots = [], unfinished = [] } = reply;
   const now = Date.now();
-  const choices = chooseSnapshots(request, found, { node: master, snapshots, unfinished }, now);
+  const { choices, warnings } = await findSnapshots(deps, request, found, now);
+  const plan = planChosenRestore(to, { ...found, choices, now });
+  return { ...plan, warnings: [...plan.warnings, ...warnings] };
+}
+
+function planChosenRestore(to: string, input: MasterPlanInput & RestoreInput): Plan {
+  const { existing, choices } = input;
   if (to === '') {
     const replaced = resolveReplaceableVolumes(
       existing,
       choices.map(({ volume }) => volume),
     );
-    assertVolumesNotShared(existing, replaced, found.records);
-    return planRestore({ ...found, choices, now });
+    assertVolumesNotShared(existing, replaced, input.records);
+    return planRestore(input);
   }
   const [choice, second] = choices;
   if (choice === undefined || second !== undefined) {
@@ -71,13 +76,62 @@ async function planRestoreRequest(
       },
     );
   }
-  return planRestoreToVolume({ ...found, choices, choice, to, now });
+  return planRestoreToVolume({ ...input, choice, to });
+}
+
+/**
+ * Chooses among the snapshots of all live nodes. Without `--at`, those of the master take
+ * precedence, because a former master may have later ones with data that a failover has discarded.
+ */
+async function findSnapshots(
+  deps: EngineContext,
+  request: RestoreRequest__Output,
+  found: MasterPlanInput,
+  now: number,
+): Promise<{ choices: SnapshotChoice[]; warnings: Problem[] }> {
+  const { existing, project, signal } = found;
+  const { name, record } = existing;
+  const volumes = snapshottedVolumes(record);
+  const reply = await deps.peer(record.master).Snapshots({ project, volumes }, { signal });
+  const { snapshots: onMaster = [], unfinished = [] } = reply;
+  const choose = (snapshots: string[]) => {
+    try {
+      return chooseSnapshots(request, found, { snapshots, unfinished }, now);
+    } catch (thrown) {
+      const error = asCoveyError(thrown);
+      // The short name of a volume that the app no longer declares is refused until its snapshots are listed.
+      if (error.code === 'not-found' || error.code === 'refused') return error;
+      throw thrown;
+    }
+  };
+  const local = request.at === '' ? choose(onMaster) : undefined;
+  if (Array.isArray(local)) return { choices: local, warnings: [] };
+  const elsewhere = await querySnapshotsElsewhere(deps, existing, volumes, signal);
+  const chosen = choose([
+    ...new Set([...onMaster, ...elsewhere.replies.flatMap(({ snapshots }) => snapshots)]),
+  ]);
+  if (!Array.isArray(chosen))
+    throw chosen.code === 'not-found' && elsewhere.failures.length > 0
+      ? new CoveyError('not-found', chosen.message, { hint: missingSnapshotHint(name, elsewhere) })
+      : chosen;
+  const unchecked = request.snapshots.length > 0 ? [] : elsewhere.failures;
+  return {
+    choices: withHolders(chosen, onMaster, elsewhere),
+    warnings: unchecked.map(({ node, message }) =>
+      createWarning('node-not-checked', {
+        node,
+        message: joinSentences([
+          `${node} may have later snapshots of ${name}, but cannot be queried: ${message}`,
+        ]),
+      }),
+    ),
+  };
 }
 
 function chooseSnapshots(
   { volumes, at, snapshots, to }: RestoreRequest__Output,
   { existing, project, survey }: MasterPlanInput,
-  available: MasterSnapshots,
+  available: AvailableSnapshots,
   now: number,
 ): SnapshotChoice[] {
   const until = at === '' ? null : parseMoment(at, now);
@@ -104,10 +158,10 @@ function chooseSnapshots(
 
 /** Omits the snapshots after the newest complete set that is not later than `until`. */
 export function upToCompleteSet(
-  available: MasterSnapshots,
+  available: AvailableSnapshots,
   volumes: readonly string[],
   until: number | null,
-): MasterSnapshots {
+): AvailableSnapshots {
   const earlier = available.snapshots
     .flatMap((name) => parseSnapshotName(name) ?? [])
     .filter(({ at }) => until === null || (at !== null && at <= until));

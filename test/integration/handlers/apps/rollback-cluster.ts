@@ -44,6 +44,8 @@ export function cluster() {
     running: '',
     fails: '',
     lacks: '',
+    /** The nodes on which the snapshots that start with `lacks` are missing. */
+    lacksOn: ['n1'],
     isGitAway: false,
     imageArchitecture: NODE_ARCHITECTURE,
   };
@@ -210,7 +212,8 @@ export function cluster() {
           ReturnType<typeof nodeSnapshotsHandler>
         >[0];
         const held = await nodeSnapshotsHandler({ store, engine })(fullRequest, call);
-        const lacks = (name: string) => node === 'n1' && world.lacks !== '' && name.startsWith(world.lacks);
+        const lacks = (name: string) =>
+          world.lacksOn.includes(node) && world.lacks !== '' && name.startsWith(world.lacks);
         return { ...held, snapshots: (held.snapshots ?? []).filter((name) => !lacks(name)) };
       },
     }),

@@ -13,14 +13,12 @@ describe('a rollback is rejected and changes nothing', () => {
     ['the release does not exist', () => 0, { to: 'zzz' }, { code: 'not-found' }],
     ['the plan was shown for another release', () => 0, { from: 'first' }, { code: 'conflict' }],
     [
-      'the master lacks a snapshot',
-      () => (app.world.lacks = app.full('db')),
+      'no live node has a snapshot',
+      () => Object.assign(app.world, { lacks: app.full('db'), lacksOn: ['n1', 'n2', 'n3'] }),
       {},
       {
         code: 'refused',
-        message: expect.stringMatching(
-          /^n1, the master of .* is missing snapshot .* of volume .*_db \(found on n2, n3/,
-        ),
+        message: expect.stringMatching(/^No live node has snapshot .*_db@/),
       },
     ],
     [

@@ -44,6 +44,8 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
   const did: string[] = [];
   const sent: string[] = [];
   const others: string[] = [];
+  /** The snapshots that only n2 reports. */
+  const elsewhere: string[] = [];
   const container = () =>
     ({
       id: 'c',
@@ -121,14 +123,17 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     ],
     performerFor: () => performer,
     peer: fakePeers({
-      Snapshots: (_, query) =>
-        nodeSnapshotsHandler({
+      Snapshots: async (node, query) => {
+        const reply = await nodeSnapshotsHandler({
           store,
           engine: { hasImage: async () => true, pulledAs: async () => undefined },
         })(
           { images: [], ...query } as unknown as Parameters<ReturnType<typeof nodeSnapshotsHandler>>[0],
           call,
-        ),
+        );
+        const snapshots = reply.snapshots?.filter((name) => node === 'n2' || !elsewhere.includes(name));
+        return { ...reply, snapshots };
+      },
     }),
     deployRoot: '/deploy',
     timeouts: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
@@ -146,6 +151,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     did,
     sent,
     others,
+    elsewhere,
     state: () => state,
     restore: (overrides: Partial<RestoreRequest__Output> = {}) =>
       Array.fromAsync(restoreSnapshotsHandler(deps)({ ...defaults, ...overrides }, call)),

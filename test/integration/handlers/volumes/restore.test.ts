@@ -68,7 +68,7 @@ describe('a restore', () => {
     expect(await read()).toBe('good+started');
     await expect(cluster().restore({ at: '2020-01-01' })).rejects.toMatchObject({
       code: 'not-found',
-      message: `n1 has no snapshot of volume ${DB} from 2020-01-01T23:59:59.999Z or earlier.`,
+      message: `No live node has a snapshot of volume ${DB} from 2020-01-01T23:59:59.999Z or earlier.`,
     });
     await expect(cluster().restore({ at: 'soon' })).rejects.toMatchObject({ code: 'invalid' });
   });

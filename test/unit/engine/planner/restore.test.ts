@@ -222,7 +222,7 @@ describe('choosing snapshots', () => {
           )
           .map(({ at }) => at);
         const choose = () => chooseNewestSnapshots(['shop_db'], onMaster(names), until);
-        if (good.length === 0) expect(choose).toThrow(/^n1 has no snapshot of volume shop_db/);
+        if (good.length === 0) expect(choose).toThrow(/^No live node has a snapshot of volume shop_db/);
         else expect(choose()).toEqual([choice(formatSnapshotName('shop_db', Math.max(...good)))]);
       }),
     );
@@ -231,7 +231,7 @@ describe('choosing snapshots', () => {
   it('by time fails with the time and all volumes that have no snapshot', () => {
     expect(() =>
       chooseNewestSnapshots(['shop_db', 'a', 'b'], onMaster([at(1)]), (NOW - MINUTE_MS) * 1000),
-    ).toThrow('n1 has no snapshot of volumes a, b from 2026-03-01T09:59:00.000Z or earlier.');
+    ).toThrow('No live node has a snapshot of volumes a, b from 2026-03-01T09:59:00.000Z or earlier.');
   });
 
   it.each<[string, string[], object]>([
@@ -268,7 +268,7 @@ describe('choosing snapshots', () => {
     [
       'a snapshot that does not exist',
       [at(9)],
-      { code: 'not-found', message: `n1, the master of the app, has no snapshot ${at(9)}.` },
+      { code: 'not-found', message: `No live node has snapshot ${at(9)}.` },
     ],
     [
       'two snapshots of one volume',

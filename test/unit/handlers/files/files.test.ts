@@ -29,8 +29,8 @@ beforeAll(async () => {
 });
 afterAll(() => rm(root, { recursive: true }));
 
-/** Simulates a cluster whose node n1 has the volume. */
-function cluster(state = 'alive') {
+/** Simulates a cluster whose node n1 has the volume, and whose node `holder` has its snapshot. */
+function cluster(state = 'alive', holder = 'n1') {
   const log: string[] = [];
   const record = {
     repo_url: 'https://h/shop',
@@ -51,10 +51,18 @@ function cluster(state = 'alive') {
   });
   const entry = { key: `app/${APP}`, value: JSON.stringify(record), modifyIndex: 1, createIndex: 1 };
   const deps = fakeContext({
-    members: async () => [{ name: 'n1', address: '', state }],
+    members: async () => [
+      { name: 'n1', address: '', state },
+      { name: 'n2', address: '', state: 'alive' },
+    ],
+    timeouts: { observe: 1_000 },
     kv: { list: async () => [entry] },
     peer: fakePeers({
-      VolumeFiles: (node, request) => (node === 'n1' ? nodeHandler(request as FilesRequest, call) : []),
+      Snapshots: async (node) => ({ snapshots: node === holder ? [SNAPSHOT] : [] }),
+      VolumeFiles: (node, request) =>
+        node === ((request as FilesRequest).snapshot ? holder : 'n1')
+          ? nodeHandler(request as FilesRequest, call)
+          : [],
     }),
     backups: {
       list: async (app: string) =>
@@ -146,3 +154,11 @@ test('reads from a backup even if the master is down, and rejects what the backu
     'Cannot read a snapshot or a release directory from a backup.',
   );
 });
+
+test.each(['alive', 'failed'])(
+  'reads a snapshot that only another node has if the master is %s',
+  async (state) => {
+    const events = await cluster(state, 'n2').ask({ snapshot: SNAPSHOT, path: 'orders' });
+    expect(events).toContainEqual({ data: Buffer.from('old') });
+  },
+);

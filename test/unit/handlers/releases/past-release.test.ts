@@ -10,8 +10,8 @@ import { releasesAfter } from '../../../../src/engine/operations/change.ts';
 import type { StepResults } from '../../../../src/engine/results.ts';
 import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
 import {
-  assertSnapshotsOnMaster,
   findRollbackTarget,
+  locateReleaseSnapshots,
   releaseSnapshotChoices,
 } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
@@ -50,30 +50,29 @@ it('rejects a rollback with both --code-only and --data-only', () => {
   );
 });
 
-it('rejects a rollback to a snapshot that the master lacks, and names the nodes that have it', async () => {
+it('finds the node that has a snapshot of a rollback, or names the nodes that may have it', async () => {
   const choices = releaseSnapshotChoices(past, ['db']);
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
-  const deps = fakeContext({
-    timeouts: { observe: 1_000 },
-    peer: fakePeers({
-      Snapshots: async (node: string) => {
-        if (node === 'n3') throw new CoveyError('unavailable', 'n3 is away');
-        return { snapshots };
-      },
-    }),
-  });
-  const options = { existing, target: past, choices, signal };
-  await assertSnapshotsOnMaster(deps, { ...options, held: { snapshots }, live: ['n1'] });
-  const lacks = 'n1, the master of shop, is missing snapshot db@2026-03-01T10:00:00.000000 of volume db';
-  await expect(
-    assertSnapshotsOnMaster(deps, { ...options, held: {}, live: ['n1', 'n2', 'n3'] }),
-  ).rejects.toMatchObject({
+  const locate = (holders: string[]) => {
+    const deps = fakeContext({
+      timeouts: { observe: 1_000 },
+      members: async () => ['n0', 'n1', 'n2', 'n3'].map((name) => ({ name, address: '', state: 'alive' })),
+      peer: fakePeers({
+        Snapshots: async (node: string) => {
+          if (node === 'n3') throw new CoveyError('unavailable', 'n3 is away');
+          return holders.includes(node) ? { snapshots } : {};
+        },
+      }),
+    });
+    return locateReleaseSnapshots(deps, existing, { target: past, choices }, signal);
+  };
+  expect(await locate(['n1', 'n2'])).toEqual(choices);
+  expect(await locate(['n0'])).toMatchObject([{ holder: 'n0' }]);
+  expect(await locate(['n0', 'n2'])).toMatchObject([{ holder: 'n2' }]);
+  await expect(locate([])).rejects.toMatchObject({
     code: 'refused',
-    message: `${lacks} (found on n2).`,
-    hint: expect.stringContaining('--code-only'),
-  });
-  await expect(assertSnapshotsOnMaster(deps, { ...options, held: {}, live: ['n1'] })).rejects.toMatchObject({
-    message: `${lacks} (not found on any live node).`,
+    message: expect.stringContaining(snapshots.join()),
+    hint: expect.stringMatching(/n3.*`covey rollback shop --to then --code-only`/),
   });
 });
 
