@@ -24,6 +24,7 @@ export const STATUS_REASONS = {
   'cron-job-failed': error('finding'),
   'update-failed': error('finding'),
   'replica-rebuild-failed': error('finding'),
+  'history-not-copied': error('finding'),
   'bind-address-missing': error('finding'),
   'check-warning': notice('finding'),
   'service-name-ambiguous': notice('finding'),

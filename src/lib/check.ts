@@ -22,6 +22,7 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
     | 'cron-job-failed'
     | 'update-failed'
     | 'replica-rebuild-failed'
+    | 'history-not-copied'
     | 'bind-address-missing'
     | 'service-name-ambiguous';
   /** Distinguishes several findings of one check for the same app. */

@@ -1,15 +1,17 @@
 import { Command } from 'commander';
+import { HOUR_MS } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 
-/**
- * The node's Consul takes up to 30 s to leave, and the peer responds only after it has seen that.
- */
-const LEAVE_TIMEOUT_MS = 90_000;
+/** The peer first waits while other nodes fetch the node's snapshots, which may take hours. */
+const LEAVE_TIMEOUT_MS = 24 * HOUR_MS;
 
 const help = `
 The node must not be the master or slave of any app, so first run
 \`covey drain NODE --replicas\`. You can run this command on any node.
+
+If the node has the only copy of retained snapshots, the command waits until
+covey has copied them to another node.
 
 The node's Consul agent leaves the cluster, stays stopped, and no longer counts
 toward the majority. Its other containers keep running with their last routes.
@@ -23,9 +25,12 @@ export function leaveCommand(): Command {
   return new Command('leave')
     .description('remove a live node from the cluster')
     .argument('<node>', 'node to remove')
+    .option('--abandon-snapshots', 'leave even if the node has the only copy of retained snapshots')
     .addHelpText('after', help)
-    .action(async (node: string, _: object, command: Command) => {
+    .action(async (node: string, options: { abandonSnapshots?: boolean }, command: Command) => {
       const text = `${node} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;
-      await callAndPrint(command, clusterMethods.Leave, { node }, () => text, { deadline: LEAVE_TIMEOUT_MS });
+      await callAndPrint(command, clusterMethods.Leave, { node, ...options }, () => text, {
+        deadline: LEAVE_TIMEOUT_MS,
+      });
     });
 }

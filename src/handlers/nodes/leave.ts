@@ -6,6 +6,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
+import { waitUntilHistoryIsElsewhere } from '../volumes/history/last-copies.ts';
 import {
   assertNodeHasNoApps,
   assertNodeMayLeave,
@@ -19,17 +20,26 @@ const DRAIN_HINT = 'Run `covey drain NODE --replicas` to move its apps and repli
 const LEFT_POLL_INTERVAL_MS = 200;
 
 /**
- * Permanently removes a live node from the cluster. No app or operation may still need the node.
+ * Permanently removes a live node from the cluster. No app or operation may still need the node,
+ * and it must not have the only copy of a retained snapshot.
  */
 export function leaveHandler(
   deps: ClusterContext & { membership: Pick<Membership, 'leave'> },
 ): RpcHandlers['Cluster']['Leave'] {
   const { kv, logger } = deps;
-  return async ({ node }, { signal, caller }) => {
+  async function assertUnneeded(node: string, signal: AbortSignal): Promise<void> {
     assertNodeMayLeave(node, await deps.members());
     await assertNoQuorumMember(node, kv, signal);
     await assertNodeHasNoApps(node, { kv, hint: DRAIN_HINT, signal });
     await assertNoOperationOnNode(node, kv, signal);
+  }
+  return async ({ node, abandonSnapshots }, { signal, caller }) => {
+    await assertUnneeded(node, signal);
+    if (!abandonSnapshots) {
+      await waitUntilHistoryIsElsewhere(deps, node, signal);
+      // The wait may have been long.
+      await assertUnneeded(node, signal);
+    }
     logger.info({ target: node, by: caller.name }, 'The node is leaving the cluster');
     // A node that removes itself cannot wait for confirmation, because its Consul agent stops.
     if (node === deps.node) await deps.membership.leave(signal);

@@ -1,3 +1,4 @@
+import { statfs } from 'node:fs/promises';
 import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
@@ -10,6 +11,8 @@ import type { VolumeSnapshot } from '../../volumes/store.ts';
 import { snapshotIfChanged } from '../../volumes/unchanged.ts';
 import type { Core, Feature } from '../feature.ts';
 import { runDepartedNodeCleanup } from './departed-nodes.ts';
+import { historyJobs } from './history/history-jobs.ts';
+import { openPastSnapshots } from './history/past-snapshots.ts';
 import { createIdleReplicas, newestSnapshotOn } from './jobs/idle-replicas.ts';
 import { interimPurgeJobs } from './jobs/interim-purge-jobs.ts';
 import { purgeJobs } from './jobs/purge-jobs.ts';
@@ -81,6 +84,15 @@ export async function volumesFeature({
   const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, checkClock });
+  const history = historyJobs({
+    ...engine,
+    gossip,
+    store,
+    pins,
+    replicas,
+    past: await openPastSnapshots(config.state, logger),
+    freeShare: () => statfs(store.root).then(({ bavail, blocks }) => bavail / blocks),
+  });
   return {
     pace,
     isShared,
@@ -132,12 +144,13 @@ export async function volumesFeature({
       }),
       purgeJobs({ node, times: purgeTimes, kv, purger, logger }),
       interimPurgeJobs({ node, kv, purger, logger }),
+      history,
     ],
     tasks: {
       'cleanup after removed nodes': (signal) =>
         runDepartedNodeCleanup({ members, pins, replicas, logger }, signal),
     },
-    periodicChecks: [sets.check],
+    periodicChecks: [sets.check, history.check],
     problems: volumeProblemSource,
     close: async () => {
       await logFailedWrite(logger, replicas.flush());

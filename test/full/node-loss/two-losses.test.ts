@@ -64,7 +64,7 @@ it('the returning nodes keep and report their newer data, and no app had two wri
   await eventually(cluster.status, ({ details }) =>
     failedOver.every(({ app, node }) =>
       details.some(
-        (notice) => notice.reason === 'diverged-data' && notice.app === app && notice.node === node,
+        (notice) => notice.reason === 'diverged-data' && notice.app === app && notice.message.includes(node),
       ),
     ),
   );

@@ -73,6 +73,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'Cannot create a scheduled snapshot',
     'Cannot purge snapshots',
     'Cannot purge snapshots between the daily purges',
+    "Cannot fetch the app's earlier snapshots",
     'Cannot back up the app',
     'Cannot check or prune the backup repository',
     "Cannot back up Consul's data",
@@ -92,6 +93,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
   const checks = features.flatMap(({ periodicChecks = [], checks = [] }) => [...periodicChecks, ...checks]);
   expect(checks.map(({ name }) => name)).toEqual([
     'snapshot sets',
+    'snapshot history',
     'store errors',
     'store metadata',
     'disk growth',

@@ -25,8 +25,8 @@ export function createVolumeReplicator(
       const at = Date.now();
       const isUnchanged = (snapshot: string) => isVolumeUnchangedSince(store, volume, snapshot, { signal });
       const common = pins.common(volume, to).at(-1);
-      if (common !== undefined && (await isUnchanged(common))) return { snapshot: common, at };
       if (pending && (await isUnchanged(pending.snapshot))) return { ...pending, at };
+      if (common !== undefined && (await isUnchanged(common))) return { snapshot: common, at };
       const maxAgeMs = common === undefined ? Math.max(every, FIRST_COPY_INTERVAL_MS) : every;
       if (
         pending &&

@@ -72,9 +72,10 @@ export function replicationJobs(
     // a time that is recomputed from now would never be reached.
     const first = Math.min(planned, now + FIRST_RUN_SPREAD_MS);
     firstTimes.set(key, first);
-    const { equalAt } = replicas.of(volume, to);
+    const { equalAt, pending } = replicas.of(volume, to);
+    if (equalAt === 0) return first;
     // Count from the time of the replicated state, so that a slow transfer does not delay the next.
-    return equalAt === 0 ? first : equalAt + every;
+    return pending ? Math.min(now, equalAt + every) : equalAt + every;
   }
 
   async function replicateOnce(job: VolumeToReplicate, signal: AbortSignal): Promise<'done'> {

@@ -61,8 +61,12 @@ export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
   /** For each app, the time of the last replicated state, and the record's index at that time. */
   const lastRounds = new Map<string, { at: number; index: number }>();
 
-  /** A round is due at once after a deploy, a restart of the peer, or a clock that was set back. */
-  function dueAt({ app, index, every }: AppToReplicate): number {
+  /**
+   * A round is due at once after a deploy, a restart of the peer, or a clock that was set back, and
+   * while a snapshot is waiting to be sent.
+   */
+  function dueAt({ app, index, every, volumes, to }: AppToReplicate): number {
+    if (volumes.some((volume) => replicas.of(volume, to).pending !== null)) return 0;
     const last = lastRounds.get(app);
     return last?.index === index && last.at <= Date.now() ? last.at + every : 0;
   }

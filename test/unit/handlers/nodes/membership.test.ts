@@ -62,6 +62,7 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
         did.push(`leave ${node}`);
         now[node] = 'left';
       },
+      Snapshots: async () => ({}),
       Forget: async (at, { node = '' }) => {
         if (!(node in now)) return { listed: false };
         did.push(`${at} forgets ${node}`);
@@ -86,7 +87,7 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
 
 describe('a live node', () => {
   const leave = (world: ReturnType<typeof cluster>, node = 'node4') =>
-    leaveHandler(world.deps)({ node }, call);
+    leaveHandler(world.deps)({ node, abandonSnapshots: false }, call);
 
   it('whose response is lost has left only if Consul reports that it has', async () => {
     const world = cluster();
@@ -114,6 +115,16 @@ describe('a live node', () => {
       'covey/journal/a': journal(true, false),
     });
     expect(await leave(world)).toEqual({ node: 'node4' });
+    expect(world.did).toEqual(['leave node4']);
+  });
+
+  it('is queried for its snapshots first, unless they are abandoned', async () => {
+    const world = cluster(alive, { 'app/a': record('node1', 'node2') });
+    const unreadable = new CoveyError('failed', 'Cannot list the snapshots.');
+    world.deps.peer = fakePeers({ Snapshots: () => Promise.reject(unreadable) }, world.deps.peer);
+    await expect(leave(world)).rejects.toBe(unreadable);
+    expect(world.did).toEqual([]);
+    await leaveHandler(world.deps)({ node: 'node4', abandonSnapshots: true }, call);
     expect(world.did).toEqual(['leave node4']);
   });
 

@@ -56,13 +56,15 @@ describe('volumesToReplicate', () => {
 });
 
 describe('the next replication', () => {
-  const dueOf = async (options: { equalAt?: number; every?: string }) => {
+  const dueOf = async (options: { equalAt?: number; every?: string; pending?: string }) => {
     const state = await mkdtemp(path.join(tmpdir(), 'covey-replication-'));
     onTestFinished(() => rm(state, { recursive: true }));
     const logger = createLogger({ level: 'silent' });
     const replicas = await openReplicationStates(state, logger);
     if (options.equalAt !== undefined)
       await replicas.recordInSync('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
+    if (options.pending)
+      await replicas.recordPending('db', 'node2', { snapshot: options.pending, at: Date.now() });
     const replicate: ReplicateIfChanged = async () => Promise.reject(new Error('not now'));
     const schedules = [{ volume: 'db', replicate: options.every ?? '1h' }];
     const [job] = await replicationJobs({ node: 'node1', replicas, replicate, logger }).jobs(
@@ -74,6 +76,10 @@ describe('the next replication', () => {
   it('is due one interval after the last replicated state', async () => {
     const { due } = await dueOf({ equalAt: Date.now() - 10 * MINUTE });
     expect(Math.round(due / MINUTE)).toBe(50);
+  });
+
+  it('is due at once if a snapshot is waiting to be sent', async () => {
+    expect((await dueOf({ equalAt: Date.now(), pending: 'db@2' })).due).toBeLessThanOrEqual(0);
   });
 
   it('is due soon if the volume was never replicated, or if the sync time is in the future', async () => {

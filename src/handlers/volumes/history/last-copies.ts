@@ -1,0 +1,67 @@
+import { projectOf } from '../../../app/identity.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
+import { loadRecords } from '../../../cluster/records.ts';
+import { loadReleases } from '../../../cluster/releases.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { querySnapshotsOnNodes } from '../snapshots.ts';
+import { historyVolumesOf, retainedHistoryOf } from './retained.ts';
+
+type LastCopyDeps = Pick<ClusterContext, 'kv' | 'peer' | 'members' | 'timeouts'>;
+
+/** `stallMs` is the longest wait for the next snapshot to arrive on another node. */
+const WAIT_TIMES = { pollMs: 2_000, stallMs: 45_000 };
+
+/**
+ * Waits while the apps' masters and slaves fetch the retained snapshots that only `node` has.
+ * @throws CoveyError `refused` if such snapshots remain and none has arrived for a while
+ */
+export async function waitUntilHistoryIsElsewhere(
+  deps: LastCopyDeps,
+  node: string,
+  signal: AbortSignal,
+  { pollMs, stallMs } = WAIT_TIMES,
+): Promise<void> {
+  let fewest = { count: Number.POSITIVE_INFINITY, at: 0 };
+  for (;;) {
+    const remaining = await findLastCopies(deps, node, signal);
+    const [first] = remaining;
+    if (first === undefined) return;
+    if (remaining.length < fewest.count) fewest = { count: remaining.length, at: performance.now() };
+    if (performance.now() - fewest.at >= stallMs) {
+      const apps = [...new Set(remaining.map(({ app }) => app))].join(', ');
+      const count = remaining.length === 1 ? 'a retained snapshot' : `${remaining.length} retained snapshots`;
+      throw new CoveyError(
+        'refused',
+        `${node} has the only copy of ${count} of ${apps}, such as ${first.snapshot}.`,
+        {
+          hint: `covey copies them to each app's master and slave in the background, and \`covey status\` reports failures. Run \`covey leave ${node}\` again later. To leave without them, run \`covey leave ${node} --abandon-snapshots\`.`,
+        },
+      );
+    }
+    await sleepOrThrow(pollMs, signal);
+  }
+}
+
+/** Returns the retained snapshots of all apps that `node` has and no other live node has. */
+async function findLastCopies(
+  deps: LastCopyDeps,
+  node: string,
+  signal: AbortSignal,
+): Promise<{ app: string; snapshot: string }[]> {
+  const { readable } = await loadRecords(deps.kv, signal);
+  const members = (await deps.members()).filter(({ name, state }) => name !== node && state === 'alive');
+  const found: { app: string; snapshot: string }[] = [];
+  for (const app of readable) {
+    const releases = await loadReleases(deps.kv, app.name, signal);
+    const owner = { ...app, releases, others: readable.filter((each) => each !== app) };
+    const query = { project: projectOf(app.name), volumes: historyVolumesOf(owner) };
+    const { snapshots: own = [] } = await deps.peer(node).Snapshots(query, { signal });
+    if (own.length === 0) continue;
+    const { replies } = await querySnapshotsOnNodes(deps, members, query, signal);
+    const elsewhere = new Set(replies.flatMap(({ snapshots }) => snapshots));
+    for (const { name } of retainedHistoryOf(owner, [...own, ...elsewhere], Date.now()))
+      if (!elsewhere.has(name)) found.push({ app: app.name, snapshot: name });
+  }
+  return found;
+}

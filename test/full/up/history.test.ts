@@ -1,0 +1,138 @@
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
+import { covey, eventually, must, NODES, type NodeName, runOn } from '../../e2e/support.ts';
+import { createLaptop, fetchPage, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
+import { NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../../e2e/up/notes-project.ts';
+
+const APP = 'followed';
+const HOST = 'followed.up.lab';
+const SNAPSHOTS = '/var/lib/buttervolume/snapshots';
+let laptop: Laptop;
+let isNode1Off = false;
+let firstRelease = '';
+let afterManualSnapshot = '';
+/** The manual snapshots, and those of the releases. */
+let history: string[] = [];
+
+const run = (...args: string[]) => laptop.covey(APP, ...args);
+const notes = () => fetchPage('node3', HOST, '/notes');
+
+const snapshotsOn = async (node: NodeName) =>
+  (await must(node, 'ls', SNAPSHOTS)).split('\n').filter((name) => name.startsWith(`${APP}_`));
+
+const waitForSnapshots = (node: NodeName, names: readonly string[]) =>
+  eventually(
+    async () => {
+      const present = await snapshotsOn(node);
+      return names.filter((name) => !present.includes(name));
+    },
+    (missing) => missing.length === 0,
+    60_000,
+  );
+
+const deleteOn = (node: NodeName, names: readonly string[]) =>
+  must(node, 'btrfs', 'subvolume', 'delete', ...names.map((name) => `${SNAPSHOTS}/${name}`));
+
+beforeAll(async () => {
+  laptop = await createLaptop();
+  await removeApp(APP);
+  const files = {
+    'compose.yaml': notesCompose(),
+    Dockerfile: NOTES_DOCKERFILE,
+    release: 'one\n',
+    '.env': 'PASSWORD=first-4711\nUNCHANGED=1\n',
+    'data/notes': 'seeded\n',
+  };
+  await laptop.write(APP, files, NOTES_TEMPLATE);
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state !== 'fail') return;
+  for (const node of NODES.filter((each) => each !== 'node1' || !isNode1Off)) {
+    const script = `docker logs covey-peer 2>&1 | grep ${APP} | tail -n 15; ls ${SNAPSHOTS} | grep ${APP}`;
+    console.log(node, (await runOn(node, ['sh', '-c', script])).stdout);
+  }
+});
+afterAll(async () => {
+  if (isNode1Off) await lab.start('node1');
+  await eventually(
+    () => covey('node1', 'health'),
+    ({ exitCode }) => exitCode === 0,
+    120_000,
+  );
+  await removeApp(APP);
+  await laptop.remove();
+});
+
+it('copies manual snapshots and those of releases to the slave', async () => {
+  await run('up', '--domain', HOST, '--master', 'node1', '--slave', 'node2', '--yes');
+  firstRelease = JSON.parse(await run('releases', APP, '--json')).releases.at(-1).deployId;
+  await notes();
+  await postForm(HOST, '/notes', 'manual');
+  await run('snapshot', APP);
+  afterManualSnapshot = new Date().toISOString();
+  await postForm(HOST, '/notes', 'release');
+  await run('env', 'set', APP, 'PASSWORD=second-4711');
+  await run('domain', 'add', APP, `www.${HOST}`);
+  // The dates of replication's snapshots are multiples of 10 ms.
+  history = (await snapshotsOn('node1')).filter((name) => !name.endsWith('0000'));
+  expect(history.length).toBeGreaterThanOrEqual(8);
+  await waitForSnapshots('node2', history);
+});
+
+it('lists the settings that a rollback changes, without the values of variables', async () => {
+  const plan = await run('rollback', APP, '--to', firstRelease, '--plan');
+  expect(plan).toContain('changes variable PASSWORD');
+  expect(plan).toContain(`removes domain www.${HOST}`);
+  expect(plan).toContain(`--to ${firstRelease} --code-only`);
+  expect(plan).not.toMatch(/4711|UNCHANGED/);
+});
+
+it('copies the history to a new master', async () => {
+  await run('move', APP, '--to', 'node3', '--slave', 'node2');
+  await waitForSnapshots('node3', history);
+});
+
+it('rolls back to snapshots that only the former master has, and saves the discarded writes', async () => {
+  for (const node of ['node2', 'node3'] as const) await deleteOn(node, history);
+  expect(await run('releases', APP)).toContain('on node1');
+  await postForm(HOST, '/notes', 'discarded');
+  await run('rollback', APP, '--to', firstRelease, '--yes');
+  expect(await notes()).toBe('seeded\ntext=manual\ntext=release\n');
+  const saved = (await snapshotsOn('node3')).filter((name) => name.endsWith('@+before-rollback'));
+  await waitForSnapshots('node2', saved);
+  expect(await must('node2', 'sh', '-c', `cat ${SNAPSHOTS}/${APP}_*@+before-rollback/notes`)).toContain(
+    'discarded',
+  );
+  const { details } = JSON.parse((await laptop.attempt(APP, ['status', '--json'])).stdout);
+  const listed = details.filter(({ reason }: { reason: string }) => reason === 'rolled-back-data');
+  expect(listed.map(({ subject }: { subject: string }) => subject).sort()).toEqual(saved.toSorted());
+});
+
+it('restores a time that only the former master has', async () => {
+  await run('restore', APP, '--at', afterManualSnapshot, '--yes');
+  expect(await notes()).toBe('seeded\ntext=manual\n');
+});
+
+it('restores earlier data after a failover, and copies the history to the new slave', async () => {
+  await run('move', APP, '--to', 'node1', '--slave', 'node2');
+  const saved = (await snapshotsOn('node3')).filter((name) => name.includes('@+before-'));
+  await waitForSnapshots('node1', saved);
+  await waitForSnapshots('node2', saved);
+  await deleteOn('node3', saved);
+  await run('failover', APP, 'off');
+  isNode1Off = true;
+  await lab.kill('node1');
+  await eventually(
+    () => laptop.attempt(APP, ['move', APP, '--to', 'node2', '--slave', 'node3', '--from-replica', '--yes']),
+    ({ exitCode }) => exitCode === 0,
+    90_000,
+  );
+  expect(await notes()).toBe('seeded\ntext=manual\n');
+  await waitForSnapshots('node3', saved);
+  const discarded = saved.filter((name) => name.endsWith('@+before-rollback'));
+  await run('restore', APP, ...discarded.flatMap((name) => ['--snapshot', name]), '--yes');
+  expect(await notes()).toContain('text=discarded');
+  await postForm(HOST, '/notes', 'last');
+  await run('rollback', APP, '--yes');
+  expect(await notes()).toBe('seeded\ntext=manual\ntext=release\ntext=discarded\n');
+});
