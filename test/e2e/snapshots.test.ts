@@ -81,6 +81,10 @@ describe('a restore', () => {
   it('brings back a snapshot’s data after confirmation, and saves the later writes in a safety snapshot', async () => {
     [firstSnapshot = ''] = savedSnapshots(await run('snapshot', app.name));
     expect(firstSnapshot).toContain(`${volume}@`);
+    // A manual snapshot does not wait for the next scheduled replication.
+    await eventually(listSnapshots, (rows) =>
+      rows.some(({ node, name }) => node === 'node2' && name === firstSnapshot),
+    );
     await postNote('node3', HOST, 'two');
     const before = await record(app.name);
     const plan = await run('restore', app.name, '--snapshot', firstSnapshot, '--plan');
@@ -96,6 +100,15 @@ describe('a restore', () => {
     expect(safetySnapshot).toMatch(/@\+before-restore$/);
     expect(await notesIn('node1', safetySnapshot)).toBe('text=one\ntext=two\n');
     expect(await record(app.name)).toEqual(before);
+  });
+
+  it('leaves the restored snapshot and the safety snapshot on the slave too', async () => {
+    const namesOn = (rows: Awaited<ReturnType<typeof listSnapshots>>, node: string) =>
+      rows.filter((row) => row.node === node).map(({ name }) => name);
+    const rows = await eventually(listSnapshots, (all) =>
+      namesOn(all, 'node2').some((name) => name.endsWith('@+before-restore')),
+    );
+    expect(namesOn(rows, 'node2')).toContain(firstSnapshot);
   });
 
   it('is replicated to the slave immediately', async () => {

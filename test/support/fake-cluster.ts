@@ -129,6 +129,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     endedAt: at === 0 ? 0 : now - (26 + (at - 1) * 50) * HOUR_MS,
     snapshots: [],
     missing: [],
+    snapshotsFrom: [],
     hasImages: true,
     imagesFrom: '',
     movedTo: '',

@@ -3,6 +3,7 @@ import { type AppRecord, type NamedRecord, parseDeployDate } from '../../app/rec
 import type { PastRelease } from '../../app/releases.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning, hasReason, readWarnings } from '../../lib/warnings.ts';
 import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { DeployInput } from './deploy-input.ts';
@@ -159,7 +160,7 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
   const others = record.volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
   const staying = others.filter((volume) => survey.volumes.includes(volume));
   const empty = others.filter((volume) => !survey.volumes.includes(volume));
-  const codeOnly = `covey rollback ${identity.name} --to ${target.record.deploy_id} --code-only`;
+  const codeOnly = `covey rollback ${shellQuote(identity.name)} --to ${shellQuote(target.record.deploy_id ?? '')} --code-only`;
   const allSkipped = createWarning('volume-skipped', {
     message: 'The data is not rolled back, so the older release must be able to read it.',
   });

@@ -20,6 +20,7 @@ import type { PastRelease as PastReleaseMessage } from '../../generated/covey/v1
 import type { ReleasesReply } from '../../generated/covey/v1/ReleasesReply.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import {
@@ -260,7 +261,7 @@ export async function locateReleaseSnapshots(
   const located = withHolders(choices, onMaster, elsewhere);
   const lost = located.filter(({ snapshot, holder }) => !holder && !onMaster.includes(snapshot.name));
   if (lost.length === 0) return located;
-  const codeOnly = `covey rollback ${name} --to ${target.record.deploy_id} --code-only`;
+  const codeOnly = `covey rollback ${shellQuote(name)} --to ${shellQuote(target.record.deploy_id ?? '')} --code-only`;
   throw new CoveyError(
     'refused',
     `No live node has snapshot ${lost.map(({ snapshot }) => snapshot.name).join(' or ')}, which the rollback of ${name} needs.`,

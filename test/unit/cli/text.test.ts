@@ -266,6 +266,7 @@ test('releases are printed with the availability of their images and data', () =
     endedAt: at + 3_600_000,
     snapshots: ['db@1'],
     missing: [],
+    snapshotsFrom: [],
     hasImages: true,
     imagesFrom: '',
     movedTo: '',
@@ -276,6 +277,7 @@ test('releases are printed with the availability of their images and data', () =
     row('b', { missing: ['db@1'], hasImages: false }),
     row('c', { snapshots: [], hasImages: false, imagesFrom: 'n2' }),
     row('d', { endedAt: 0 }),
+    row('e', { missing: ['db@1'], snapshotsFrom: ['n2'] }),
   ];
   expect(releasesText(rows, '')).toBe(
     [
@@ -284,6 +286,7 @@ test('releases are printed with the availability of their images and data', () =
       'b       2026-03-01T09:00:00Z  b012345678  2026-03-01T10:00:00Z  needs build  missing db@1',
       'c       2026-03-01T09:00:00Z  c012345678  2026-03-01T10:00:00Z  on n2        none',
       'd       2026-03-01T09:00:00Z  d012345678  runs                  there        live',
+      'e       2026-03-01T09:00:00Z  e012345678  2026-03-01T10:00:00Z  there        on n2',
     ].join('\n'),
   );
   expect(releasesText([row('a', { movedTo: 'n2' })], '')).toContain(

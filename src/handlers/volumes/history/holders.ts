@@ -2,6 +2,7 @@ import { projectOf } from '../../../app/identity.ts';
 import type { NamedRecord } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import type { MasterSnapshots, SnapshotChoice } from '../../../engine/planner/snapshot-choice.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { parseSnapshotName } from '../../../volumes/snapshot-name.ts';
 import { querySnapshotsOnNodes } from '../snapshots.ts';
 
@@ -58,5 +59,5 @@ export const withHolders = (
 export function missingSnapshotHint(app: string, { failures }: SnapshotsElsewhere): string {
   const nodes = failures.map(({ node }) => node).toSorted();
   const unchecked = nodes.length === 0 ? '' : `These nodes could not be queried: ${nodes.join(', ')}. `;
-  return `${unchecked}Run \`covey snapshots ${app}\` to list the snapshots on all nodes.`;
+  return `${unchecked}Run \`covey snapshots ${shellQuote(app)}\` to list the snapshots on all nodes.`;
 }

@@ -3,6 +3,7 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import { loadRecords } from '../../../cluster/records.ts';
 import { loadReleases } from '../../../cluster/releases.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { sleepOrThrow } from '../../../lib/sleep.ts';
 import { querySnapshotsOnNodes } from '../snapshots.ts';
 import { historyVolumesOf, retainedHistoryOf } from './retained.ts';
@@ -35,7 +36,7 @@ export async function waitUntilHistoryIsElsewhere(
         'refused',
         `${node} has the only copy of ${count} of ${apps}, such as ${first.snapshot}.`,
         {
-          hint: `covey copies them to each app's master and slave in the background, and \`covey status\` reports failures. Run \`covey leave ${node}\` again later. To leave without them, run \`covey leave ${node} --abandon-snapshots\`.`,
+          hint: `covey copies them to each app's master and slave in the background, and \`covey status\` reports failures. Run \`covey leave ${shellQuote(node)}\` again later. To leave without them, run \`covey leave ${shellQuote(node)} --abandon-snapshots\`.`,
         },
       );
     }
