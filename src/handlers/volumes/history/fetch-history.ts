@@ -40,7 +40,19 @@ interface HistoryFetch {
   others: readonly NamedRecord[];
   /** The nodes to query. If absent, all nodes are queried. */
   nodes?: readonly string[] | undefined;
+  /** No further transfer starts after this many milliseconds. Tests override it. */
+  turnMs?: number;
 }
+
+interface HistoryFetchResult {
+  /** False if the turn was over before all snapshots were fetched. */
+  isFinished: boolean;
+  /** False if a live node could not be queried. */
+  haveAllResponded: boolean;
+}
+
+/** A long history is fetched in turns, so that it does not hold up new snapshots or other apps. */
+const TURN_MS = 30_000;
 
 /** Old snapshots must not use the space that running apps need. `covey doctor` warns below 10%. */
 const MIN_FREE_SHARE = 0.15;
@@ -49,7 +61,7 @@ const GUARD_INTERVAL_MS = 1_000;
 
 /**
  * Fetches the snapshots of an app's history that this node, its master or slave, lacks. A snapshot
- * that cannot be fetched does not hold up the others. Returns false if a live node did not respond.
+ * that cannot be fetched does not hold up the others.
  * Errors: `locked` or `cancelled` if an operation on the app is running or unfinished; `refused` if
  * the store is nearly full; those of the first failed transfer.
  */
@@ -57,7 +69,7 @@ export async function fetchHistory(
   deps: HistoryFetchDeps,
   request: HistoryFetch,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<HistoryFetchResult> {
   const { node, kv, past, logger } = deps;
   const { name: app } = request.app;
   const stop = new AbortController();
@@ -94,8 +106,12 @@ export async function fetchHistory(
     const sources = replies.toSorted((a, b) => Number(isPartner(b.node)) - Number(isPartner(a.node)));
     const fetched: string[] = [];
     const errors: CoveyError[] = [];
+    const turnEndsAt = performance.now() + (request.turnMs ?? TURN_MS);
+    let isFinished = true;
     try {
       for (const snapshot of missing.filter(({ name }) => !earlier.has(name))) {
+        isFinished = fetched.length === 0 || performance.now() < turnEndsAt;
+        if (!isFinished) break;
         const holders = sources
           .filter(({ snapshots }) => snapshots.includes(snapshot.name))
           .map((each) => each.node);
@@ -113,10 +129,9 @@ export async function fetchHistory(
         logger.info({ app, count: fetched.length, snapshots: fetched }, 'Fetched earlier snapshots');
       }
     }
-    if (errors[0]) throw errors[0];
-    return !members.some(
-      ({ name, state }) => state === 'alive' && failures.some((each) => each.node === name),
-    );
+    if (isFinished && errors[0]) throw errors[0];
+    const isAlive = (name: string) => members.some((each) => each.name === name && each.state === 'alive');
+    return { isFinished, haveAllResponded: !failures.some((each) => isAlive(each.node)) };
   });
 }
 

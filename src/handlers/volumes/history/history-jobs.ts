@@ -85,9 +85,16 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
     const recent = last?.index === index && at < last.surveyAt ? last : undefined;
     const others = recordedAppsIn(view).filter((each) => each.name !== name);
     try {
-      const isComplete = await fetchHistory(deps, { app, others, nodes: recent && nodes }, signal);
+      const { isFinished, haveAllResponded } = await fetchHistory(
+        deps,
+        { app, others, nodes: recent && nodes },
+        signal,
+      );
+      if (!isFinished) return 'soon';
       failures.delete(name);
-      const surveyAt = isComplete ? (recent?.surveyAt ?? at + SURVEY_INTERVAL_MS) : at + SURVEY_RETRY_MS;
+      const surveyAt = haveAllResponded
+        ? (recent?.surveyAt ?? at + SURVEY_INTERVAL_MS)
+        : at + SURVEY_RETRY_MS;
       lastRuns.set(name, { at, index, summary, surveyAt });
       return 'done';
     } catch (thrown) {

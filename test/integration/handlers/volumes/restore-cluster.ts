@@ -88,6 +88,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     compose: { start: up, images: async () => ({ web: {} }) },
     store,
     handOff,
+    isPinned: () => false,
     health: { timeout: 1_000, steady: 2_000 },
     cutover: { hold: 30_000, drain: 5_000 },
     dockerConfig: '',

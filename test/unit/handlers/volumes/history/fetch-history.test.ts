@@ -84,6 +84,13 @@ it('fetches each missing snapshot once, from the slave if it has the snapshot', 
   expect(world.sent).toEqual([`${ago(10)} from n2`, `${ago(20)} from n3`]);
 });
 
+it('fetches a long history in several turns', async () => {
+  const { world, deps } = await master();
+  const turn = () => fetchHistory(deps, { app, others: [], turnMs: 0 }, signal);
+  expect([(await turn()).isFinished, world.sent.length]).toEqual([false, 1]);
+  expect([(await turn()).isFinished, world.sent.length]).toEqual([true, 2]);
+});
+
 it('uses another node if the first one cannot send the snapshot', async () => {
   const { world, fetch } = await master();
   world.beforeSend = async (node) => node === 'n2' && Promise.reject(new CoveyError('failed', 'I/O error.'));
