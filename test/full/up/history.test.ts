@@ -103,6 +103,11 @@ it('rolls back to snapshots that only the former master has, and saves the disca
   expect(await must('node2', 'sh', '-c', `cat ${SNAPSHOTS}/${APP}_*@+before-rollback/notes`)).toContain(
     'discarded',
   );
+});
+
+it('lists each safety snapshot of the rollback once in the status', async () => {
+  const saved = (await snapshotsOn('node3')).filter((name) => name.endsWith('@+before-rollback'));
+  expect(saved).not.toEqual([]);
   const { details } = JSON.parse((await laptop.attempt(APP, ['status', '--json'])).stdout);
   const listed = details.filter(({ reason }: { reason: string }) => reason === 'rolled-back-data');
   expect(listed.map(({ subject }: { subject: string }) => subject).sort()).toEqual(saved.toSorted());

@@ -39,8 +39,8 @@ export const historyVolumesOf = ({
 
 /**
  * Returns the app's history: the snapshots that one node would retain if it had those of all nodes.
- * Of a volume that the app no longer declares, these are its last state, the snapshots of releases
- * and the safety snapshots. Downloaded backups are omitted, because the backup store has them.
+ * A volume that the app no longer declares retains its last state, the snapshots of releases and its
+ * safety snapshots. Downloaded backups are omitted, because the backup store has them.
  * @param now in Unix milliseconds
  */
 export function retainedHistoryOf(app: HistoryOwner, names: readonly string[], now: number): SnapshotName[] {
