@@ -1,9 +1,11 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../generated/covey/v1/LogsRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
-import { resolveAppName } from '../names/resolve.ts';
+import { findDeployedApp, resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
@@ -23,7 +25,7 @@ were removed, and of the last failed one. \`--failed\`, \`--last-good\` and
 256 KiB. A node retains 5 such sets per app, at most 10 MiB, for 30 days.
 
 Examples:
-  covey logs shop --service web --since 10m
+  covey logs shop web --since 10m
   covey logs shop --follow --tail 0
   covey logs shop --previous
   covey logs shop --failed --tail 1000`;
@@ -33,7 +35,8 @@ export function logsCommand(): Command {
   return new Command('logs')
     .description("show the logs of an app's containers")
     .argument('<app>', APP_HELP)
-    .option('--service <name>', 'show only this service')
+    .argument('[service...]', 'show only these services')
+    .option('--service <name>', 'the same as the argument `service`')
     .option('--container <name>', 'show only this container')
     .option(
       '--node <node>',
@@ -60,25 +63,41 @@ export function logsCommand(): Command {
       savedLogOption('--release <id>', 'show the saved logs of the release whose ID starts with this'),
     )
     .addHelpText('after', help)
-    .action(async (typed: string, options: LogsRequest & PreviousLogOptions, command: Command) => {
-      const { follow, timestamps = false, previous, failed, lastGood, release } = options;
-      await withPeer(command, async (session) => {
-        if (previous || failed || lastGood || release !== undefined)
-          return showPreviousLogs(typed, options, session);
-        const { connection, signal, json } = session;
-        const app = await resolveAppName(typed, session, { prefix: 'any' });
-        const show = json ? showJson : logWriter(process.stdout, timestamps);
-        const limits = { signal, ...(follow && { idle: 'never' as const }) };
-        try {
-          for await (const event of connection.stream(clusterMethods.Logs, { ...options, app }, limits))
-            show(event);
-        } catch (thrown) {
-          if (!follow || !signal.aborted) throw thrown;
-          // Ctrl-C is the normal way to stop following, so no error is printed.
-          process.exitCode = exitCodes.cancelled;
-        }
-      });
-    });
+    .action(
+      async (typed: string, named: string[], flags: LogsRequest & PreviousLogOptions, command: Command) => {
+        const services = [...new Set([...named, ...(flags.service ? [flags.service] : [])])];
+        // A request selects one service or all of them, so several services are filtered here.
+        const options = { ...flags, service: services.length === 1 ? services.join() : '' };
+        const isShown = ({ service }: LogsEvent) => services.length < 2 || services.includes(service);
+        const { follow, timestamps = false, previous, failed, lastGood, release } = options;
+        await withPeer(command, async (session) => {
+          if (previous || failed || lastGood || release !== undefined)
+            return showPreviousLogs(typed, { ...options, isShown }, session);
+          const { connection, signal, json } = session;
+          const app = await resolveAppName(typed, session, { prefix: 'any' });
+          if (services.length > 1) assertServicesExist(await findDeployedApp(app, session), services);
+          const show = json ? showJson : logWriter(process.stdout, timestamps);
+          const limits = { signal, ...(follow && { idle: 'never' as const }) };
+          try {
+            for await (const event of connection.stream(clusterMethods.Logs, { ...options, app }, limits))
+              if (isShown(event)) show(event);
+          } catch (thrown) {
+            if (!follow || !signal.aborted) throw thrown;
+            // Ctrl-C is the normal way to stop following, so no error is printed.
+            process.exitCode = exitCodes.cancelled;
+          }
+        });
+      },
+    );
+}
+
+/** An older peer lists no services. */
+function assertServicesExist({ name, services }: App, requested: readonly string[]): void {
+  const unknown = requested.find((each) => !services.includes(each));
+  if (unknown === undefined || services.length === 0) return;
+  throw new CoveyError('not-found', `${name} has no service ${unknown}.`, {
+    hint: `Choose among these services: ${services.join(', ')}.`,
+  });
 }
 
 const savedLogOption = (flags: string, description: string): Option =>

@@ -1,3 +1,4 @@
+import type { LogsEvent__Output as LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { PreviousLogPart__Output as PreviousLogPart } from '../../generated/covey/v1/PreviousLogPart.ts';
 import type { PreviousLogsRequest } from '../../generated/covey/v1/PreviousLogsRequest.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -12,6 +13,8 @@ export interface PreviousLogOptions extends Omit<PreviousLogsRequest, 'app' | 'o
   failed?: boolean;
   lastGood?: boolean;
   timestamps?: boolean;
+  /** Filters the received lines. */
+  isShown?: (line: LogsEvent) => boolean;
 }
 
 /**
@@ -38,13 +41,14 @@ async function showLogsOf(
   options: PreviousLogOptions,
   { connection, signal, json }: CliSession,
 ): Promise<void> {
-  const { failed, lastGood, timestamps = false } = options;
+  const { failed, lastGood, timestamps = false, isShown } = options;
   const request: PreviousLogsRequest = { ...options, app };
   if (failed || lastGood) request.outcome = failed ? 'FAILED' : 'GOOD';
   const writeLine = logWriter(process.stdout, timestamps);
   let current: PreviousLogPart | undefined;
   const events = connection.stream(clusterMethods.PreviousLogs, request, { signal });
   for await (const { part, line, warning } of events) {
+    if (line && isShown?.(line) === false) continue;
     if (part) {
       current = part;
       if (!json) print(sanitizeLine(headingOf(part)));

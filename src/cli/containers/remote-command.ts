@@ -10,7 +10,7 @@ import type { RpcMethod } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { collectRepeatedOption } from '../options.ts';
 import { printJson } from '../output.ts';
-import { withPeer } from '../session.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 /** The options that `covey exec` and `covey run` share. */
 export interface RemoteCommandOptions {
@@ -31,11 +31,13 @@ export function addRemoteCommandOptions(command: Command): Command {
 /**
  * Runs a command in a container, and passes through its input, output and exit status.
  * @param request the start message with the app's name as typed, and without the shared options
+ * @param complete returns the start message to send
  */
 export async function runRemoteCommand<Start extends { app?: string }>(
   command: Command,
   method: RpcMethod<CommandInput<Start>, ExecOutput>,
   request: NoInfer<Start> & { app: string },
+  complete: (start: Start, session: CliSession) => Promise<Start> = async (start) => start,
 ): Promise<void> {
   const { tty = false, env: environment = [], user = '' } = command.opts<RemoteCommandOptions>();
   const { stdin, stdout } = process;
@@ -48,7 +50,7 @@ export async function runRemoteCommand<Start extends { app?: string }>(
     const { connection, signal, json } = session;
     const app = await resolveAppName(request.app, session);
     const size = tty ? terminalSize(stdout) : undefined;
-    const start: Start = { ...request, app, tty, environment, user, ...(size && { size }) };
+    const start = await complete({ ...request, app, tty, environment, user, ...(size && { size }) }, session);
     const restore = tty ? rawTerminal(stdin) : () => undefined;
     try {
       const inputs = (callEnded: AbortSignal) =>

@@ -147,3 +147,38 @@ test('without --tty, Ctrl-C cancels the command on the peer and covey exits with
   expect(await running).toMatchObject({ exitCode: 130, stderr: 'covey: Interrupted.' });
   await cancelled.promise;
 });
+
+/** The first words are programs of this machine, which runs the CLI's probe in place of a container. */
+test.each([
+  ['db web', 'db -- psql -l', 'db', 'psql -l'],
+  ['db web', 'db psql shop', 'db', 'psql shop'],
+  ['db web', 'bd -- psql', 'bd', 'psql'],
+  ['db web', '-- db psql', '', 'db psql'],
+  ['db web', '--service web db -- psql', 'web', 'db psql'],
+  ['db web', '--container c db -- psql', '', 'db psql'],
+  ['no-program', 'no-program -- psql', 'no-program', 'psql'],
+  ['web', 'cat -- file', '', 'cat file'],
+  ['cat', 'cat -- -n file', '', 'cat -n file'],
+  ['cat', 'cat -- file.txt', '', 'cat file.txt'],
+  ['cat', 'cat -- /bin/ls', '', 'cat /bin/ls'],
+  ['cat', 'cat ls', '', 'cat ls'],
+  ['cat', 'cat -- ls', 'cat', 'ls'],
+])(
+  'with the services "%s", `exec shop %s` selects "%s" and runs `%s`',
+  async (services, words, service, argv) => {
+    const starts: ExecInput['start'][] = [];
+    const served = await startFakePeer({
+      Apps: async () => ({ apps: [{ name: 'shop', services: services.split(' ') }] }),
+      async *Exec(requests) {
+        for await (const { start } of requests) starts.push(start);
+        const [program, ...args] = starts.at(-1)?.argv ?? [];
+        yield {
+          exitCode: program === 'sh' ? ((await execa('sh', args, execaOptions({}))).exitCode ?? 1) : 0,
+        };
+      },
+    });
+    const args = [cliPath, 'exec', 'shop', ...peerArgs(served), ...words.split(' ')];
+    expect(await execa(process.execPath, args, execaOptions({ input: '' }))).toMatchObject({ exitCode: 0 });
+    expect(starts.at(-1)).toMatchObject({ service, argv: argv.split(' ') });
+  },
+);

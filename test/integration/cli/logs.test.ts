@@ -29,6 +29,7 @@ const events = [
 async function startLogsPeer(replies = events) {
   const requests: LogsRequest__Output[] = [];
   const served = await startFakePeer({
+    Apps: async () => ({ apps: [{ name: 'shop', services: ['db', 'web', 'worker'] }] }),
     async *Logs(request) {
       requests.push(request);
       yield* replies;
@@ -153,4 +154,13 @@ test('saved logs name their release, in text and in JSON', async () => {
   expect(text.stderr).toBe('covey: n2 is down.');
   expect(JSON.parse(json.stdout)).toMatchObject({ ...part, service: 'web', line: 'crash' });
   expect(requests).toMatchObject([{ outcome: 'FAILED' }, { outcome: 'FAILED' }]);
+});
+
+test('selects one or several services by position', async () => {
+  const { peer, requests } = await startLogsPeer();
+  await covey(['logs', 'shop', 'db', ...peer]);
+  const several = await covey(['logs', 'shop', 'web', '--service', 'worker', ...peer]);
+  expect(requests.map(({ service }) => service)).toEqual(['db', '']);
+  expect(several.stdout.split('\n').map((line) => line.split(' ')[0])).toEqual(['worker', 'worker']);
+  expect((await covey(['logs', 'shop', 'web', 'bd', ...peer])).stderr).toContain('shop has no service bd');
 });
