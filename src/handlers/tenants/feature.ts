@@ -1,7 +1,9 @@
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { NodeTenants } from '../../engine/actions/admit.ts';
 import { tenantSteps } from '../../engine/actions/table.ts';
 import type { Core, Feature } from '../feature.ts';
 import { projectNamesHandler } from './app-names.ts';
+import { readFirewallRules, tenantFirewallCheck } from './firewall.ts';
 import { createTenantNetworks } from './networks.ts';
 import { createNodeTenants } from './node-tenants.ts';
 
@@ -20,14 +22,17 @@ export function tenantsFeature({
   peers,
   proxies,
   watched,
-  cluster: { kv, logger },
+  cluster: { node, kv, logger },
 }: Core): TenantsFeature {
   const { containers, view } = watched;
-  const networks = createTenantNetworks({
+  const networks = createTenantNetworks({ engine: docker, caddy: config.caddyContainer, logger });
+  const firewallCheck = tenantFirewallCheck({
+    node,
+    apps: () => recordedAppsIn(view.get() ?? { apps: [] }),
+    readRules: readFirewallRules,
     engine: docker,
     caddy: config.caddyContainer,
     port: peers.port,
-    logger,
   });
   const tenants = createNodeTenants({ kv, engine: docker, networks, containers, view: view.get, logger });
   return {
@@ -43,6 +48,6 @@ export function tenantsFeature({
         await tenants.disks.run(signal);
       },
     },
-    periodicChecks: [...tenants.disks.checks, ...networks.checks],
+    periodicChecks: [...tenants.disks.checks, firewallCheck],
   };
 }

@@ -1,8 +1,6 @@
 import { isTenantNetwork, tenantNetworkOf } from '../../access/people.ts';
 import { tenantBridgeName } from '../../docker/compose/tenancy.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { isPreviewNetwork } from '../../docker/preview/network.ts';
-import { type Check, defineChecks, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -14,23 +12,6 @@ import { createKeyedLock } from '../../volumes/keyed-lock.ts';
  * step.
  */
 const UNUSED_GRACE_MS = 10 * 60_000;
-
-/**
- * Blocks the node's own ports, the cloud's metadata service and other Docker networks for tenants,
- * but not the sites. The forwarding rules are in the table `mangle`: Docker's nftables backend has no
- * chain `DOCKER-USER`, and its iptables backend puts its own rules first in the table `filter`.
- */
-export const TENANT_FIREWALL_RULES = [
-  'iptables -I INPUT -i cvt-+ -m conntrack --ctstate NEW -j REJECT',
-  'iptables -I INPUT -i cvt-+ -p tcp -m multiport --dports 80,443 -j ACCEPT',
-  'iptables -t mangle -I FORWARD -i cvt-+ -d 169.254.0.0/16 -j DROP',
-  // Docker isolates its networks too, but deletes and reinserts that rule when it creates a network.
-  'iptables -t mangle -I FORWARD -i cvt-+ -o cvt-+ -m physdev ! --physdev-is-bridged -j DROP',
-  'iptables -t mangle -I FORWARD -i cvt-+ -o br-+ -j DROP',
-  'iptables -t mangle -I FORWARD -i cvt-+ -o docker0 -j DROP',
-];
-
-const FIREWALL_HINT = `Run \`${TENANT_FIREWALL_RULES.join('; ')}\`, and configure the host to apply these rules at each boot.`;
 
 /** Manages the Docker network of each tenant on this node. */
 export interface TenantNetworks {
@@ -47,14 +28,11 @@ export interface TenantNetworks {
     containers: Pick<Watched<readonly Container[]>, 'get' | 'changes'>,
     signal: AbortSignal,
   ): Promise<void>;
-  /** The checks of the host's firewall, which the operator has to configure. */
-  checks: Check[];
 }
 
 export function createTenantNetworks({
   engine,
   caddy,
-  port,
   logger,
   soon: graceMs = UNUSED_GRACE_MS,
 }: {
@@ -67,13 +45,9 @@ export function createTenantNetworks({
     | 'connect'
     | 'disconnect'
     | 'container'
-    | 'gateway'
-    | 'exec'
   >;
   /** The name of Caddy's container. */
   caddy: string;
-  /** The port on which this peer listens. */
-  port: number;
   logger: Pick<Logger, 'warn'>;
   soon?: number;
 }): TenantNetworks {
@@ -126,34 +100,7 @@ export function createTenantNetworks({
     }
   }
 
-  /**
-   * Probes the peer's port from Caddy's container. It is on the tenant networks, so the tenants'
-   * containers can reach whatever it reaches there.
-   */
-  async function checkPorts(signal: AbortSignal): Promise<Finding> {
-    const network = (await engine.networks({ signal })).find(
-      (each) => isTenantNetwork(each) && !isPreviewNetwork(each),
-    );
-    const gateway = network && (await engine.gateway(network, { signal }));
-    if (!gateway) return okFinding('no tenant has an app on this node');
-    const argv = ['nc', '-z', '-w', '2', gateway, `${port}`];
-    const { exitCode, stderr } = await engine.exec(caddy, argv, { signal });
-    if (exitCode === 0)
-      return warningFinding(
-        "tenant containers can reach the node's own ports and the ports that other apps publish",
-        FIREWALL_HINT,
-      );
-    const isConclusive = exitCode === 1 && !/usage/i.test(stderr);
-    return okFinding(
-      isConclusive
-        ? "tenant containers cannot reach the node's own ports"
-        : `not checked: \`nc -z\` is not available in ${caddy}`,
-    );
-  }
-
   return {
-    checks: defineChecks(FIREWALL_HINT, { 'ports for tenants': checkPorts }),
-
     join: (tenant, signal) => {
       const network = tenantNetworkOf(tenant);
       const work = async () => {

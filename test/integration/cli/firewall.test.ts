@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { findClusterFirewall } from '../../../src/cli/cluster/firewall/joining.ts';
 import { createSshMachine } from '../../../src/cli/cluster/ssh.ts';
-import { TENANT_FIREWALL_RULES } from '../../../src/handlers/tenants/networks.ts';
+import { TENANT_FIREWALL_RULES } from '../../../src/handlers/tenants/firewall.ts';
 import { ADDRESS, ADDRESS_V6, PORTS, useFirewallMachine } from './firewall-machine.ts';
 
 const { sh, succeeds, setNeeds, firewall, openFor, reboot } = useFirewallMachine('trixie');

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TENANT_FIREWALL_RULES } from '../../../src/handlers/tenants/networks.ts';
+import { TENANT_FIREWALL_RULES } from '../../../src/handlers/tenants/firewall.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { startTestEngine, type TestEngine } from '../../support/engines.ts';

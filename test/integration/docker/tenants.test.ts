@@ -113,7 +113,7 @@ it("a tenant's network is removed after its last container, and Caddy restarts w
   for (const app of ['wiki', 'mine', 'eater'])
     await node.compose.down(path.join(node.root, app), projectOf(app));
   const controller = new AbortController();
-  const eager = createTenantNetworks({ engine: node.engine, caddy, port: 9, logger, soon: 100 });
+  const eager = createTenantNetworks({ engine: node.engine, caddy, logger, soon: 100 });
   const reconciling = eager.reconcile(node.containers, controller.signal);
   await expect.poll(() => node.engine.networks(), { timeout: 30_000 }).not.toContain(tenantNetworkOf(bob));
   controller.abort();

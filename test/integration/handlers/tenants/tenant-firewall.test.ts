@@ -2,11 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
-import { TENANT_FIREWALL_RULES } from '../../../../src/handlers/tenants/networks.ts';
+import { recordSchema } from '../../../../src/app/record.ts';
+import { TENANT_FIREWALL_RULES, tenantFirewallCheck } from '../../../../src/handlers/tenants/firewall.ts';
 
 /** Both exist only in the test's namespaces, which have no link to the host's network. */
 const LINK_LOCAL = '169.254.77.2';
 const PUBLIC = '192.0.2.2';
+
+const FIREWALL_MODULE = new URL('../../../../src/handlers/tenants/firewall.ts', import.meta.url);
+/** A program that prints the rules of its network namespace. */
+const READ_RULES = `console.log(await (await import('${FIREWALL_MODULE}')).readFirewallRules())`;
 
 /** Creates an empty network namespace. `run` splits its command at spaces. */
 async function namespace() {
@@ -53,3 +58,36 @@ it("the recommended rules block link-local addresses for tenants without relying
   await connect(tenant, PUBLIC);
   await connect(node, LINK_LOCAL);
 });
+
+it.each(['iptables-nft', 'iptables-legacy'])(
+  'with %s, the check reports each missing rule, and its suggested command adds it',
+  async (iptables) => {
+    const node = await namespace();
+    const record = recordSchema.parse({ repo_url: 'u', branch: 'b', master: 'n1', owner: 'agency' });
+    const check = tenantFirewallCheck({
+      node: 'n1',
+      apps: () => [{ name: 'shop', record }],
+      readRules: async () =>
+        (await node.start([process.execPath, '--input-type=module', '-e', READ_RULES])).stdout,
+      engine: { container: async () => undefined } as never,
+      caddy: 'caddy',
+      port: 7700,
+    });
+    const runCheck = () => check.run(AbortSignal.timeout(20_000));
+    const paste = (command: string) =>
+      node.start(['sh', '-c', command.replaceAll('iptables ', `${iptables} `)]);
+    const suggested = async () => /`(.+?)`/.exec((await runCheck()).hint)?.[1] ?? '';
+
+    expect(await suggested()).toBe(TENANT_FIREWALL_RULES.join(' && '));
+    await paste(await suggested());
+    expect(await runCheck()).toMatchObject({ state: 'ok' });
+
+    await paste('iptables -t mangle -D FORWARD -i cvt-+ -d 169.254.0.0/16 -j DROP');
+    expect(await runCheck()).toMatchObject({
+      state: 'warning',
+      found: expect.stringMatching(/from the cloud's metadata service$/),
+    });
+    await paste(await suggested());
+    expect(await runCheck()).toMatchObject({ state: 'ok' });
+  },
+);

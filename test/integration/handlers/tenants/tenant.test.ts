@@ -89,7 +89,7 @@ function openNode(gitConfig: string) {
   const kv = fakeKv();
   kv.write(`covey/users/${anna.name}`, JSON.stringify({ role: 'tenant', limits }));
   const logger = createLogger({ level: 'silent' });
-  const networks = createTenantNetworks({ engine, caddy, port: 9, logger });
+  const networks = createTenantNetworks({ engine, caddy, logger });
   const view = () => {
     const entries = [...kv.entries.values()].filter(({ key }) => key === `${APP_PREFIX}${name}`);
     const record = entries.map(({ value }) => ({ name, index: 1, record: parseRecord(name, value) }));

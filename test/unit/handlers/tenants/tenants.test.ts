@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { checkDiskQuota, createTenantDisks } from '../../../../src/handlers/tenants/disk-quota.ts';
-import { createTenantNetworks, findConflictingAliases } from '../../../../src/handlers/tenants/networks.ts';
+import { findConflictingAliases } from '../../../../src/handlers/tenants/networks.ts';
 
 const GIB = 1024 ** 3;
 const limits = limitsSchema.parse({ disk: 10 * GIB, images: 2 * GIB });
@@ -70,30 +70,6 @@ it('a tenant who is over quota is refused until space is freed, and other tenant
   stopping.abort();
   await running;
 });
-
-it.each([
-  [0, 'warning', /can reach the node's own ports/],
-  [1, 'ok', /cannot reach/],
-  [127, 'ok', /`nc -z` is not available/],
-])(
-  "if the probe of the peer's port from Caddy exits with %i, the firewall check is %s",
-  async (exitCode, state, found) => {
-    const calls: unknown[] = [];
-    const engine = {
-      networks: async () => ['bridge', 'covey-tenant-alice'],
-      gateway: async (network: string) => (network === 'covey-tenant-alice' ? '172.20.0.1' : undefined),
-      exec: async (...[container, argv]: [string, readonly string[]]) => {
-        calls.push(container, argv.slice(-2));
-        return { exitCode, stdout: '', stderr: '' };
-      },
-    };
-    const deps = { engine, caddy: 'caddy', port: 7700, logger } as unknown;
-    const [check] = createTenantNetworks(deps as Parameters<typeof createTenantNetworks>[0]).checks;
-    const finding = await check?.run(new AbortController().signal);
-    expect(finding).toMatchObject({ state, found: expect.stringMatching(found) });
-    expect(calls).toEqual(['caddy', ['172.20.0.1', '7700']]);
-  },
-);
 
 it('the disk quota counts each writable volume of a tenant once, regardless of its driver', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'covey-tenant-'));
