@@ -52,6 +52,8 @@ export interface AuthenticatedCaller {
   user: string;
   /** The ID of the token that the caller presented. */
   tokenId?: string;
+  /** Set if the person has no user, and the role comes from their groups at the provider. */
+  fromGroups?: true;
 }
 
 export type CallerCredentials = { certificate: { name: string; role: string } } | { token: string };
@@ -167,7 +169,8 @@ function signedInAs(
   groupRole: StaffRole | undefined,
 ): AuthenticatedCaller {
   const spellings = spellingsOf(users, name);
-  if (spellings.length === 0 && groupRole !== undefined) return { name, role: groupRole, user: name };
+  if (spellings.length === 0 && groupRole !== undefined)
+    return { name, role: groupRole, user: name, fromGroups: true };
   for (const [other, record] of spellings)
     if ('error' in record || !record.removed) assertActive(other, record);
   const names = spellings.map(([other]) => other);

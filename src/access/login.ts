@@ -40,7 +40,7 @@ export function userFromClaims(
   claims: OidcClaims,
   mapping: ClaimMapping,
 ): { name: string; role: StaffRole | undefined } {
-  const { user, domain, groups, roles } = mapping;
+  const { user, domain, roles } = mapping;
   const claimed = claims[user];
   if (typeof claimed !== 'string' || claimed === '') {
     throw new CoveyError(
@@ -58,11 +58,16 @@ export function userFromClaims(
   }
   const name = toUserName(claimed, domain);
   assertGoogleDomain(claims, mapping, claimed);
-  const memberships = [claims[groups]].flat();
-  const granted = [ANY_GROUP, ...memberships].map((group) =>
-    typeof group === 'string' && Object.hasOwn(roles, group) ? roles[group] : undefined,
-  );
-  return { name, role: STAFF_ROLES.find((role) => granted.includes(role)) };
+  return { name, role: roleOfGroups(groupsFromClaims(claims, mapping), roles) };
+}
+
+export const groupsFromClaims = (claims: OidcClaims, { groups }: Pick<ClaimMapping, 'groups'>): string[] =>
+  [claims[groups]].flat().filter((group) => typeof group === 'string');
+
+/** Returns the highest role that the mapping assigns to a member of these groups. */
+export function roleOfGroups(groups: readonly string[], roles: ClaimMapping['roles']): StaffRole | undefined {
+  const granted = [ANY_GROUP, ...groups].map((group) => Object.hasOwn(roles, group) && roles[group]);
+  return STAFF_ROLES.find((role) => granted.includes(role));
 }
 
 /** Amazon Cognito sends the flag as a string. Entra has no such claim, but offers `xms_edov`. */

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Delegator } from '../access/delegation.ts';
 import { ROLES } from '../access/people.ts';
 import { parseRepositoryUrl } from '../access/repositories.ts';
 import { CoveyError } from '../lib/errors.ts';
@@ -41,6 +42,8 @@ const followSchema = z.looseObject({
   /** The user who enabled following, and their role at that time. */
   by: z.string().min(1),
   role: roleSchema,
+  /** See `Delegator`. */
+  from_groups: z.boolean().optional(),
   /** Set if the compose file enabled following, rather than `covey follow`. */
   declared: z.literal(true).optional(),
   /** When following was enabled, in UTC. */
@@ -76,6 +79,13 @@ const followSchema = z.looseObject({
 });
 
 export type Follow = z.output<typeof followSchema>;
+
+/** Returns the person as whom the automatic deploys run. */
+export const delegatorOfFollow = ({ by: name, role, from_groups }: Follow): Delegator => ({
+  name,
+  role,
+  from_groups,
+});
 
 /** The value stored if a user disabled following although the compose file enables it. */
 export const FOLLOW_DISABLED = '{"off":true}';

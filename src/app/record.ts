@@ -69,7 +69,7 @@ export const recordSchema = z.looseObject({
   /**
    * The user who requested the release. Scheduled updates and automatic deploys run as this user.
    */
-  deployed_by: z.looseObject({ name: text, role: text }).nullish(),
+  deployed_by: z.looseObject({ name: text, role: text, from_groups: z.boolean().optional() }).nullish(),
   /** The backup settings. If absent or null, the cluster's settings apply. */
   backup: backupSchema.nullish(),
   /** The multi-node services and their nodes. If absent, all services run on the master. */

@@ -85,6 +85,7 @@ export const WARNING_REASONS = {
     'record-restored',
     'quota-exceeded',
     'follow-overridden',
+    'follow-needs-sign-in',
     'source-changed',
   ],
   traffic: [

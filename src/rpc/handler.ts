@@ -17,6 +17,8 @@ export interface Caller {
   /** The plain user name. This and `tokenId` are set after authentication. */
   user?: string | undefined;
   tokenId?: string | undefined;
+  /** Set if the role comes from the person's groups at the identity provider. */
+  fromGroups?: boolean | undefined;
   /** Set for a tenant, who can see and change only their own apps. */
   tenant?: Tenant | undefined;
 }

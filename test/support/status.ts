@@ -27,7 +27,7 @@ export function statusFrom(
     backupProblemSource(backups),
     certificateProblemSource,
     failoverProblemSource,
-    followProblemSource(follows),
+    followProblemSource(follows, ({ name }) => ({ name, user: name, role: 'admin' })),
     maintenanceProblemSource,
     recordProblemSource,
     volumeProblemSource,

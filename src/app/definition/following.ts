@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Delegator } from '../../access/delegation.ts';
 import { type Follow, roleSchema } from '../follow.ts';
 import { parseHours } from '../hours.ts';
 import { parsePreviewLifetimeChange } from '../merge-requests.ts';
@@ -54,7 +55,7 @@ export function parseFollowOptions(
 /** The fields of a record that hold its follow options and the user who deployed it. */
 interface RecordFields {
   follow?: DeclaredFollow | null | undefined;
-  deployed_by?: { name: string; role: string } | null | undefined;
+  deployed_by?: Delegator | null | undefined;
   trial?: unknown;
 }
 
@@ -75,6 +76,7 @@ export function declaredFollow(
     ...(before ?? { since: new Date().toISOString(), asked: Date.now(), passed: [], requests: [] }),
     by: deployer.name,
     role,
+    from_groups: deployer.from_groups,
     declared: true,
     hours: hours === '' ? undefined : parseHours(hours, zone),
     report: report || undefined,

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { type Delegator, delegatorOf } from '../../access/delegation.ts';
 import type { Tenant } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext } from '../../rpc/handler.ts';
@@ -20,7 +21,7 @@ export interface OperationRequest {
    * The requester's user name, without the credential used, and role. Absent if no user made the
    * request.
    */
-  caller?: { name: string; role: string };
+  caller?: Delegator;
   /** Set if the requester is a tenant. The app must belong to that tenant or not exist yet. */
   tenant?: Tenant | undefined;
   /** Whether to wait if the app is locked. Otherwise a locked app is an error. */
@@ -57,7 +58,7 @@ export function commonRequestFields(
   { requestId = '', wait, planOnly }: { requestId?: string; wait: boolean; planOnly: boolean },
   emit: EmitProgress,
 ): Pick<OperationRequest, 'requestId' | 'by' | 'caller' | 'tenant' | 'wait' | 'dryRun' | 'signal' | 'emit'> {
-  const { name: by, user = by, role, tenant } = caller;
-  const requester = { by, caller: { name: user, role } };
+  const { name: by, tenant } = caller;
+  const requester = { by, caller: delegatorOf(caller) };
   return { requestId: requestIdOf(requestId), ...requester, tenant, wait, dryRun: planOnly, signal, emit };
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   type Account,
   assertUnbound,
@@ -88,20 +89,23 @@ const concurrentChange = () =>
  */
 export async function bindAccount(
   kv: Kv,
-  { account, name: claimed, role }: { account: Account; name: string; role: StaffRole | undefined },
+  identity: { account: Account; name: string; role: StaffRole | undefined; groups: string[] },
   signal: AbortSignal,
 ): Promise<StoredBinding | undefined> {
+  const { account, name: claimed, role, groups } = identity;
+  // Only the date is stored, so that concurrent sign-ins of one account rarely change the binding.
+  const signIn = { ...account, groupRole: role, groups, signedInOn: new Date().toISOString().slice(0, 10) };
   for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
     const state = await loadBindings(kv, signal);
     const own = state.bindings.find(({ value }) => isBoundTo(value, account));
-    if (own?.value.issuer !== undefined && own.value.groupRole === role) return own;
+    const value: Binding = { ...own?.value, ...signIn };
+    if (own && isDeepStrictEqual({ groupRole: undefined, ...own.value }, value)) return own;
     const userName = matchUserName(state.userNames, claimed);
     if (own === undefined) {
       assertUnbound(bindingsForName(state, claimed), account);
       if (userName === undefined && role === undefined) return undefined;
     }
     const name = own?.name ?? userName ?? claimed;
-    const value: Binding = { ...own?.value, ...account, groupRole: role };
     const op = setBindingOp(name, value);
     const written = await kv.transaction([revisionOp(state), op], signal);
     if (written.ok) return { name, value, index: written.indexes.get(op.key) ?? 0 };

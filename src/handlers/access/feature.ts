@@ -1,5 +1,6 @@
 import type { PublicUiHandlers } from '../../ui/request-handler.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { AuthenticateDelegator } from './automatic-caller.ts';
 import { bindUserHandler } from './bindings.ts';
 import { createSignInEndpoints } from './login/login.ts';
 import { createLoginSessions, type LoginSessions } from './login/sessions.ts';
@@ -12,6 +13,7 @@ export interface AccessFeature extends Feature {
   /** Authenticates the callers of the gRPC server and the web UI. */
   admission: Pick<NodeAccess, 'recognise' | 'acceptsTokens' | 'onRightsChanged'>;
   authenticateTokenId: NodeAccess['authenticateTokenId'];
+  authenticateDelegator: AuthenticateDelegator;
   allowedNodes: NodeAccess['allowedNodes'];
   /** Returns the web UI's endpoints for single sign-on, with the current settings. */
   signIn: () => PublicUiHandlers;
@@ -43,6 +45,7 @@ export async function accessFeature({
       onRightsChanged: access.onRightsChanged,
     },
     authenticateTokenId: access.authenticateTokenId,
+    authenticateDelegator: (delegator) => access.authenticateDelegator(delegator, login.get()),
     allowedNodes: access.allowedNodes,
     signIn: () => signIn,
     signOut: sessions.end,

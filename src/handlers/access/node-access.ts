@@ -9,7 +9,9 @@ import {
   nextTokenExpiry,
   parseAccessData,
 } from '../../access/authenticate.ts';
-import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
+import { parseBinding } from '../../access/binding.ts';
+import { authenticateDelegator, type Delegator, type LoginState } from '../../access/delegation.ts';
+import { LOGIN_PREFIX, TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -26,6 +28,8 @@ export interface NodeAccess {
   authenticateSignedIn(user: Parameters<typeof authenticateSignedIn>[1]): AuthenticatedCaller;
   /** Identifies the holder of a token that was verified earlier. Throws like `recognise`. */
   authenticateTokenId(id: string): AuthenticatedCaller;
+  /** Identifies the person for whom covey acts automatically. Throws like `authenticateDelegator`. */
+  authenticateDelegator(delegator: Delegator, settings: LoginState['settings']): AuthenticatedCaller;
   /** Returns the nodes that a tenant may use. An empty list allows all nodes. */
   allowedNodes(tenant: string): readonly string[];
   /** Returns whether any token exists. */
@@ -41,7 +45,14 @@ const accessFileSchema = z.object({
   /** Missing until Consul has returned the users. An empty list makes every operator an admin. */
   users: valuesSchema.optional(),
   tokens: valuesSchema,
+  /** The account bindings, and when this node first read them, in Unix milliseconds. */
+  logins: valuesSchema.optional(),
+  loginsSince: z.number().optional(),
 });
+
+const PREFIXES = { users: USER_PREFIX, tokens: TOKEN_PREFIX, logins: LOGIN_PREFIX };
+type Part = keyof typeof PREFIXES;
+const PARTS = Object.keys(PREFIXES) as Part[];
 
 /** How long a starting peer waits for the changes that were made while it was down. */
 const INITIAL_LOAD_TIMEOUT_MS = 3_000;
@@ -49,7 +60,7 @@ const INITIAL_LOAD_TIMEOUT_MS = 3_000;
 const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 
 /**
- * Watches the users and tokens in Consul and caches them on disk, so that a blocked user stays
+ * Watches the users, tokens and account bindings in Consul and caches them on disk, so that a blocked user stays
  * blocked on a node that starts without Consul. If no users are cached, only node certificates are
  * accepted until Consul responds.
  */
@@ -71,7 +82,12 @@ export async function startAccess(deps: {
     const { users = {}, tokens } = file.value();
     return parseAccessData({ users, tokens });
   };
+  const parseBindings = (): LoginState['bindings'] => {
+    const { logins } = file.value();
+    return logins && new Map(Object.entries(logins).map(([name, value]) => [name, parseBinding(value)]));
+  };
   let accessData = parseStored();
+  let bindings = parseBindings();
   const accessDataIfLoaded = () => (file.value().users === undefined ? undefined : accessData);
   const listeners: (() => void)[] = [];
   let timer: NodeJS.Timeout | undefined;
@@ -86,9 +102,10 @@ export async function startAccess(deps: {
       timer = setTimeout(notifyListeners, Math.min(expiresAt - now, MAX_TIMER_DELAY_MS));
   }
 
-  const loaded = { users: Promise.withResolvers<void>(), tokens: Promise.withResolvers<void>() };
+  const loaded = new Map(PARTS.map((part) => [part, Promise.withResolvers<void>()]));
 
-  async function watch(part: 'users' | 'tokens', prefix: string): Promise<void> {
+  async function watch(part: Part): Promise<void> {
+    const prefix = PREFIXES[part];
     for await (const { entries } of kv.watch(prefix, signal)) {
       const current = valuesOf(prefix, entries);
       // A removed user's key stays in Consul, so covey itself never empties the list.
@@ -98,20 +115,22 @@ export async function startAccess(deps: {
           `Consul has lost all users. This node uses its cached users (${lost.join(', ')}) until a user is added again.`,
         );
       } else {
-        const writing = file.set({ ...file.value(), [part]: current });
+        const since = part === 'logins' && { loginsSince: file.value().loginsSince ?? Date.now() };
+        const writing = file.set({ ...file.value(), ...since, [part]: current });
         accessData = parseStored();
+        bindings = parseBindings();
         notifyListeners();
         await logFailedWrite(logger, writing);
       }
-      loaded[part].resolve();
+      loaded.get(part)?.resolve();
     }
   }
 
   /** Restarts the watch after any error, so that later revocations still take effect. */
-  async function watchWithRetry(part: 'users' | 'tokens', prefix: string): Promise<void> {
+  async function watchWithRetry(part: Part): Promise<void> {
     while (!signal.aborted) {
       try {
-        await watch(part, prefix);
+        await watch(part);
       } catch (thrown) {
         logger.error(`Cannot watch the ${part} in Consul, will retry: ${asCoveyError(thrown).message}`);
         await sleep(1_000, signal);
@@ -119,13 +138,10 @@ export async function startAccess(deps: {
     }
   }
 
-  const done = Promise.all([
-    watchWithRetry('users', USER_PREFIX),
-    watchWithRetry('tokens', TOKEN_PREFIX),
-  ]).then(() => undefined);
+  const done = Promise.all(PARTS.map(watchWithRetry)).then(() => undefined);
   const waiting = new AbortController();
   const timeout = sleep(initialLoadTimeoutMs, AbortSignal.any([signal, waiting.signal]));
-  await Promise.race([Promise.all([loaded.users.promise, loaded.tokens.promise]), timeout, done]);
+  await Promise.race([Promise.all([...loaded.values()].map(({ promise }) => promise)), timeout, done]);
   waiting.abort();
   notifyListeners();
 
@@ -133,6 +149,10 @@ export async function startAccess(deps: {
     recognise: (credentials) => authenticateCaller(accessDataIfLoaded(), credentials, Date.now()),
     authenticateSignedIn: (user) => authenticateSignedIn(accessDataIfLoaded(), user),
     authenticateTokenId: (id) => authenticateTokenId(accessDataIfLoaded(), id, Date.now()),
+    authenticateDelegator: (delegator, settings) => {
+      const logins = { bindings, settings, defaultSignInAt: file.value().loginsSince ?? 0 };
+      return authenticateDelegator(accessDataIfLoaded(), logins, delegator, Date.now());
+    },
     allowedNodes: (tenant) => {
       const user = accessData.users.get(tenant);
       return user && 'role' in user && user.role === 'tenant' && !user.removed

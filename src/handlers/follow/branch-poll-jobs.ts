@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type Follow, type WaitingCommit, withSkippedCommit } from '../../app/follow.ts';
+import { delegatorOfFollow, type Follow, type WaitingCommit, withSkippedCommit } from '../../app/follow.ts';
 import type { PastOperation } from '../../app/history.ts';
 import { formatHours, isWithinHours } from '../../app/hours.ts';
 import { projectOf } from '../../app/identity.ts';
@@ -15,7 +15,8 @@ import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { AuthenticateCaller, Caller, RpcHandlers } from '../../rpc/handler.ts';
+import type { Caller, RpcHandlers } from '../../rpc/handler.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import { type CommitStatusTarget, createCommitStatuses, failedDeployStatus } from './commit-statuses.ts';
 import { changeFollow, loadFollow } from './follow.ts';
@@ -57,14 +58,14 @@ export function branchPollJobs(deps: {
   follows: Pick<FollowWatcher, 'get' | 'changes'>;
   git: Pick<Git, 'resolve'>;
   engine: Pick<Engine, 'containers'>;
-  recognise: AuthenticateCaller;
+  authenticateDelegator: AuthenticateDelegator;
   /** The handler behind the authorization guard. */
   deploy: RpcHandlers['Cluster']['Deploy'];
   sendStatus: SendCommitStatus;
   logger: Logger;
   times?: typeof TIMES_MS;
 }): JobKind {
-  const { node, kv, follows, git, engine, recognise, deploy, logger } = deps;
+  const { node, kv, follows, git, engine, authenticateDelegator, deploy, logger } = deps;
   const { sendStatus, times = TIMES_MS } = deps;
   const statuses = createCommitStatuses({ kv, sendStatus });
   const pollStates = new Map<string, PollState>();
@@ -165,7 +166,7 @@ export function branchPollJobs(deps: {
       return wait('the app is stopped');
     let caller: Caller;
     try {
-      caller = automaticCallerFor(follow, 'follow', recognise);
+      caller = automaticCallerFor(authenticateDelegator, delegatorOfFollow(follow), record, 'follow');
     } catch (thrown) {
       return wait(asCoveyError(thrown).message, true);
     }
@@ -301,17 +302,4 @@ function permanentErrorOf(deploys: readonly PastOperation[]): PastOperation['err
     failures.length < MAX_AUTOMATIC_DEPLOY_ATTEMPTS
     ? undefined
     : last;
-}
-
-/**
- * Returns the caller for an automatic action, with the user's current permissions.
- * @throws CoveyError `denied` if the user no longer has access
- */
-export function automaticCallerFor(
-  { by, role }: { by: string; role: string },
-  action: 'follow' | 'update' | 'try',
-  recognise: AuthenticateCaller,
-): Caller {
-  const caller = recognise({ certificate: { name: by, role: role === 'peer' ? 'peer' : 'operator' } });
-  return { ...caller, name: `${by} (${action})` };
 }

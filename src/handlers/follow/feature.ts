@@ -23,7 +23,7 @@ export interface FollowFeature extends Feature {
 /** Automatic deploys: follows branches, previews merge requests and reports commit statuses. */
 export function followFeature(
   { signal, consul, docker, peers, watched, cluster: { node, kv, logger }, assembled }: Core,
-  { admission: { recognise } }: AccessFeature,
+  { authenticateDelegator }: AccessFeature,
   { vault }: SecretsFeature,
   { git }: PushFeature,
 ): FollowFeature {
@@ -37,7 +37,7 @@ export function followFeature(
     jobs: () => {
       const { calls } = assembled();
       const sendStatus = createCommitStatusSender({ vault, logger });
-      const deps = { node, kv, follows, git, recognise, sendStatus, logger };
+      const deps = { node, kv, follows, git, authenticateDelegator, sendStatus, logger };
       return [
         declaredFollowJobs(deps),
         branchPollJobs({ ...deps, engine: docker, deploy: calls.Deploy }),
@@ -45,7 +45,7 @@ export function followFeature(
       ];
     },
     tasks: { 'automatic deploys': follows.run },
-    problems: followProblemSource(follows.get),
+    problems: followProblemSource(follows.get, authenticateDelegator),
     appKeyPrefix: FOLLOW_PREFIX,
   };
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { GROUP_ROLE_LIFETIME_DAYS } from '../../access/delegation.ts';
 import { declaredFollow } from '../../app/definition/following.ts';
 import {
   FOLLOW_DISABLED,
@@ -121,12 +122,13 @@ export function followHandler({
     const webhookSecret = request.webhook
       ? await vault.derive(webhookKeyPurpose(app, id), undefined, signal)
       : undefined;
-    const { user: by = caller.name, role } = caller;
+    const { user: by = caller.name, role, fromGroups = false } = caller;
     const next = await changeFollow(kv, app, signal, (before) => ({
       ...(before ?? { passed: [], requests: [] }),
       declared: undefined,
       by,
       role,
+      from_groups: fromGroups,
       since: new Date().toISOString(),
       asked: nextRequestTime(before),
       ...(hours !== undefined && { hours: hours ?? undefined }),
@@ -135,6 +137,10 @@ export function followHandler({
       ...(webhookSecret && { webhook: { key: webhookSecret.key, id } }),
     }));
     logger.info({ app, by: caller.name }, 'Automatic deploys were enabled for the app');
+    const warningDetails = [
+      ...(record.follow ? [overriddenWarning(app, next?.webhook !== undefined)] : []),
+      ...(fromGroups ? [groupRoleWarning(app, by)] : []),
+    ];
     return {
       ...baseReply,
       ...(next && replyFieldsOf(next)),
@@ -142,9 +148,17 @@ export function followHandler({
         url: `https://${node}:${port}${WEBHOOK_PATH_PREFIX}${encodeURIComponent(app)}`,
         secret: webhookSecret.secret,
       }),
-      ...(record.follow && { warningDetails: [overriddenWarning(app, next?.webhook !== undefined)] }),
+      ...(warningDetails.length > 0 && { warningDetails }),
     };
   };
+}
+
+function groupRoleWarning(app: string, user: string): Problem {
+  return createWarning('follow-needs-sign-in', {
+    app,
+    message: `The role of ${user} comes from single sign-on, so automatic deploys stop if ${user} does not sign in for ${GROUP_ROLE_LIFETIME_DAYS} days.`,
+    fix: `For a permanent role, an admin can run \`covey user add ${user} --role operator\`.`,
+  });
 }
 
 function overriddenWarning(app: string, hasWebhook: boolean): Problem {

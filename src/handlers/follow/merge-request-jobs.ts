@@ -1,3 +1,4 @@
+import { delegatorOfFollow } from '../../app/follow.ts';
 import { identify, normaliseRepo } from '../../app/identity.ts';
 import {
   type MergeRequest,
@@ -12,14 +13,11 @@ import type { Git } from '../../git/git.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { AuthenticateCaller, CallContext, RpcHandlers } from '../../rpc/handler.ts';
+import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { deployPreview, type PreviewCalls } from '../../workflows/preview.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
-import {
-  automaticCallerFor,
-  MAX_AUTOMATIC_DEPLOY_ATTEMPTS,
-  TRANSIENT_DEPLOY_ERRORS,
-} from './branch-poll-jobs.ts';
+import { MAX_AUTOMATIC_DEPLOY_ATTEMPTS, TRANSIENT_DEPLOY_ERRORS } from './branch-poll-jobs.ts';
 import { createCommitStatuses, failedDeployStatus } from './commit-statuses.ts';
 import { changeFollow, loadFollow } from './follow.ts';
 import type { FollowWatcher } from './follow-watcher.ts';
@@ -30,7 +28,7 @@ export interface MergeRequestJobDeps {
   kv: Kv;
   follows: Pick<FollowWatcher, 'get' | 'changes'>;
   git: Pick<Git, 'resolve'>;
-  recognise: AuthenticateCaller;
+  authenticateDelegator: AuthenticateDelegator;
   /** The handlers behind the authorization guard. */
   cluster: Pick<RpcHandlers['Cluster'], 'Deploy' | 'Follow' | 'Migrate'>;
   sendStatus: SendCommitStatus;
@@ -47,7 +45,17 @@ const RETRY_MS = { first: 10_000, longest: 5 * 60_000 };
  * preview then follows its own branch, and its own master removes it.
  */
 export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
-  const { node, kv, follows, git, recognise, cluster, sendStatus, logger, retry = RETRY_MS } = deps;
+  const {
+    node,
+    kv,
+    follows,
+    git,
+    authenticateDelegator,
+    cluster,
+    sendStatus,
+    logger,
+    retry = RETRY_MS,
+  } = deps;
   const statuses = createCommitStatuses({ kv, sendStatus });
   /**
    * The last handled state of each merge request. This bridges the delay until Consul reports it.
@@ -96,7 +104,7 @@ export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
       statuses.set(target, { app: name, commit: newest, ref: branch, ...report }, signal);
     const until = existing?.record.trial?.until ?? Date.now() + parseInterval(lifetime);
     try {
-      const caller = automaticCallerFor(follow, 'try', recognise);
+      const caller = automaticCallerFor(authenticateDelegator, delegatorOfFollow(follow), record, 'try');
       // Store the expiry first, so that the preview is removed on close even if this node dies.
       await updateRequest(app, number, { until }, signal);
       logger.info({ app, branch, request: number }, 'Deploying the preview of a merge request');

@@ -6,7 +6,9 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import { abbreviateCommit } from '../../engine/planner/release-steps.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Problem } from '../../lib/problem.ts';
+import type { AuthenticateDelegator } from '../access/automatic-caller.ts';
 import type { ProblemSource } from '../feature.ts';
+import { deniedAutomationProblems } from './denied-problems.ts';
 
 type Follows = ReadonlyMap<string, Follow>;
 
@@ -79,5 +81,9 @@ function waitingCommits(apps: readonly ExistingRecord[], follows: Follows) {
 }
 
 export const followProblemSource =
-  (follows: () => Follows): ProblemSource =>
-  ({ apps }) => [followProblems(apps, follows()), followNotices(apps, follows())];
+  (follows: () => Follows, authenticate: AuthenticateDelegator): ProblemSource =>
+  ({ apps }) => [
+    deniedAutomationProblems(apps, follows(), authenticate),
+    followProblems(apps, follows()),
+    followNotices(apps, follows()),
+  ];

@@ -26,7 +26,7 @@ export interface ImagesFeature extends Feature {
 /** Builds images, copies them between nodes, and finds newer ones in their registries. */
 export function imagesFeature(
   { config, signal, consul, docker, peers, watched, cluster, assembled }: Core,
-  { admission: { recognise } }: AccessFeature,
+  { authenticateDelegator }: AccessFeature,
   { tenants }: TenantsFeature,
   { pace }: VolumesFeature,
   { compose }: ReleasesFeature,
@@ -64,7 +64,7 @@ export function imagesFeature(
       kv,
       engine: docker,
       outdated,
-      recognise,
+      authenticateDelegator,
       logger,
       deploy: (request, call) => assembled().calls.Deploy(request, call),
     }),

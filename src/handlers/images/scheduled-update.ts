@@ -9,12 +9,9 @@ import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
-import type { AuthenticateCaller, RpcHandlers } from '../../rpc/handler.ts';
-import {
-  automaticCallerFor,
-  DISRUPTIVE_STEP_ID,
-  TRANSIENT_DEPLOY_ERRORS,
-} from '../follow/branch-poll-jobs.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
+import { DISRUPTIVE_STEP_ID, TRANSIENT_DEPLOY_ERRORS } from '../follow/branch-poll-jobs.ts';
 import { isStoppedByUser } from '../follow/stopped.ts';
 import type { CheckLocalImages } from './outdated-handlers.ts';
 
@@ -70,12 +67,12 @@ export function createScheduledUpdate(deps: {
   kv: Kv;
   engine: Pick<Engine, 'containers'>;
   outdated: CheckLocalImages;
-  recognise: AuthenticateCaller;
+  authenticateDelegator: AuthenticateDelegator;
   /** The handler behind the authorization guard. */
   deploy: RpcHandlers['Cluster']['Deploy'];
   logger: Logger;
 }): RunScheduledUpdate {
-  const { kv, engine, outdated, recognise, deploy, logger } = deps;
+  const { kv, engine, outdated, authenticateDelegator, deploy, logger } = deps;
   return async (app, tried, signal) => {
     const record = (await loadRecord(kv, app, signal))?.record;
     const deployedBy = record?.deployed_by;
@@ -98,7 +95,7 @@ export function createScheduledUpdate(deps: {
       if (newer === '' || (await wereRolledBack(kv, app, all, signal))) return undefined;
       if (newer === tried)
         throw new CoveyError('failed', 'The newest images failed to start earlier. Waiting for newer ones.');
-      const caller = automaticCallerFor({ by: deployedBy.name, role: deployedBy.role }, 'update', recognise);
+      const caller = automaticCallerFor(authenticateDelegator, deployedBy, record, 'update');
       const { repo_url: repo, branch } = record;
       const defaults = {
         master: '',

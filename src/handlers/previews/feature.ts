@@ -3,6 +3,7 @@ import type { FollowFeature } from '../follow/feature.ts';
 import type { PushFeature } from '../push/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
 import { previewRemovalJobs } from './preview-removal-jobs.ts';
+import { unconfinedPreviewProblems } from './problems.ts';
 
 /** Removes previews that have expired, or whose merge request or branch is gone. */
 export function previewsFeature(
@@ -23,5 +24,6 @@ export function previewsFeature(
         logger,
       }),
     ],
+    problems: ({ apps }) => [unconfinedPreviewProblems(apps)],
   };
 }

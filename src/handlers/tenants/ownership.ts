@@ -1,5 +1,5 @@
 import { NO_LIMITS, parseUser, type Tenant } from '../../access/people.ts';
-import { findIdentity, type Identity, identify } from '../../app/identity.ts';
+import { findIdentity, type Identity, identify, normaliseRepo } from '../../app/identity.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
@@ -20,9 +20,8 @@ export interface AppOwner extends Tenant {
 }
 
 /**
- * Returns the app whose owner a deploy has: the app itself or, for a new preview, its original. A
- * tenant's branch must not escape the tenant policy because an operator previews it. The previews
- * of apps without settings belong to whoever creates them.
+ * Returns the app whose owner a deploy has: the app itself or, for a preview, its original. A
+ * tenant's branch must not escape the tenant policy because an operator previews it.
  */
 export function appWithOwnerOf(deploy: {
   existing: ExistingRecord | undefined;
@@ -30,7 +29,23 @@ export function appWithOwnerOf(deploy: {
   spec: { trial?: { of: string } | undefined };
 }): ExistingRecord | undefined {
   const { existing, records, spec } = deploy;
-  return existing ?? records.readable.find(({ name, record }) => name === spec.trial?.of && record.settings);
+  if (existing) return tenantOriginalOf(existing, records.readable) ?? existing;
+  return records.readable.find(({ name }) => name === spec.trial?.of);
+}
+
+/**
+ * Returns the tenant's app of which `preview` is an unconfined copy. Up to version 0.3.0, an
+ * operator's preview of an app without settings got no owner. The repositories are compared because
+ * the original's name may belong to another app by now.
+ */
+export function tenantOriginalOf(
+  { record: preview }: ExistingRecord,
+  apps: readonly ExistingRecord[],
+): ExistingRecord | undefined {
+  if (!preview.trial || preview.owner || preview.settings) return undefined;
+  const original = apps.find(({ name, record }) => name === preview.trial?.of && record.owner);
+  const isSameRepo = original && normaliseRepo(original.record.repo_url) === normaliseRepo(preview.repo_url);
+  return isSameRepo ? original : undefined;
 }
 
 /**

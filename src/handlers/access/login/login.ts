@@ -1,7 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { notAUserError } from '../../../access/authenticate.ts';
-import { accountFromClaims, describeGroups, type OidcClaims, userFromClaims } from '../../../access/login.ts';
+import {
+  accountFromClaims,
+  describeGroups,
+  groupsFromClaims,
+  type OidcClaims,
+  userFromClaims,
+} from '../../../access/login.ts';
 import type { Config } from '../../../config/schema.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -64,7 +70,8 @@ export function createSignInEndpoints(deps: {
   async function startSession(claims: OidcClaims, signal: AbortSignal): Promise<string> {
     const { name: claimed, role } = userFromClaims(claims, settings);
     // A blocked user is bound too, so that a later rename at the provider does not lift the block.
-    const binding = await sessions.bind({ account: accountFromClaims(claims), name: claimed, role }, signal);
+    const identity = { account: accountFromClaims(claims), name: claimed, role };
+    const binding = await sessions.bind({ ...identity, groups: groupsFromClaims(claims, settings) }, signal);
     if (binding === undefined) throw withGroups(notAUserError(claimed), claims);
     try {
       const { user: name } = access.authenticateSignedIn({ name: binding.name, role });

@@ -13,7 +13,7 @@ import type { DeployDeps } from './stages.ts';
  */
 export async function inheritedSettings(
   deps: Pick<DeployDeps, 'kv' | 'vault'>,
-  { app, tenant, signal, emit }: AppOperation,
+  { app, signal, emit }: AppOperation,
   { original: { name, record }, branch, by }: { original: NamedRecord; branch: string; by: string },
 ): Promise<AppSettings | undefined> {
   if (!record.settings) return undefined;
@@ -21,7 +21,7 @@ export async function inheritedSettings(
   const variables = await createAppVariables(deps).copyForPreview(
     { app: name, owner: record.owner },
     current,
-    { app, owner: tenant?.name },
+    { app, owner: record.owner },
     by,
     signal,
   );

@@ -113,5 +113,5 @@ export async function startNode(
     const { url, kept: attempt } = await begin();
     return await finish(await company.signIn(url, name), attempt);
   };
-  return { port: server.port, ask: callApi, begin, finish, signIn };
+  return { access, settings, port: server.port, ask: callApi, begin, finish, signIn };
 }

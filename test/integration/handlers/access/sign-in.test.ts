@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { readToken } from '../../../../src/access/token.ts';
 import { kv } from '../../../support/consul-fixture.ts';
 import { node1 } from '../../peer/server-clients.ts';
@@ -37,6 +37,24 @@ test('a user starts a sign-in on one node, finishes it on another, and the token
   await expect
     .poll(() => other.ask('WhoAmI', {}, reply.token))
     .toMatchObject({ error: { message: expect.stringContaining('is not valid') } });
+});
+
+test("automatic deploys follow the groups of a person's last sign-in, and the current mapping", async () => {
+  const node = await startNode({ COVEY_LOGIN_ROLES: '{"admins": "operator"}' });
+  const roleOf = (roles = node.settings.roles) => {
+    const zoe = { name: 'zoe', role: 'operator', from_groups: true };
+    return node.access.authenticateDelegator(zoe, { ...node.settings, roles }).role;
+  };
+  const { token } = (await node.signIn('zoe')).reply;
+  await whoAmI(node, token);
+  expect(node.access.recognise({ token })).toMatchObject({ role: 'operator', fromGroups: true });
+  await expect.poll(() => roleOf()).toBe('operator');
+  expect(roleOf({ devs: 'viewer', others: 'operator' })).toBe('viewer');
+
+  company.claims.set('zoe', { groups: ['interns'] });
+  onTestFinished(() => void company.claims.delete('zoe'));
+  expect(await node.signIn('zoe')).toHaveProperty('error');
+  await vi.waitFor(() => expect(roleOf).toThrow('their groups granted none at their last sign-in'));
 });
 
 test('an authorization code works only once, and only for the attempt that requested it', async () => {

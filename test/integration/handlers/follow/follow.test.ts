@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { Binding } from '../../../../src/access/binding.ts';
 import { lockKey } from '../../../../src/app/keys.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
 import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
@@ -204,4 +205,23 @@ it("an automatic deploy for a tenant uses the tenant's current permissions", asy
   const why = expect.stringContaining('anna may not deploy from');
   expect((await app.kept()).waiting).toEqual({ commit, failed: true, why });
   await expectDeployed(first.commit ?? '');
+});
+
+it.each<[string, Binding, string]>([
+  ['is gone', {}, 'their groups granted none'],
+  ['is lowered', { groupRole: 'viewer', groups: ['guests'] }, 'zoe has the role viewer'],
+])('deploys stop while the role from groups %s, and then resume', async (_, signIn, why) => {
+  const account = { issuer: 'https://id.example.com', subject: '1' };
+  const { commit: first = '' } = await app.record();
+  const caller = { name: 'zoe (token 1)', user: 'zoe', role: 'operator', fromGroups: true };
+  expect((await app.follow({}, caller)).warningDetails).toMatchObject([{ reason: 'follow-needs-sign-in' }]);
+  const commit = await app.push('second');
+  app.bindings.set('zoe', { ...account, ...signIn });
+  await app.poll();
+  await expectDeployed(first);
+  expect((await app.kept()).waiting).toEqual({ commit, failed: true, why: expect.stringContaining(why) });
+  app.bindings.set('zoe', { ...account, groupRole: 'operator', groups: ['devs'] });
+  await app.poll();
+  await expectDeployed(commit);
+  expect((await app.record()).deployed_by).toEqual({ name: 'zoe', role: 'operator', from_groups: true });
 });

@@ -1,7 +1,9 @@
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { onTestFinished } from 'vitest';
-import { authenticateCaller, parseAccessData } from '../../../../src/access/authenticate.ts';
+import { parseAccessData } from '../../../../src/access/authenticate.ts';
+import type { Binding } from '../../../../src/access/binding.ts';
+import { authenticateDelegator } from '../../../../src/access/delegation.ts';
 import { parseFollow } from '../../../../src/app/follow.ts';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { MAINTENANCE_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
@@ -52,6 +54,11 @@ export async function followedApp() {
   await writeFile(config, `[url "file://${folder}"]\n\tinsteadOf = ${REPO}\n`);
 
   const users: Record<string, string> = { anna: JSON.stringify(tenant) };
+  const bindings = new Map<string, Binding>();
+  const settings = {
+    issuer: 'https://id.example.com',
+    roles: { devs: 'operator', guests: 'viewer' },
+  } as const;
   const containers: (typeof web)[] = [{ ...web }];
   const statuses: string[][] = [];
   /** How the git server responds to a commit status. */
@@ -77,8 +84,10 @@ export async function followedApp() {
     logger,
     git: createGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: config } }),
     engine: { containers: async () => containers as unknown as Container[] },
-    recognise: (credentials) =>
-      authenticateCaller(parseAccessData({ users, tokens: {} }), credentials, Date.now()),
+    authenticateDelegator: (delegator) => {
+      const logins = { bindings, settings, defaultSignInAt: Date.now() };
+      return authenticateDelegator(parseAccessData({ users, tokens: {} }), logins, delegator, Date.now());
+    },
     deploy: Cluster.Deploy,
     sendStatus: async (_, { commit, state, text }) => {
       statuses.push([commit, state, text]);
@@ -98,6 +107,7 @@ export async function followedApp() {
   return {
     app,
     users,
+    bindings,
     containers,
     statuses,
     server,

@@ -24,7 +24,7 @@ function cluster(...users: string[]) {
   const deps = { kv, logger, memory: fakeMemory({}), members: async () => [], authority: () => pem };
   const sessions = createLoginSessions(deps);
   const bind = (subject: string, name: string, role?: StaffRole, issuer = ISSUER) =>
-    sessions.bind({ account: { issuer, subject }, name, role }, signal);
+    sessions.bind({ account: { issuer, subject }, name, role, groups: [] }, signal);
   return {
     kv,
     sessions,

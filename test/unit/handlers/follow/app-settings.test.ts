@@ -47,7 +47,7 @@ async function runJobs(create: (deps: never) => JobKind, record: string) {
     },
     engine: { containers: async () => [{ service: 'web', state: 'running' }] },
     sendStatus: async () => undefined,
-    recognise: () => call.caller,
+    authenticateDelegator: () => call.caller,
     deploy,
     cluster: { Deploy: deploy, Follow: async () => ({}) },
   } as never);

@@ -35,6 +35,7 @@ function start(
     branches?: string[];
     there?: Partial<AppRecord>;
     message?: string;
+    role?: 'viewer';
     reason?: ErrorReason;
   } = {},
 ) {
@@ -102,10 +103,7 @@ function start(
         throw new CoveyError('not-found', `no ${branch}`);
       },
     },
-    recognise: (credentials) => {
-      if ('token' in credentials) throw new Error('it has none');
-      return { ...credentials.certificate, role: 'operator', user: credentials.certificate.name };
-    },
+    authenticateDelegator: ({ name }) => ({ name, user: name, role: options.role ?? 'operator' }),
     sendStatus: async ({ app, tokenOf }, report) => {
       const { commit, state, url = '-' } = report;
       reports.push(report);
@@ -231,4 +229,10 @@ it("a failed preview's status is a failure, without the output of its containers
   const { reports, request } = start({}, { fails: { Deploy: 'failed' }, message });
   await vi.waitFor(() => expect(request()).toMatchObject({ seen: 'a', why: message }));
   expect(reports.at(-1)).toMatchObject({ state: 'failure', text: summary });
+});
+
+it('creates no preview if the user who enabled previews may no longer deploy', async () => {
+  const started = start({}, { role: 'viewer' });
+  await vi.waitFor(() => expect(started.request()?.why).toContain('alice has the role viewer'));
+  expect(started.calls).toEqual([]);
 });

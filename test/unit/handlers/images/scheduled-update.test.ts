@@ -28,6 +28,7 @@ async function update(
     last?: string;
     nobodys?: boolean;
     step?: string;
+    role?: 'viewer';
   } = {},
 ) {
   const { images = [newer], tried, containers = [web], ends, off, last, nobodys } = options;
@@ -54,10 +55,7 @@ async function update(
     logger: createLogger({ level: 'silent' }),
     engine: { containers: async () => containers },
     outdated: async ({ now }) => (now ? [] : images),
-    recognise: (credentials) => {
-      if ('token' in credentials) throw new Error('it has none');
-      return { ...credentials.certificate, role: 'operator', user: credentials.certificate.name };
-    },
+    authenticateDelegator: ({ name }) => ({ name, user: name, role: options.role ?? 'operator' }),
     async *deploy({ repo, branch, sameCommit, newestImages, master }, { caller }) {
       deploys.push({ repo, branch, sameCommit, newestImages, master, by: caller.name });
       yield options.step ? { step: { id: options.step } } : {};
@@ -83,6 +81,11 @@ it.each([
   ['a user has rolled back from the newer images', { last: 'rollback' }],
 ])('does nothing if %s', async (_, options) => {
   expect(await update(options)).toEqual({ outcome: undefined, asked: [] });
+});
+
+it('deploys nothing, and does not give up on the images, if the user may no longer deploy', async () => {
+  const error = expect.stringContaining('alice has the role viewer');
+  expect(await update({ role: 'viewer' })).toEqual({ outcome: { error }, asked: [] });
 });
 
 it('deploys images of an earlier release if they were not rolled back', async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
+import { identify } from '../../../../src/app/identity.ts';
 import { BASE_DOMAIN_KEY, USER_PREFIX } from '../../../../src/app/keys.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../../../src/app/settings/change.ts';
 import { importedImageName } from '../../../../src/docker/images/image-name.ts';
@@ -302,6 +303,38 @@ describe('Deploy', () => {
     cluster.kv.write(`${USER_PREFIX}agency`, JSON.stringify({ role: 'tenant', limits }));
     await cluster.deploy(preview);
     expect(cluster.fetched()).toMatchObject({ settings: { owner: 'agency' }, bounds: limits });
+  });
+
+  describe("of a tenant's app without settings", () => {
+    const limits = { repositories: [blog.repo_url] };
+    const request = { ...preview, repo: blog.repo_url, trial: { ...preview.trial, of: BLOG } };
+    const PREVIEW = identify(blog.repo_url, 'cart').name;
+    const unowned = { ...blog, branch: 'cart', trial: { of: BLOG, label: 'cart', hosts: {}, until: 0 } };
+
+    async function policyOwnerOf(records: Record<string, object>, deploy: Partial<DeployRequest>) {
+      const cluster = createCluster({ [BLOG]: { ...blog, owner: 'agency' }, ...records });
+      cluster.kv.write(`${USER_PREFIX}agency`, JSON.stringify({ role: 'tenant', limits }));
+      await cluster.deploy(deploy);
+      return cluster.steps.flatMap(({ action }) => (action.kind === 'inspect' ? [action.owned] : []))[0];
+    }
+
+    test("validates an operator's preview against the tenant policy", async () => {
+      expect(await policyOwnerOf({}, request)).toMatchObject({ name: 'agency', limits, ran: false });
+    });
+
+    test('confines a preview that has no owner yet at its next deploy, even of the same commit', async () => {
+      const redeploy = { repo: blog.repo_url, branch: 'cart', sameCommit: true };
+      expect(await policyOwnerOf({ [PREVIEW]: unowned }, redeploy)).toMatchObject({
+        name: 'agency',
+        ran: false,
+      });
+    });
+
+    test("does not give a tenant the preview of an earlier app that had their app's name", async () => {
+      const earlier = { ...unowned, repo_url: 'https://git.example.com/earlier' };
+      const records = { [identify(earlier.repo_url, 'cart').name]: earlier };
+      expect(await policyOwnerOf(records, { repo: earlier.repo_url, branch: 'cart' })).toBeUndefined();
+    });
   });
 
   test("rejects a preview of an upload, and of the original's own branch", async () => {
