@@ -42,8 +42,6 @@ const followSchema = z.looseObject({
   /** The user who enabled following, and their role at that time. */
   by: z.string().min(1),
   role: roleSchema,
-  /** See `Delegator`. */
-  from_groups: z.boolean().optional(),
   /** Set if the compose file enabled following, rather than `covey follow`. */
   declared: z.literal(true).optional(),
   /** When following was enabled, in UTC. */
@@ -76,6 +74,8 @@ const followSchema = z.looseObject({
   trials: z.string().optional(),
   /** The merge requests that the git server has reported, and the state of their previews. */
   requests: z.array(mergeRequestSchema).default([]),
+  /** Whether `role` came from the groups of `by`. See `Delegator`. */
+  from_groups: z.boolean().optional(),
 });
 
 export type Follow = z.output<typeof followSchema>;

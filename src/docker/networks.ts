@@ -33,6 +33,8 @@ interface EndpointNames {
 /** Docker API calls on networks and published ports. Errors: as `Engine`. */
 export interface NetworkApi {
   networks(options?: DockerCallOptions): Promise<string[]>;
+  /** Returns the networks that connect only the containers of this node. */
+  bridgeNetworks(options?: DockerCallOptions): Promise<string[]>;
   /**
    * Returns why Docker cannot create these networks now, or undefined if it can. Only a real
    * attempt accounts for address pools, existing networks and the host's routes, so the networks
@@ -105,6 +107,8 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
 
   return {
     networks: async (options) => (await list({}, options)).map(({ Name }) => Name),
+
+    bridgeNetworks: async (options) => (await list({ driver: ['bridge'] }, options)).map(({ Name }) => Name),
 
     async networkProblem(specs, options) {
       const earlierProbes = await list({ label: [PROBE_LABEL] }, options);

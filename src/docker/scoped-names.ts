@@ -33,7 +33,7 @@ export const scopedName = (project: string, name: string) => `${name.toLowerCase
 const suffixesOf = (project: string): string[] => [scopeOf(project), `.${project}`];
 
 /** Whether an alias, or the part of a link before the colon, is a scoped name of the project. */
-const isScoped = (project: string, text: string) =>
+export const isScoped = (project: string, text: string) =>
   suffixesOf(project).some((suffix) => text.split(':', 1)[0]?.endsWith(suffix));
 
 /** Returns the names that a service has on every network, and its aliases on one network. */

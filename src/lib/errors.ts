@@ -13,7 +13,12 @@ export type ErrorCode =
   | 'internal';
 
 /** Causes that a caller handles specially, and that the code alone does not identify. */
-export const ERROR_REASONS = ['missing-secret', 'import-unfinished', 'unknown-consul-token'] as const;
+export const ERROR_REASONS = [
+  'missing-secret',
+  'import-unfinished',
+  'unknown-consul-token',
+  'provider-elsewhere',
+] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 
 /** An error for users. The message states what failed and where, and the hint what to do next. */

@@ -73,8 +73,16 @@ export const WARNING_REASONS = {
     'failover-no-replica',
     'failover-replica-interval',
     'failover-volume-empty',
+    'failover-separates',
   ],
-  node: ['node-not-cleaned', 'node-skipped', 'node-not-drained', 'app-not-moved', 'architecture-differs'],
+  node: [
+    'node-not-cleaned',
+    'node-skipped',
+    'node-not-drained',
+    'app-not-moved',
+    'architecture-differs',
+    'apps-separated',
+  ],
   release: [
     'images-rebuilt',
     'images-not-shared',

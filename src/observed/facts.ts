@@ -142,6 +142,14 @@ const tenantFact = z.object({ tenant: z.string(), diskBytes: z.number(), imageBy
 /** The memory and the replicated data of an app whose master is the node. */
 const sizeFact = z.object({ app: z.string(), memoryBytes: z.number(), dataBytes: z.number() });
 
+/** The networks, volumes and containers of its master that an app uses without owning them. */
+const usesFact = z.object({
+  app: z.string(),
+  resources: z
+    .array(z.object({ kind: z.string(), name: truncatedTo(MAX_PATH_CHARS) }))
+    .transform((resources) => resources.slice(0, 20)),
+});
+
 /**
  * A volume that did not differ from a snapshot at the time in the `compared` fact. That time is a
  * separate fact, so that an idle node sends one entry per comparison, and not one per volume.
@@ -181,6 +189,7 @@ export const factSchemas = {
   receipt: receiptFact,
   tenant: tenantFact,
   size: sizeFact,
+  uses: usesFact,
   unchanged: unchangedFact,
   compared: comparedFact,
   reach: reachFact,

@@ -28,6 +28,7 @@ function parseFacts({ entries }: NodeState) {
     receipts: all('receipt'),
     tenants: all('tenant'),
     sizes: all('size'),
+    uses: all('uses'),
     unchanged: all('unchanged'),
     compared: all('compared')[0],
     reach: all('reach'),

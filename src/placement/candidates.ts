@@ -30,6 +30,10 @@ export interface AppNeeds {
   /** The app's tenant, and the nodes that they may use. An empty list allows all nodes. */
   owner: string;
   allowedNodes: readonly string[];
+  /** The nodes of the apps with which it shares a network, a volume or a container. */
+  companions?: readonly AppNodes[];
+  /** The nodes on which one of its other external resources does not exist. */
+  unpreparedNodes?: readonly string[];
 }
 
 export const NO_NEEDS: AppNeeds = { memoryBytes: 0, dataBytes: 0, owner: '', allowedNodes: [] };

@@ -57,8 +57,9 @@ export function chooseNodes(
 export type NodeChoice = { node: string; reason?: undefined } | { node?: undefined; reason: string };
 
 /**
- * Chooses the node for a new replica. It must have the disk space. Among such nodes, one that is
- * healthy comes first, then one with the memory for a failover, and then one in another zone.
+ * Chooses the node for a new replica. It must have the disk space. Among such nodes, the slave of
+ * the app's companions comes first, then a healthy one, then one with the memory for a failover,
+ * and then one in another zone.
  */
 export function chooseSlave(master: string, nodes: readonly NodeCandidate[], needs: AppNeeds): NodeChoice {
   const pairing = pairingWith(master, nodes);
@@ -68,7 +69,15 @@ export function chooseSlave(master: string, nodes: readonly NodeCandidate[], nee
     (node) => {
       const failoverBytes = (node.standbyMemoryBytes?.get(master) ?? 0) + needs.memoryBytes;
       const isShortOfMemory = failoverBytes > node.freeMemoryBytes;
-      return [Number(node.isUnhealthy), Number(isShortOfMemory), pairing.rank(node), ...slaveRank(node)];
+      const together = needs.companions?.filter((each) => each.master === master && each.slave === node.name);
+      return [
+        -(together?.length ?? 0),
+        Number(isUnprepared(node, needs)),
+        Number(node.isUnhealthy),
+        Number(isShortOfMemory),
+        pairing.rank(node),
+        ...slaveRank(node),
+      ];
     },
   );
 }
@@ -89,10 +98,21 @@ export function chooseMaster(
     (node) => masterObstacle(node, needs) ?? pairing.obstacle(node),
     (node) => {
       const hasNoSlave = needsSlave && chooseSlave(node.name, nodes, needs).node === undefined;
-      return [Number(node.isUnhealthy), Number(hasNoSlave), pairing.rank(node), ...masterRank(node)];
+      const together = needs.companions?.filter(({ master }) => master === node.name);
+      return [
+        Number(isUnprepared(node, needs)),
+        -(together?.length ?? 0),
+        Number(node.isUnhealthy),
+        Number(hasNoSlave),
+        pairing.rank(node),
+        ...masterRank(node),
+      ];
     },
   );
 }
+
+const isUnprepared = ({ name }: NodeCandidate, { unpreparedNodes = [] }: AppNeeds): boolean =>
+  unpreparedNodes.includes(name);
 
 function chooseFirstMaster(
   { app, slave, noSlave }: RequestedNodes,

@@ -1,6 +1,7 @@
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
 import {
   type AppNeeds,
   type AppNodes,
@@ -9,6 +10,7 @@ import {
   type NodeCandidate,
 } from '../placement/candidates.ts';
 import { chooseMaster, chooseSlave, masterObstacle, type NodeChoice } from '../placement/choose-nodes.ts';
+import { companionsOf, providersFirst, separationWarnings, sharingGroups } from '../placement/sharing.ts';
 
 export interface DrainMove {
   app: string;
@@ -19,7 +21,7 @@ export interface DrainMove {
 }
 
 export interface DrainPlan {
-  /** Sorted by app name. */
+  /** Sorted by app name, except that an app follows those whose resources it uses. */
   moves: DrainMove[];
   /** Apps that keep their replica on the node. */
   replicas: string[];
@@ -29,6 +31,8 @@ export interface DrainPlan {
   unreadable: { app: string; error: string }[];
   /** Apps that stay as they are, because no other node can receive them or their replica. */
   unplaced: { app: string; error: string }[];
+  /** About the apps that share a resource and that the moves would separate. */
+  warnings: Problem[];
 }
 
 interface DrainSpec {
@@ -40,7 +44,8 @@ interface DrainSpec {
 }
 
 type AppSummary = Pick<App, 'name' | 'repo' | 'branch' | 'master' | 'slave' | 'error' | 'quorum' | 'even'> &
-  Partial<Pick<App, 'size' | 'owner' | 'allowedNodes'>> &
+  Partial<Pick<App, 'size' | 'owner' | 'allowedNodes' | 'uses' | 'provides'>> &
+  Pick<AppNeeds, 'companions'> &
   MultiNodeApp;
 /** The nodes that run services of a multi-node app. */
 interface MultiNodeApp {
@@ -51,7 +56,8 @@ type NodeSummary = Pick<Node, 'name' | 'state'> & Partial<Node>;
 
 /**
  * Plans the moves that drain a node. An app moves to its slave, which has its data. If the slave
- * cannot run it, the app moves to the specified node, or else to the best node by then.
+ * cannot run it, the app moves to the specified node, or else to the best node by then. Apps
+ * that share a resource move together, if a node can run them all.
  * @throws CoveyError `not-found` for an unknown node, `refused` for one that is not alive,
  * `invalid`
  */
@@ -78,8 +84,13 @@ export function planDrain(
   ).map((each) => (each.name === node ? { ...each, exclusion: 'is being drained' } : each));
   const moves: DrainMove[] = [];
   const unplaced: DrainPlan['unplaced'] = [];
-  function assign(app: AppSummary, master: string): void {
-    const { name, repo, branch } = app;
+  /** Returns all apps, with their nodes after the moves so far. */
+  const afterMoves = () =>
+    readable.map((app) => ({ ...app, ...moves.find((move) => move.app === app.name)?.to }));
+  function assign(listed: AppSummary, master: string): void {
+    const { name, repo, branch, uses = [], provides = [] } = listed;
+    const companions = uses.length + provides.length > 0 ? companionsOf(name, afterMoves()) : [];
+    const app = { ...listed, companions };
     const { node: slave, reason } = replicas
       ? otherSlaveFor(app, master, candidates)
       : { node: app.slave && slaveAfterMove(app, master, candidates) };
@@ -97,9 +108,19 @@ export function planDrain(
     moves.push(move);
     candidates = afterPlacement(candidates, move, needsOf(app));
   }
+  const single = new Set(mastered);
+  for (const group of sharingGroups(readable)) {
+    const leaving = group.filter((app) => single.has(app));
+    const master = masterForGroup(group, leaving, { ...spec, replicas }, candidates);
+    if (master === undefined) continue;
+    for (const app of leaving) {
+      single.delete(app);
+      assign(app, master);
+    }
+  }
   // The moves to slaves come first, because they copy no data. Large apps are the hardest to fit.
   const remaining: AppSummary[] = [];
-  for (const app of mastered.toSorted((a, b) => needsOf(b).memoryBytes - needsOf(a).memoryBytes)) {
+  for (const app of [...single].toSorted((a, b) => needsOf(b).memoryBytes - needsOf(a).memoryBytes)) {
     if (canRunOnSlave(app, candidates)) assign(app, app.slave);
     else remaining.push(app);
   }
@@ -109,13 +130,64 @@ export function planDrain(
     else assign(app, master);
   }
   if (replicas) for (const app of replicated) assign(app, app.master);
+  const ordered = providersFirst(readable).flatMap(({ name }) => moves.filter(({ app }) => app === name));
   return {
-    moves: moves.toSorted((a, b) => (a.app < b.app ? -1 : 1)),
+    moves: ordered,
+    warnings: warningsAfter(ordered, afterMoves(), nodes),
     unplaced,
     replicas: replicas ? [] : replicated.map(({ name }) => name),
     services: appsWithServicesOn(node, readable),
     unreadable: sorted.filter(({ error }) => error !== '').map(({ name, error }) => ({ app: name, error })),
   };
+}
+
+/**
+ * Returns the node for the members of a sharing group that leave the drained node, or undefined if
+ * none can run them all. The rest of the group decides first, and then the slave of most members.
+ */
+function masterForGroup(
+  group: readonly AppSummary[],
+  leaving: readonly AppSummary[],
+  spec: DrainSpec,
+  candidates: readonly NodeCandidate[],
+): string | undefined {
+  // A tenant's app may be restricted to some nodes.
+  const first = leaving.find(({ allowedNodes }) => allowedNodes?.length) ?? leaving[0];
+  if (first === undefined) return undefined;
+  const total = (size: 'memoryBytes' | 'dataBytes', apps = leaving) =>
+    apps.reduce((sum, app) => sum + needsOf(app)[size], 0);
+  const memoryBytes = total('memoryBytes');
+  const slaves = [...Map.groupBy(leaving, ({ slave }) => slave)].toSorted(
+    ([, a], [, b]) => b.length - a.length,
+  );
+  const preferred = [...group.map(({ master }) => master), ...slaves.map(([slave]) => slave)].find((name) => {
+    const node = candidates.find((each) => each.name === name);
+    const dataBytes = total(
+      'dataBytes',
+      leaving.filter(({ slave }) => slave !== name),
+    );
+    return node && masterObstacle(node, { ...needsOf(first), memoryBytes, dataBytes }) === undefined;
+  });
+  if (preferred !== undefined) return preferred;
+  const size = { app: first.name, memoryBytes, dataBytes: total('dataBytes') };
+  return otherMasterFor({ ...first, size }, spec, candidates).node;
+}
+
+/** Returns one warning for each pair of apps that the moves leave separated. */
+function warningsAfter(
+  moves: readonly DrainMove[],
+  apps: readonly AppSummary[],
+  nodes: readonly NodeSummary[],
+): Problem[] {
+  const live = nodes.flatMap(({ name, state }) => (state === 'alive' ? [name] : []));
+  const placed = apps.map((app) => ({ ...app, additionalNodes: app.balanced.map(({ node }) => node) }));
+  return moves.flatMap(({ app: name, from }, at) => {
+    const app = placed.find((each) => each.name === name);
+    const earlier = moves.slice(0, at).map((move) => move.app);
+    return (app ? separationWarnings(app, from, placed, live) : [])
+      .filter(({ subject = '' }) => !earlier.includes(subject))
+      .map((warning) => ({ ...warning, app: name }));
+  });
 }
 
 /** Returns the sorted names of the multi-node apps that have services on the node. */
@@ -124,11 +196,12 @@ export function appsWithServicesOn(node: string, apps: readonly MultiNodeApp[]):
   return found.map(({ name }) => name).toSorted();
 }
 
-const needsOf = ({ size, owner = '', allowedNodes = [] }: AppSummary): AppNeeds => ({
+const needsOf = ({ size, owner = '', allowedNodes = [], companions = [] }: AppSummary): AppNeeds => ({
   memoryBytes: size?.memoryBytes ?? 0,
   dataBytes: size?.dataBytes ?? 0,
   owner,
   allowedNodes,
+  companions,
 });
 
 /** The slave already stores the app's data. */
@@ -164,8 +237,15 @@ function otherMasterFor(
   );
 }
 
-/** The old master has the data, so it becomes the slave unless that puts both copies in one zone. */
+/**
+ * The old master has the data, so it becomes the slave, unless the app's companions have another
+ * one or both copies would be in one zone.
+ */
 function slaveAfterMove(app: AppSummary, master: string, candidates: readonly NodeCandidate[]): string {
+  const companion = app.companions?.find((each) => each.master === master && each.slave);
+  if (companion?.slave === app.master) return app.master;
+  if (companion && chooseSlave(master, candidates, needsOf(app)).node === companion.slave)
+    return companion.slave;
   const zoneOf = (node: string) => candidates.find(({ name }) => name === node)?.zone;
   const zone = zoneOf(master);
   if (zone === undefined || zone !== zoneOf(app.master)) return app.master;

@@ -136,10 +136,14 @@ export async function planDrainOperation(
     call<AppsReply>('Apps', {}, signal),
     call<NodesReply>('Nodes', {}, signal),
   ]);
-  const { moves, replicas, services, unreadable, unplaced } = planDrain(
-    { node, ...options },
-    { apps, nodes },
-  );
+  const {
+    moves,
+    replicas,
+    services,
+    unreadable,
+    unplaced,
+    warnings: separations,
+  } = planDrain({ node, ...options }, { apps, nodes });
   const notDrained = (subject: string, apps: readonly string[], reason: string) =>
     apps.length === 0
       ? []
@@ -151,6 +155,7 @@ export async function planDrainOperation(
           }),
         ];
   const warnings = [
+    ...separations,
     ...notDrained('replicas', replicas, 'keeps the replicas of these apps'),
     ...notDrained('services', services, 'keeps running services of these apps, because of `covey.nodes`'),
     ...[...unreadable, ...unplaced].map(({ app, error }) =>

@@ -35,6 +35,7 @@ export const composeSchema = z.object({
       tmpfs: z.union([z.string(), z.array(z.string())]).nullish(),
       secrets: z.array(z.object({ source: z.string() })).nullish(),
       volumes_from: z.array(z.string()).nullish(),
+      external_links: z.array(z.string()).nullish(),
       network_mode: z.string().nullish(),
       pid: z.string().nullish(),
       ipc: z.string().nullish(),

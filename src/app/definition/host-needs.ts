@@ -1,6 +1,7 @@
 import { z } from 'zod';
+import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
-import { type ComposeConfig, serviceReplicas } from './compose.ts';
+import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
 
 /**
  * A node port that Docker must publish, chosen from the range `from` to `to`. An empty `address`
@@ -35,8 +36,39 @@ export const hostNeedsSchema = z.object({
   networks: z.array(network),
   /** Resources that must already exist, because the compose file declares them as external. */
   external: z.array(z.object({ kind: z.enum(['network', 'volume', 'secret']), name: z.string(), services })),
+  /** Containers that the services refer to by name. Absent if there are none, and from older peers. */
+  containers: z.array(z.object({ name: z.string(), services })).optional(),
 });
 export type HostNeeds = z.output<typeof hostNeedsSchema>;
+
+/** A Docker resource that an app uses, but does not create. */
+export const outsideResourceSchema = z.object({
+  kind: z.enum(['network', 'volume', 'container']),
+  name: z.string(),
+});
+export type OutsideResource = z.output<typeof outsideResourceSchema>;
+
+export function outsideResourcesIn({ external, containers = [] }: HostNeeds): OutsideResource[] {
+  return [
+    ...external.flatMap(({ kind, name, services }) =>
+      kind === 'secret' || services.length === 0 ? [] : [{ kind, name }],
+    ),
+    ...containers.map(({ name }) => ({ kind: 'container' as const, name })),
+  ];
+}
+
+/** Returns the outside resources of some services of a compose model. */
+export const outsideResourcesOf = (config: ComposeConfig, services: readonly string[]): OutsideResource[] =>
+  outsideResourcesIn(hostNeedsForServices(services, hostNeedsOf(config, '', CLUSTER_NETWORK)));
+
+/** Returns the containers that a service links to, or whose namespaces or volumes it uses. */
+function containersUsedBy(service: ComposeService): string[] {
+  const references = [service.network_mode, service.pid, service.ipc, ...(service.volumes_from ?? [])];
+  return [
+    ...references.flatMap((reference) => /^container:([^:]+)/.exec(reference ?? '')?.[1] ?? []),
+    ...(service.external_links ?? []).map((link) => link.replace(/:.*/, '')),
+  ];
+}
 
 /** @param clusterNetwork the network that all apps share, which exists on every node */
 export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwork: string): HostNeeds {
@@ -57,7 +89,17 @@ export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwo
     const users = running.filter(([, service]) => service.secrets?.some(({ source }) => source === short));
     return users.length === 0 ? [] : [{ name: secret.name ?? short, services: users.map(([name]) => name) }];
   });
+  const ownContainers = running.map(([, service]) => service.container_name);
+  const containers = [...new Set(running.flatMap(([, service]) => containersUsedBy(service)))]
+    .filter((name) => !ownContainers.includes(name))
+    .map((name) => ({
+      name,
+      services: running.flatMap(([user, service]) =>
+        containersUsedBy(service).includes(name) ? [user] : [],
+      ),
+    }));
   return {
+    ...(containers.length > 0 && { containers }),
     ports: portsOf(config),
     networks: networks
       .filter(({ external, driver }) => !external && (driver ?? 'bridge') === 'bridge')
@@ -79,13 +121,14 @@ export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwo
 
 export function hostNeedsForServices(
   services: readonly string[],
-  { ports, networks, external }: HostNeeds,
+  { ports, networks, external, containers }: HostNeeds,
 ): HostNeeds {
   const isFor = (one: { services: string[] }) => one.services.some((name) => services.includes(name));
   return {
     ports: ports.filter(({ service }) => services.includes(service)),
     networks: networks.filter(isFor),
     external: external.filter(isFor),
+    ...(containers && { containers: containers.filter(isFor) }),
   };
 }
 

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { problemText } from '../../lib/problem.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
 import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
 import { type DrainEvent, prepareDrain, runDrain } from '../../workflows/drain.ts';
 import {
@@ -34,6 +34,8 @@ interface DrainReport {
   replicas: string[];
   /** Apps with services that stay on the node because of the `covey.nodes` label. */
   services: string[];
+  /** About the apps that share a resource and that the moves separate. Absent if there are none. */
+  warnings?: Problem[];
   moved: string[];
   failed: { app: string; code: string; message: string }[];
 }
@@ -134,13 +136,14 @@ async function prepare(
 
 function createReport(
   node: string,
-  { moves, replicas, services, unreadable, unplaced }: DrainPlan,
+  { moves, replicas, services, unreadable, unplaced, warnings }: DrainPlan,
 ): DrainReport {
   return {
     node,
     moves: moves.map(({ app, from, to }) => ({ app, from, to })),
     replicas,
     services,
+    ...(warnings.length > 0 && { warnings }),
     moved: [],
     failed: [
       ...unreadable.map(({ app, error }) => ({ app, code: 'invalid', message: error })),
@@ -165,7 +168,7 @@ async function reportEvent(
   if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(sanitizeLine(line));
 }
 
-function planText({ node, moves, replicas, services, failed }: DrainReport): string {
+function planText({ node, moves, replicas, services, failed, warnings = [] }: DrainReport): string {
   const rows = moves.map(({ app, from, to }) => [
     app,
     arrow(from.master, to.master),
@@ -180,6 +183,7 @@ function planText({ node, moves, replicas, services, failed }: DrainReport): str
           `${node} runs services with the \`covey.nodes\` label for: ${services.join(', ')}`,
           `These services stay on ${node} as long as the label includes it.`,
         ]),
+    ...warnings.map((warning) => `warning: ${sanitizeLine(problemText(warning))}`),
     ...failed.map(({ app, message }) => `Cannot plan a move for ${app}: ${sanitizeLine(message)}`),
   ].join('\n');
 }

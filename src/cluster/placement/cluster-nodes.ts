@@ -7,7 +7,9 @@ import type { Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { type AppNeeds, candidatesOf, type NodeCandidate } from '../../placement/candidates.ts';
 import { chooseSlave, type NodeChoice } from '../../placement/choose-nodes.ts';
+import { companionsOf } from '../../placement/sharing.ts';
 import { nodeReportOf } from '../node-reports.ts';
+import { sharingAppsOf } from './sharing-apps.ts';
 
 /** One reading of the cluster: Consul's members, `Memory.nodes()` and the readable records. */
 export interface PlacementState {
@@ -93,5 +95,9 @@ export function chooseNewSlave(
   const nodes = nodeCandidates(state).map((node) =>
     node.name === record.slave ? { ...node, exclusion: node.exclusion ?? 'is the current slave' } : node,
   );
-  return chooseSlave(record.master, nodes, appNeeds(appSizes(state.nodes).get(name), owner));
+  const companions = companionsOf(name, sharingAppsOf(state));
+  return chooseSlave(record.master, nodes, {
+    ...appNeeds(appSizes(state.nodes).get(name), owner),
+    companions,
+  });
 }

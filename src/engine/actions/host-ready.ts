@@ -1,5 +1,10 @@
 import { withoutUrlCredentials } from '../../access/repositories.ts';
-import { type HostNeeds, isSamePort, type PublishedPort } from '../../app/definition/host-needs.ts';
+import {
+  type HostNeeds,
+  isSamePort,
+  type OutsideResource,
+  type PublishedPort,
+} from '../../app/definition/host-needs.ts';
 import { blocksBindAddress, type KernelListener } from '../../docker/connections.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { CoveyError, type ErrorReason } from '../../lib/errors.ts';
@@ -162,21 +167,30 @@ async function missingExternals(
   signal: AbortSignal,
 ): Promise<Obstacle[]> {
   const required = external.flatMap(({ kind, name }) => (kind === 'secret' ? [] : [{ kind, name }]));
+  return (await findMissingResources(engine, required, signal)).map(({ kind, name }) => ({
+    what: `external ${kind} ${name} does not exist`,
+    cure: `Run \`docker ${kind} create ${shellQuote(name)}\` on the node, or remove \`external\` from the compose file.`,
+  }));
+}
+
+/** Returns the resources among `required` that do not exist on this node. */
+export async function findMissingResources(
+  engine: HostReadyDeps['engine'],
+  required: readonly OutsideResource[],
+  signal: AbortSignal,
+): Promise<OutsideResource[]> {
   if (required.length === 0) return [];
+  const needsContainers = required.some(({ kind }) => kind === 'container');
   const existing = {
     network: await engine.networks({ signal }),
     volume: await engine.volumes({ signal }),
+    container: needsContainers ? (await engine.containers({ signal })).map(({ name }) => name) : [],
   };
   const absent = required.filter(({ kind, name }) => !existing[kind].includes(name));
   // A swarm network appears on a node only when the first container joins it.
   const mayBeSwarmNetwork =
     absent.some(({ kind }) => kind === 'network') && (await engine.isInSwarm({ signal }));
-  return absent
-    .filter(({ kind }) => !(kind === 'network' && mayBeSwarmNetwork))
-    .map(({ kind, name }) => ({
-      what: `external ${kind} ${name} does not exist`,
-      cure: `Run \`docker ${kind} create ${shellQuote(name)}\` on the node, or remove \`external\` from the compose file.`,
-    }));
+  return absent.filter(({ kind }) => !(kind === 'network' && mayBeSwarmNetwork));
 }
 
 async function networkObstacles(

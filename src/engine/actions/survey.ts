@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { hostNeedsSchema } from '../../app/definition/host-needs.ts';
+import { hostNeedsSchema, outsideResourceSchema } from '../../app/definition/host-needs.ts';
 import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
 import { normalizeMountPath } from '../../app/settings/data/mount-paths.ts';
 import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
@@ -16,7 +16,7 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import { estimateMissingBytes, listSnapshotIdentities } from '../../volumes/transfer/estimate.ts';
 import { imageIdsSchema } from '../results.ts';
 import type { CutoverTimes } from './health.ts';
-import { assertHostReady, type HostProbe } from './host-ready.ts';
+import { assertHostReady, findMissingResources, type HostProbe } from './host-ready.ts';
 import { defineNodeStep } from './kind.ts';
 import { assertProjectUnused } from './unmanaged.ts';
 import { findVolumeWriters, type VolumeDeps } from './volume-undo.ts';
@@ -112,6 +112,8 @@ export const surveyResult = z.object({
       }),
     )
     .optional(),
+  /** The `required` resources that do not exist. Older peers do not report this. */
+  missing: z.array(outsideResourceSchema).optional(),
   /** Volume -> the paths of the subvolumes inside it, if it has any. */
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),
   /** Messages about leftovers that block the volumes. */
@@ -155,6 +157,8 @@ export const surveyStep = defineNodeStep({
     names: z.object({ volumes: z.array(z.string()), containers: z.array(z.string()) }).optional(),
     /** The needs of a release that will start here. The step fails if the node cannot meet them. */
     host: hostNeedsSchema.optional(),
+    /** Also report which of these resources are missing. */
+    required: z.array(outsideResourceSchema).optional(),
     /** The app's source and owner, if this is its first deploy. */
     first: z.object({ repo: z.string(), branch: z.string(), owner: z.string().optional() }).optional(),
     /** Also report the mounts of the app's containers. */
@@ -226,6 +230,7 @@ export const surveyStep = defineNodeStep({
       unnamed: writableAnonymousVolumes(containers),
       ...(action.mounted && { mounted: mountsOf(containers) }),
       ...(names && { others: await findOtherUsers(deps, { project, ...names }, signal) }),
+      ...(action.required && { missing: await findMissingResources(engine, action.required, signal) }),
       troubles: blocked.map(problemText),
       warningDetails: blocked,
       subvolumes: Object.fromEntries(

@@ -7,6 +7,7 @@ import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
+import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
 import { type AppRecords, appNotFoundError, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, quorumRows } from '../../cluster/services.ts';
 import { type StatusReason, statusProblem } from '../../cluster/status-reasons.ts';
@@ -72,6 +73,7 @@ function appRows(
   { memory, allowedNodes }: RiskDeps,
 ): AppRow[] {
   const sizes = appSizes(health?.nodes ?? []);
+  const sharing = sharingAppsOf({ apps: records.readable, nodes: health?.nodes ?? [] });
   const withFailingSite = new Set(
     failingSiteProblems(memory, records.readable, health?.nodes ?? []).map(({ app }) => app),
   );
@@ -79,7 +81,7 @@ function appRows(
     const state = health ? appHealthState(app, health) : 'unknown';
     return state === 'live' && withFailingSite.has(app.name) ? 'degraded' : state;
   };
-  const readable = records.readable.map(({ name, record, index }) => ({
+  const readable = records.readable.map(({ name, record, index }, at) => ({
     ...balanceFieldsOf({ name, record, index }, health?.nodes),
     name,
     state: stateOf({ name, record, index }),
@@ -103,6 +105,8 @@ function appRows(
     owner: record.owner ?? '',
     ...(record.owner && { allowedNodes: [...allowedNodes(record.owner)] }),
     size: sizes.get(name),
+    ...(sharing[at]?.uses?.length && { uses: [...sharing[at].uses] }),
+    ...(sharing[at]?.provides?.length && { provides: [...sharing[at].provides] }),
     cpus: record.takes?.cpus ?? 0,
     memoryBytes: record.takes?.memory ?? 0,
     following: toFollowingMessage(follows.get(name)),

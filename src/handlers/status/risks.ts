@@ -3,6 +3,7 @@ import { type FailoverSuspension, protectionGoalOf, unreplicatedDataOf } from '.
 import type { Memory } from '../../cluster/memory.ts';
 import { appContainersIn, currentReportOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
+import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { AppRisk__Output as AppRisk } from '../../generated/covey/v1/AppRisk.ts';
@@ -10,6 +11,7 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { failoverObstacle } from '../../lease/decision.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { type AppNeeds, MIN_FREE_DISK_BYTES } from '../../placement/candidates.ts';
+import { sharingGroups } from '../../placement/sharing.ts';
 import { CLOCK_TOLERANCE_MS, failoverSituationOf, replicaAgeOf } from '../failover/readiness.ts';
 import type { ClusterHealth } from './outages.ts';
 
@@ -57,6 +59,7 @@ export function assessApps(
   // `Memory.nodes` converts all reports on each call, which is too slow to repeat for each app.
   const memory = { ...deps.memory, nodes: () => nodes, members: () => members };
   const sizes = appSizes(nodes);
+  const sharing = sharingGroups(sharingAppsOf({ apps, nodes }));
   const pairs = Map.groupBy(apps, ({ record }) => `${record.master} ${record.slave ?? ''}`);
   const assessed = [...pairs.values()].flatMap((group) => {
     const slave = currentReportOf(nodes, group[0]?.record.slave ?? null);
@@ -70,9 +73,18 @@ export function assessApps(
       const target = failover === 'none' ? undefined : slave;
       const owner = record.owner ?? '';
       const { memoryBytes = 0, dataBytes = 0 } = size ?? {};
+      const companions = sharing
+        .find((all) => all.some((each) => each.name === name))
+        ?.filter((each) => each.name !== name);
       return {
         ...app,
-        needs: { memoryBytes, dataBytes, owner, allowedNodes: owner ? deps.allowedNodes(owner) : [] },
+        needs: {
+          memoryBytes,
+          dataBytes,
+          owner,
+          allowedNodes: owner ? deps.allowedNodes(owner) : [],
+          ...(companions && { companions }),
+        },
         risk: {
           app: name,
           master: record.master,

@@ -174,7 +174,8 @@ async function resolveUp(
   const nodes = deps.memory.nodes();
   const candidates = nodeCandidates({ members, nodes, apps: records.readable });
   const needs = appNeeds(existing && appSizes(nodes).get(app), owner);
-  const { master, slave, warnings } = chooseNodes(request, current, candidates, needs);
+  let chosen = chooseNodes(request, current, candidates, needs);
+  const { master, slave } = chosen;
 
   const defaultHost = existing ? undefined : await defaultHostFor(deps.kv, { app, owner, records }, signal);
   return {
@@ -183,6 +184,10 @@ async function resolveUp(
       commit,
       master,
       slave,
+      chooseNodes: (releaseNeeds) => {
+        chosen = chooseNodes(request, current, candidates, { ...needs, ...releaseNeeds });
+        return chosen;
+      },
       declinesSlave: request.noSlave,
       goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
@@ -195,7 +200,9 @@ async function resolveUp(
     },
     owner,
     members,
-    warnings,
+    get warnings() {
+      return chosen.warnings;
+    },
   };
 }
 

@@ -109,6 +109,7 @@ export function createClusterMemory(deps: {
       ...(architecture && { architecture }),
       ...(cordon && { cordon }),
       ...(facts?.sizes.length && { sizes: facts.sizes }),
+      ...(facts?.uses.length && { outsideUses: facts.uses }),
     };
   }
 

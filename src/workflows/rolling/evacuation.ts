@@ -7,6 +7,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import { readProgressWarning, readWarnings } from '../../lib/warnings.ts';
+import { dependsOn, providersFirst, sharingGroups } from '../../placement/sharing.ts';
 import type { ClusterCalls } from '../calls.ts';
 import { runDrain } from '../drain.ts';
 import { assertQuorumSurvives, type DrainMove, planDrain } from '../drain-plan.ts';
@@ -36,24 +37,48 @@ export async function planEvacuation(
     ? planDrain({ node, to: '', replicas: false }, { apps: running, nodes })
     : undefined;
   const evacuation: Evacuation = { moves: [], staying: [] };
-  for (const app of own) {
+  for (const app of providersFirst(own)) {
     const move = drain?.moves.find((each) => each.app === app.name);
     const unplaced = drain?.unplaced.find((each) => each.app === app.name)?.error;
     const reason = move
-      ? await moveObstacle(calls, app, move, signal)
+      ? await moveObstacle(
+          calls,
+          app,
+          move,
+          signal,
+          own.some((other) => dependsOn(app, other)),
+        )
       : (unplaced ?? (app.error || 'No other node can run it.'));
     if (reason !== undefined) evacuation.staying.push({ app: app.name, reason });
     else if (move) evacuation.moves.push(move);
   }
+  for (const group of sharingGroups(own)) keepTogether(group, evacuation);
   return evacuation;
 }
 
-/** Returns why the app cannot move with all its data, or undefined if it can. */
+/** Apps that share a resource move only if all of them move to the same node. */
+function keepTogether(group: readonly App[], evacuation: Evacuation): void {
+  const names = group.map(({ name }) => name);
+  const moves = evacuation.moves.filter(({ app }) => names.includes(app));
+  if (moves.length === group.length && new Set(moves.map(({ to }) => to.master)).size === 1) return;
+  evacuation.moves = evacuation.moves.filter((move) => !moves.includes(move));
+  for (const { app } of moves) {
+    const others = names.filter((name) => name !== app).join(', ');
+    const reason = `It shares a network, a volume or a container with ${others}, and they cannot move together.`;
+    evacuation.staying.push({ app, reason });
+  }
+}
+
+/**
+ * Returns why the app cannot move with all its data, or undefined if it can.
+ * @param followsProvider an app whose resources it uses will have moved by then
+ */
 export async function moveObstacle(
   calls: ClusterCalls,
   { unreplicated }: Pick<App, 'unreplicated'>,
   { repo, branch, to }: DrainMove,
   signal: AbortSignal,
+  followsProvider = false,
 ): Promise<string | undefined> {
   if (unreplicated.length > 0) return `Its data in ${unreplicated.join(', ')} is not replicated.`;
   try {
@@ -63,7 +88,8 @@ export async function moveObstacle(
     const warning = [...readWarnings(reply), ...readWarnings(reply.plan ?? {})].find(leavesDataBehind);
     return warning && `A move would not include all its data. ${warning.message}`;
   } catch (thrown) {
-    const { code, message } = asCoveyError(thrown);
+    const { code, message, reason } = asCoveyError(thrown);
+    if (followsProvider && reason === 'provider-elsewhere') return undefined;
     if (code === 'refused' || code === 'invalid') return singleLine(message);
     throw thrown;
   }

@@ -1,6 +1,7 @@
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { providersFirst } from '../../placement/sharing.ts';
 import type { ClusterCalls } from '../calls.ts';
 import { type Evacuation, moveApp, moveObstacle } from './evacuation.ts';
 
@@ -23,7 +24,7 @@ export async function handOverApps(
   const failsOver = new Set(risks.filter(({ failover }) => failover === 'automatic').map(({ app }) => app));
   const moved: string[] = [];
   const staying: Evacuation['staying'] = [];
-  for (const app of apps) {
+  for (const app of providersFirst(apps)) {
     const { name, repo, branch, master, slave, state } = app;
     if (master !== node || state === 'stopped' || !failsOver.has(name)) continue;
     const move = { app: name, repo, branch, from: { master, slave }, to: { master: slave, slave: master } };

@@ -49,6 +49,7 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     faultyCertificates: [],
     sizes: [],
     unchanged: [],
+    uses: [],
     failingSites: [],
     notifier: undefined,
     receipts: [],

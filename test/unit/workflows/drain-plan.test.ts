@@ -137,6 +137,7 @@ describe('a quorum service', () => {
 it('an app with an unreadable record is listed and not moved', () => {
   expect(plan([app('a', '', '', 'not JSON')])).toEqual({
     moves: [],
+    warnings: [],
     replicas: [],
     services: [],
     unplaced: [],
@@ -292,5 +293,44 @@ describe('the targets of a drain', () => {
     const nodes = nodesWith({ zone: 'x' }, { zone: 'y' }, { zone: 'y' }, { zone: 'x', masters: 9 });
     expect(placements([app('a', 'n1', 'n2')], nodes, { replicas: true })).toEqual(['a: n2/n4']);
     expect(placements([app('a', 'n1', 'n2')], nodes.slice(0, 3), { replicas: true })).toEqual(['a: n2/n3']);
+  });
+});
+
+describe('apps that share a network', () => {
+  const sharing = (name: string, slave: string, fields = {}) => ({
+    ...app(name, 'n1', slave),
+    uses: ['network backend'],
+    ...fields,
+  });
+  const sized = (memoryBytes: number) => ({ size: { app: '', memoryBytes, dataBytes: 0 } });
+  const withMemory = (...sizes: number[]) =>
+    three.map((each, at) => ({
+      ...each,
+      load: { ...each.load, memoryAvailableBytes: (sizes[at] ?? 0) * GIB },
+    }));
+
+  it('move to the slave of most of them, the owner of the network first', () => {
+    const owner = sharing('z', 'n3', { uses: [], provides: ['network backend'] });
+    const apps = [sharing('a', 'n2'), sharing('b', 'n3'), owner, app('c', 'n1', 'n2')];
+    expect(placements(apps)).toEqual(['z: n3/n1', 'a: n3/n1', 'b: n3/n1', 'c: n2/n1']);
+    expect(plan(apps).warnings).toEqual([]);
+  });
+
+  it('join the one that an interrupted drain has moved', () => {
+    expect(placements([sharing('a', 'n1', { master: 'n3' }), sharing('b', 'n2')])).toEqual(['b: n3/n1']);
+  });
+
+  it('get the same new slave', () => {
+    const apps = ['a', 'b'].map((name) => sharing(name, 'n1', { master: 'n2' }));
+    const nodes = [node('n1'), node('n2'), node('n3'), node('n4')];
+    expect(placements(apps, nodes, { replicas: true })).toEqual(['a: n2/n3', 'b: n2/n3']);
+  });
+
+  it('avoid a slave that can run only one of them, and are separated with a warning as a last resort', () => {
+    const apps = [sharing('a', 'n2', sized(2 * GIB)), sharing('b', 'n2', sized(2 * GIB))];
+    expect(placements(apps, withMemory(1, 3, 5))).toEqual(['a: n3/n1', 'b: n3/n1']);
+    expect(plan(apps, withMemory(1, 3, 3)).warnings).toMatchObject([
+      { reason: 'apps-separated', app: 'a', subject: 'b' },
+    ]);
   });
 });

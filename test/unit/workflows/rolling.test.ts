@@ -205,3 +205,29 @@ it('a hand-over moves only apps with automatic failover whose data is all replic
   expect(cluster.log).toEqual(['shop to b']);
   await expect(handOverApps(cluster.calls, 'x', ignore, signal)).rejects.toMatchObject({ code: 'not-found' });
 });
+
+const networkUser = (fields = {}) => app('blog', { uses: ['network db_default'], ...fields });
+const networkOwner = () => app('db', { provides: ['network db_default'] });
+
+it('moves the owner of a network before its user, in both directions', async () => {
+  const cluster = createCluster([networkUser(), networkOwner()]);
+  const { call } = cluster.calls;
+  const calls = {
+    ...cluster.calls,
+    call: async (name, request) => {
+      if (request.deploy?.repo !== 'blog') return call(name, request);
+      throw new CoveyError('refused', 'db is on a.', { reason: 'provider-elsewhere' });
+    },
+  };
+  expect((await planEvacuation(calls, 'a', signal)).staying).toEqual([]);
+  await cluster.maintain();
+  expect(cluster.log).toEqual(['db to b', 'blog to b', 'work with 0 apps', 'db to a', 'blog to a']);
+});
+
+it('moves no app that shares a network with one that has to stay', async () => {
+  const { calls } = createCluster([networkUser({ unreplicated: ['/srv'] }), networkOwner()]);
+  expect(await planEvacuation(calls, 'a', signal)).toMatchObject({
+    moves: [],
+    staying: [{ app: 'blog' }, { app: 'db', reason: expect.stringContaining('with blog') }],
+  });
+});

@@ -19,7 +19,15 @@ import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { planRelease, redactWarnings } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
-import type { DeployDeps, FetchedDeploy, LockedAppState, ReleaseSpec, RequestedDeploy } from './stages.ts';
+import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
+import type {
+  AdmittedDeploy,
+  DeployDeps,
+  FetchedDeploy,
+  LockedAppState,
+  ReleaseSpec,
+  RequestedDeploy,
+} from './stages.ts';
 import { admitWitnesses } from './witnesses.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
@@ -55,15 +63,27 @@ export async function deployRelease(
   let plan: Plan;
   let update: RecordUpdate;
   let imagesAction: ReturnType<typeof imageVolumesAction>;
+  let { master } = spec;
   // The release is admitted before its placement, because a rejected release needs no survey.
-  const admit = async (fetched: FetchedDeploy) => {
-    const admitted = await admitRelease(deps, await inspectRelease(deps, fetched));
-    return admitPlacement(deps, await surveyMasters(admitted));
+  const inspect = async (fetched: FetchedDeploy) => admitRelease(deps, await inspectRelease(deps, fetched));
+  const place = async (release: AdmittedDeploy) => {
+    await assertProvidersPresent(deps, release);
+    return admitPlacement(deps, await surveyMasters(release));
   };
+  const admit = async (fetched: FetchedDeploy) => place(await inspect(fetched));
   try {
     const fetched = await fetchRelease(deps, requested);
     hint.onFetched(fetched.commit);
-    const admitted = await admit(fetched);
+    let release = await inspect(fetched);
+    const nodes = await reconsiderNodes(deps, release);
+    if (nodes?.master === master)
+      release = await admitRelease(deps, { ...release, spec: { ...spec, ...nodes } });
+    else if (nodes) {
+      await operation.forget(master, 'fetch', fetch);
+      master = nodes.master;
+      release = await inspect(await fetchRelease(deps, { ...requested, spec: { ...spec, ...nodes } }));
+    }
+    const admitted = await place(release);
     imagesAction = imageVolumesAction(admitted);
     const placed = imagesAction ? await prepareImages(admitted, imagesAction, admit) : admitted;
 
@@ -71,8 +91,8 @@ export async function deployRelease(
     plan = tenantView ? redactWarnings(planned.plan, tenantView) : planned.plan;
     update = recordUpdateFor(placed, planned);
   } catch (error) {
-    if (imagesAction) await operation.forget(spec.master, IMAGE_VOLUMES_TITLE, imagesAction);
-    await operation.forget(spec.master, 'fetch', fetch);
+    if (imagesAction) await operation.forget(master, IMAGE_VOLUMES_TITLE, imagesAction);
+    await operation.forget(master, 'fetch', fetch);
     throw hint.explain(tenantView ? redactError(error, tenantView.redact) : error);
   }
 
@@ -80,7 +100,7 @@ export async function deployRelease(
   await operation.execute(plan, existing, update, requestId).catch((error: unknown) => {
     throw hint.explain(error);
   });
-  if (dryRun) await operation.forget(spec.master, 'fetch', fetch);
+  if (dryRun) await operation.forget(master, 'fetch', fetch);
 }
 
 /** Resolves the spec, and describes the deploy before its first step. */

@@ -17,6 +17,7 @@ import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { earlierDataElsewhereWarnings } from './earlier-data.ts';
 import { estimateMove } from './move-estimate.ts';
+import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 
 export interface PlannedRelease {
@@ -81,6 +82,7 @@ export async function planRelease(
       ...forwardedPortWarnings(deploy),
       ...(await earlierDataElsewhereWarnings(deps, deploy)),
       ...sharedDirectoryWarnings({ name, record }, others),
+      ...deploySeparationWarnings(deps, deploy),
       ...failoverWarnings({ ...release, takeover }, slave),
       ...majorityWarnings({ takeover }, deploy.members),
       ...(isTakeover

@@ -13,6 +13,7 @@ import type { EngineContext } from '../../../engine/context.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import type { AppNeeds, AppNodes } from '../../../placement/candidates.ts';
 import type { Vault } from '../../secrets/vault/vault.ts';
 import type { AppOwner } from '../../tenants/ownership.ts';
 import type { ObtainReleaseInput } from './obtain.ts';
@@ -40,6 +41,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   master: string;
   /** Empty for no slave. */
   slave: string;
+  /** Set if covey may choose the nodes. It gets the needs that only the release shows. */
+  chooseNodes?(needs: Pick<AppNeeds, 'companions' | 'unpreparedNodes'>): AppNodes;
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean;
   /** If absent, the app keeps its protection goal. */

@@ -21,6 +21,7 @@ import { slaveChangeWarnings } from '../../../engine/planner/warnings.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { assertMasterAlive, liveMember } from '../../operations/placement.ts';
+import { replicaSeparationWarnings } from '../../placement/replica-warnings.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
 import { assertReplicaPossible, copyReplica } from './copy.ts';
 
@@ -199,6 +200,7 @@ async function planChange(
   };
   const warnings = [
     ...slaveChangeWarnings({ name: app, record }, old, live),
+    ...replicaSeparationWarnings(deps.memory, { name: app, record }, old, live),
     ...(await checkArchitectures(deps.peer, { record, old, live }, signal)),
   ];
   const releases = await loadReleasesOrEmpty(deps.kv, app, {

@@ -8,6 +8,7 @@ import { importedImageName } from '../../../../src/docker/images/image-name.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../../src/generated/covey/v1/DeployRequest.ts';
+import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../../../src/generated/covey/v1/UpRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { defaultHostFor } from '../../../../src/handlers/up/base-domain.ts';
@@ -46,11 +47,13 @@ interface ClusterOptions {
   down?: string[];
   /** The names on each node that start with the app's project. */
   leftovers?: Record<string, string[]>;
+  /** An external network that the release uses, and the nodes that have it. */
+  network?: { name: string; on: string[] };
 }
 
 /** Returns three fake nodes with the given records, and the steps that ran on them. */
 function createCluster(records: Record<string, object>, options: ClusterOptions = {}) {
-  const { older = [], unknown = [], down = [], leftovers = {} } = options;
+  const { older = [], unknown = [], down = [], leftovers = {}, network } = options;
   const kv = fakeKv();
   for (const [name, record] of Object.entries(records)) kv.write(`app/${name}`, JSON.stringify(record));
   const names = ['n1', 'n2', 'n3'];
@@ -71,12 +74,16 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         holds: false,
         creates: false,
         replicas: {},
+        missing: network?.on.includes(step.node) ? [] : action.required,
       };
     if (action.kind === 'image-volumes') return { ids: {}, origins: {}, volumes: [] };
     if (action.kind === 'build') throw new CoveyError('failed', 'The build failed.');
     if (action.kind !== 'inspect') return undefined;
     const { project, commit } = action;
-    const config = { services: { web: { image: 'web' } } };
+    const config = {
+      services: { web: { image: 'web', ...(network && { networks: { shared: null } }) } },
+      networks: { shared: { name: network?.name, external: true } },
+    };
     const source = {
       config,
       project,
@@ -342,6 +349,37 @@ describe('Deploy', () => {
     await expect(createCluster({ shop: uploaded }).deploy(preview)).rejects.toThrow('has no branches');
     await expect(createCluster({ shop }).deploy({ ...preview, branch: 'main' })).rejects.toThrow(
       'is not another branch',
+    );
+  });
+});
+
+describe('a new app with an external network', () => {
+  const db = { ...blog, master: 'n3', slave: 'n2', outside: { networks: ['db_default'] } };
+  const ofDb = { network: { name: 'db_default', on: ['n3'] } };
+  const plannedNodes = (messages: Progress[]) =>
+    messages
+      .flatMap(({ plan }) => plan?.steps ?? [])
+      .flatMap(({ title, node }) => (/^(start the containers|fetch commit)/.test(title ?? '') ? [node] : []));
+
+  test.each([
+    ["gets the nodes of the network's app", { db }, ofDb],
+    ['gets nodes that have the network', {}, { network: { name: 'backend', on: ['n2', 'n3'] } }],
+  ])('%s', async (_, records, options) => {
+    const messages = await createCluster(records, options).up({ source: upload });
+    expect(plannedNodes(messages).toSorted()).toEqual(['n2', 'n3']);
+  });
+
+  test("is refused on another node than the network's app", async () => {
+    await expect(createCluster({ db }, ofDb).up({ source: upload, master: 'n1' })).rejects.toMatchObject({
+      reason: 'provider-elsewhere',
+      hint: expect.stringContaining('`--master n3`'),
+    });
+  });
+
+  test('gets a warning if the requested slave is not that of the other app', async () => {
+    const messages = await createCluster({ db }, ofDb).up({ source: upload, slave: 'n1' });
+    expect(messages.flatMap(({ plan }) => plan?.warningDetails ?? [])).toContainEqual(
+      expect.objectContaining({ reason: 'failover-separates', subject: 'db' }),
     );
   });
 });
