@@ -1,5 +1,5 @@
-import { shellQuote } from '../lib/command.ts';
 import type { Problem } from '../lib/problem.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { AppNodes } from './candidates.ts';
 

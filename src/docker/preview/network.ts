@@ -23,9 +23,6 @@ const pinnedSchema = previewModelSchema.extend({
  */
 const networkOwner = (project: string): string => `_preview-${project}`;
 
-export const isPreviewNetwork = (network: string): boolean =>
-  network.startsWith(tenantNetworkOf(networkOwner('')));
-
 /**
  * Moves a pinned preview from the network that all apps share to a network of its own, where no
  * name or address leads to another app. Links the live app's names to the preview's own services.
