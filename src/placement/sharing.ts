@@ -27,7 +27,7 @@ export const dependsOn = (user: SharingApp, provider: SharingApp): boolean =>
   providedTo(user, provider) !== undefined;
 
 /** Returns a resource that requires both apps to be on one node, or undefined if there is none. */
-export const sharedResourceOf = (one: SharingApp, other: SharingApp): string | undefined =>
+const sharedResourceOf = (one: SharingApp, other: SharingApp): string | undefined =>
   providedTo(one, other) ??
   providedTo(other, one) ??
   one.uses?.find((resource) => other.uses?.includes(resource));
@@ -68,7 +68,7 @@ export function providersFirst<App extends SharingApp>(apps: readonly App[]): Ap
 
 const nodesOf = ({ master, additionalNodes = [] }: SharingApp): string[] => [master, ...additionalNodes];
 
-export const runOnSameNode = (one: SharingApp, other: SharingApp): boolean =>
+const runOnSameNode = (one: SharingApp, other: SharingApp): boolean =>
   nodesOf(one).some((node) => nodesOf(other).includes(node));
 
 /** Another app, and a resource that an app shares with it. */
