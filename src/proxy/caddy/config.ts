@@ -203,6 +203,17 @@ function withSelfDialsInSlot(
   return routes.map((each) => (traitsOf(each).namesSocket ? JSON.parse(JSON.stringify(each), moved) : each));
 }
 
+/** `example.com.` is the same host as `example.com`. This precedes every route that matches a host. */
+const removeFinalDot = {
+  match: [{ vars_regexp: { '{http.request.host}': { pattern: '[^.][.]$' } } }],
+  handle: [
+    {
+      handler: 'headers',
+      request: { replace: { Host: [{ search_regexp: '[.](:[0-9]*)?$', replace: '$1' }] } },
+    },
+  ],
+};
+
 /** The options for `prepareCaddyConfig`. */
 export interface CaddyLoadOptions {
   slot: SocketSlot;
@@ -270,6 +281,7 @@ export function prepareCaddyConfig(
     const limits = hasIdleLimits ? noIdleLimits : {};
     const all = [
       closeOnShutdown,
+      removeFinalDot,
       markStreams,
       ...trust.routes,
       ...(server.routes.some((each) => traitsOf(each).compresses) ? [stripEtagEncoding] : []),

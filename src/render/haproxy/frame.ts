@@ -156,6 +156,9 @@ const clientBinds = (port: number, ipv6: boolean): string[] =>
  */
 const IS_HEALTH_CHECK = `{ req.fhdr(host,-1) -m reg ^[a-z0-9.-]+${CHECK_HOST_SUFFIX.replaceAll('.', '[.]')}$ }`;
 
+/** The sample expression of a request's host, without the final dot of an absolute name. */
+const HTTP_HOST = 'req.hdr(host),host_only,lower,rtrim(.)';
+
 /**
  * Renders the built-in HTTP frontend.
  * @param isBalancing whether any app runs on several nodes
@@ -178,8 +181,8 @@ export function httpInFrontend(
     'option httplog',
     ...proxyProtocol(settings),
     ...httpNodeAuthentication(settings, IS_HEALTH_CHECK),
-    `http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(${paths.domainMap})`,
-    ...(hasWildcards ? wildcardLookup('http-request', 'req.hdr(host),host_only,lower', paths.domainMap) : []),
+    `http-request set-var(txn.to) ${HTTP_HOST},map_str(${paths.domainMap})`,
+    ...(hasWildcards ? wildcardLookup('http-request', HTTP_HOST, paths.domainMap) : []),
     ...sendAway('http-request', node),
     ...(isBalancing ? [localBalanceRules(nodeBackend(node), isFromNode).http] : []),
     `http-request deny deny_status 503 if ${wouldLoop(node)}`,

@@ -30,7 +30,7 @@ describe('haproxy.cfg', () => {
     bind *:1080 accept-proxy id 2
     option socket-stats
     option httplog
-    http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(/var/lib/covey/haproxy/domains.map)
+    http-request set-var(txn.to) req.hdr(host),host_only,lower,rtrim(.),map_str(/var/lib/covey/haproxy/domains.map)
     http-request set-var(txn.to) str(node-node1) if { so_id 2 100 } { var(txn.to) -m beg away- }
     http-request set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
     http-request deny deny_status 503 if { so_id 2 100 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
