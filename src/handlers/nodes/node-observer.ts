@@ -204,8 +204,19 @@ export function createNodeObserver(deps: {
   const measureLoad = createLoadMeter(store.root);
   const publishLoad = async () => publish('load', new Map([[undefined, await measureLoad()]]));
 
+  const checksDue = createWatched<void>(undefined);
+  /** The records of the apps that have a finding. A change of one may be the fix. */
+  let reportedApps: ClusterView['apps'] = [];
+
+  async function checkWhenDue(signal: AbortSignal): Promise<void> {
+    for await (const _ of checksDue.changes(signal)) await check(signal);
+  }
+
   async function check(signal: AbortSignal): Promise<void> {
+    const checkedApps = view?.apps ?? [];
     const findings = (await runChecks(deps.checks(), signal)).filter(({ state }) => state !== 'ok');
+    const names = findings.flatMap(({ apps = [] }) => apps.map(({ app }) => app));
+    reportedApps = checkedApps.filter(({ name }) => names.includes(name));
     publish('finding', new Map(findings.flatMap(findingFacts)));
     publish('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
   }
@@ -226,6 +237,7 @@ export function createNodeObserver(deps: {
       view = newest;
       if (!hasSameRecords) {
         quorumServices = quorumServicesIn(newest);
+        if (reportedApps.some((app) => !newest?.apps.includes(app))) checksDue.set();
         publishContainers();
         publishVolumes();
       }
@@ -244,7 +256,8 @@ export function createNodeObserver(deps: {
           repeat(IDLE_SCAN_INTERVAL_MS, async () => volumes.set(), signal),
           repeat(LOAD_INTERVAL_MS, publishLoad, signal),
           repeat(MEMBERS_INTERVAL_MS, () => pollQuorumMembers(signal), signal),
-          repeat(CHECKS_INTERVAL_MS, () => check(signal), signal),
+          repeat(CHECKS_INTERVAL_MS, async () => checksDue.set(), signal),
+          checkWhenDue(signal),
         ]);
       } finally {
         watching.close();
