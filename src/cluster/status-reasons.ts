@@ -49,6 +49,7 @@ export const STATUS_REASONS = {
   'floating-ip-unassigned': error('address'),
   'floating-ip-failing': error('address'),
   'site-failing': error('site'),
+  'site-exposed': error('site'),
   'certificate-missing': error('certificate'),
   'certificate-not-renewed': error('certificate'),
   'certificate-order-failed': error('certificate'),

@@ -24,6 +24,7 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
     | 'replica-rebuild-failed'
     | 'history-not-copied'
     | 'bind-address-missing'
+    | 'site-exposed'
     | 'service-name-ambiguous';
   /** Distinguishes several findings of one check for the same app. */
   subject?: string;

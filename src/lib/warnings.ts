@@ -17,6 +17,8 @@ export const WARNING_REASONS = {
     'host-network',
     'service-unreachable',
     'port-on-master',
+    'label-not-applied',
+    'client-address-hidden',
     'port-forwarded',
     'database-port-open',
     'setting-unused',

@@ -116,7 +116,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     ingress,
     dns,
     floatingIp,
-    siteProtectionFeature(core, access, secrets),
+    siteProtectionFeature(core, access, secrets, releases),
     sites,
     push,
     follow,

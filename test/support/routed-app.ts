@@ -2,7 +2,11 @@ import { validateRelease } from '../../src/app/definition/describe.ts';
 import { applySettings } from '../../src/app/settings/apply.ts';
 import { parseDomain } from '../../src/app/settings/domain.ts';
 import { projectModelSchema } from '../../src/app/settings/model.ts';
-import { type AppSettings, appSettingsSchema } from '../../src/app/settings/settings.ts';
+import {
+  type AppSettings,
+  appSettingsSchema,
+  type ReleaseSettings,
+} from '../../src/app/settings/settings.ts';
 import { appSummarySchema, SUMMARY_KEY } from '../../src/app/settings/summary.ts';
 import { unescapeDollars } from '../../src/docker/compose/model.ts';
 
@@ -25,12 +29,13 @@ export interface RoutedAppOptions {
   top?: Record<string, unknown>;
   project?: string;
   owner?: string;
+  context?: Pick<ReleaseSettings, 'protectedSites' | 'isDefaultDomainNew'>;
 }
 
 /** Applies settings to a model with these services, and validates the result as a node does. */
 export function routeApp(
   services: Record<string, object>,
-  { domains = [], settings, top, project = 'shop', owner }: RoutedAppOptions = {},
+  { domains = [], settings, top, project = 'shop', owner, context }: RoutedAppOptions = {},
 ) {
   const entries = Object.entries(services).map(([name, service]) => [
     name,
@@ -51,6 +56,7 @@ export function routeApp(
       mounts: new Map(),
       settings: appSettingsSchema.parse({ domains: domains.map(parseDomain), ...settings }),
       ...(owner && { owner }),
+      ...context,
     },
   );
   const model = projectModelSchema.parse(unescapeDollars(escaped));

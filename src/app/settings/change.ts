@@ -21,6 +21,7 @@ export interface SettingsChange {
   paths?: readonly PathFields[] | undefined;
   unpublish?: readonly number[] | undefined;
   publish?: readonly number[] | undefined;
+  ignoreLabels?: readonly string[] | undefined;
 }
 
 interface SourceFields {
@@ -48,6 +49,7 @@ const MAX_COUNTS = {
   domains: 100,
   paths: 200,
   'closed ports': 200,
+  'ignored labels': 200,
 } as const;
 const MAX_PATH_CHARS = 500;
 
@@ -72,6 +74,7 @@ export function changeSettings(current: AppSettings | undefined, change: Setting
     domains: changeDomains(before.domains, change),
     paths: changePaths(before.paths, change.paths ?? []),
     unpublished: changeClosedPorts(before.unpublished, change),
+    ...(change.ignoreLabels?.length && { ignored_labels: changeIgnoredLabels(before, change.ignoreLabels) }),
   };
 }
 
@@ -84,6 +87,7 @@ interface SettingsFields extends Pick<SettingsChange, 'source' | 'project' | 'pa
   variablesVersion?: string | undefined;
   imageVolumes?: readonly { service?: string | undefined; target?: string | undefined }[] | undefined;
   adopted?: boolean | undefined;
+  ignoredLabels?: readonly string[] | undefined;
 }
 
 /** Returns the settings that a reply to the `Settings` call describes. */
@@ -100,6 +104,7 @@ export function settingsOfReply(reply: SettingsFields): AppSettings {
     paths: reply.paths?.map(({ path, use, inferred }) => ({ path, use, ...(inferred && { inferred }) })),
     image_volumes: reply.imageVolumes,
     ...(variablesVersion && { variables: { version: variablesVersion, names: variables } }),
+    ...(reply.ignoredLabels?.length && { ignored_labels: reply.ignoredLabels }),
     ...(reply.adopted && { adopted: true }),
   });
 }
@@ -255,6 +260,16 @@ function changeClosedPorts(
     throw invalid(`Port ${both} cannot be both opened and closed.`, 'Specify the port only once.');
   const closed = [...new Set([...current, ...unpublish])].filter((port) => !publish.includes(port));
   return assertCount('closed ports', closed).toSorted((a, b) => a - b);
+}
+
+/** An empty name resets the list. */
+function changeIgnoredLabels(
+  { ignored_labels: current = [] }: AppSettings,
+  added: readonly string[],
+): string[] {
+  const names = added.filter((name) => name !== '');
+  for (const name of names) assertPathText('label', name);
+  return assertCount('ignored labels', [...new Set([...(added.includes('') ? [] : current), ...names])]);
 }
 
 /** Rejects a request that gives one key two different values. */

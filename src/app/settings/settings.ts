@@ -74,6 +74,8 @@ export const appSettingsSchema = z.looseObject({
   domains: z.array(domainSchema).default([]),
   /** Ports that the compose file publishes and that the app does not open on any node. */
   unpublished: z.array(z.int()).default([]),
+  /** The labels of other proxies that the app's sites do without. */
+  ignored_labels: z.array(z.string()).optional(),
   /** The user's choices, and every path that an earlier release stored as data. */
   paths: z.array(pathSettingSchema).default([]),
   /**
@@ -105,6 +107,10 @@ export const releaseSettingsSchema = z.object({
   owner: z.string().optional(),
   /** Open questions get their default answers. The answers become part of the settings. */
   acceptDefaults: z.boolean().optional(),
+  /** The sites of the app's protection rules. */
+  protectedSites: z.array(z.string()).optional(),
+  /** True if the settings have a default domain that the app does not serve yet. */
+  isDefaultDomainNew: z.boolean().optional(),
 });
 export type ReleaseSettings = z.output<typeof releaseSettingsSchema>;
 
@@ -113,14 +119,26 @@ interface RecordFields {
   branch: string;
   owner?: string | null | undefined;
   settings?: AppSettings | null | undefined;
+  domains?: readonly string[] | undefined;
+  protection?: readonly { site: string }[] | null | undefined;
 }
 
 /** Returns the settings with which a record's release is fetched, or undefined if it has none. */
 export function releaseSettingsOf(
   app: string,
-  { settings, owner }: Pick<RecordFields, 'settings' | 'owner'>,
+  { settings, owner, domains = [], protection }: Omit<RecordFields, 'repo_url' | 'branch'>,
 ): ReleaseSettings | undefined {
-  return settings ? { app, settings, ...(owner && { owner }) } : undefined;
+  if (!settings) return undefined;
+  const isDefaultDomainNew = settings.domains.some(
+    ({ host, optional }) => optional && !domains.includes(host),
+  );
+  return {
+    app,
+    settings,
+    ...(owner && { owner }),
+    ...(protection?.length ? { protectedSites: protection.map(({ site }) => site) } : {}),
+    ...(isDefaultDomainNew && { isDefaultDomainNew }),
+  };
 }
 
 /** Returns the repository and the branch that an app's code comes from. */

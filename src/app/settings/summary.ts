@@ -14,6 +14,19 @@ const listOf = <T extends z.ZodType>(item: T) =>
 
 const siteSchema = z.object({ url: z.string(), service: z.string(), port: z.int() });
 
+/** A label of another proxy that affects a site, unless the user has chosen to ignore it. */
+const siteLabelSchema = z.object({
+  /** The domain with its upstream, as for `--domain`. */
+  domain: z.string(),
+  /** The `HOST[/PATH]` that the label affects. */
+  site: z.string(),
+  label: z.string(),
+  /** True if the label may restrict access. */
+  restricts: z.boolean(),
+  applied: z.boolean(),
+});
+export type SiteLabel = z.output<typeof siteLabelSchema>;
+
 const portSchema = z.object({
   service: z.string(),
   /** The port or range on the nodes, and in the container. */
@@ -63,6 +76,7 @@ export const appSummarySchema = z.object({
   paths: listOf(pathSchema),
   /** Values for `--domain` that the labels or variables of another proxy suggest. */
   suggestedDomains: listOf(z.string()),
+  siteLabels: listOf(siteLabelSchema),
   /** Everything that a node must provide, such as `the network front`. */
   needs: listOf(z.string()),
   questions: listOf(questionSchema),

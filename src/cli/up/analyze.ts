@@ -1,5 +1,6 @@
 import type { TenantLimits } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
+import { parseProtectedSite } from '../../app/protection.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../app/settings/change.ts';
 import { formatDomain } from '../../app/settings/domain.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
@@ -56,7 +57,18 @@ export async function analyzeDirectory(
     const { name, driver, owner, limits, baseDomain } = app;
     const changed = changeSettings(current, changes);
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
-    const release = { app: name, settings, ...(owner && { owner }), acceptDefaults: flags.yes ?? false };
+    const protectedSites = [
+      ...(app.stored?.protectedSites ?? []),
+      ...(changes.protect ?? []).map(parseProtectedSite),
+    ];
+    const release = {
+      app: name,
+      settings,
+      ...(owner && { owner }),
+      acceptDefaults: flags.yes ?? false,
+      protectedSites,
+      isDefaultDomainNew: !app.stored?.urls.includes(`https://${app.stored.defaultDomain}`),
+    };
     const check = (values: AppVariable[]) =>
       checkProject(
         {

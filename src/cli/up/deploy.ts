@@ -14,6 +14,7 @@ import type { CliSession } from '../session.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { dataRisksOf } from './data-risks.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
+import { assertLabelsSupported, reportProtectedSites } from './proxy-labels.ts';
 import { alignedSection, summaryLines } from './summary-text.ts';
 
 export interface UpOperationFlags extends ConfirmationOptions {
@@ -45,6 +46,7 @@ export async function deployWithSettings(
 ): Promise<boolean> {
   const { stored, yes = false, wait = false } = options;
   const request = { ...changes, wait, acceptDefaults: yes, requestId: options.requestId || randomUUID() };
+  if (request.protect?.length || request.ignoreLabels?.length) await assertLabelsSupported(session);
   const needsPlan = options.plan || !yes || (stored === undefined && !session.json);
   const planned = needsPlan ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
   if (planned && !(await reviewPlan(session, planned, { ...options, isAdoption: request.adopt ?? false })))
@@ -53,6 +55,7 @@ export async function deployWithSettings(
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
   const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
   const { plan, outcome } = await runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned });
+  if (outcome) await reportProtectedSites(session, outcome.app, request.protect);
   if (outcome && !session.json)
     await printUrls(session, outcome.app, { plan, isFirst: stored === undefined });
   return true;

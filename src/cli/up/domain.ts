@@ -12,6 +12,7 @@ import { withPeer } from '../session.ts';
 import { addUpOperationFlags, runSettingsChange } from './change.ts';
 import { DOMAIN_SYNTAX } from './flags.ts';
 import { protectCommand, unprotectCommand } from './protect.ts';
+import { addLabelFlags, type LabelFlags, labelChangesOf } from './proxy-labels.ts';
 import { protectionsText } from './site-access.ts';
 
 const help = `
@@ -60,13 +61,13 @@ export function domainCommand(): Command {
 }
 
 function addCommand(): Command {
-  return addUpOperationFlags(new Command('add'))
+  return addUpOperationFlags(addLabelFlags(new Command('add')))
     .description('serve an app at more domains')
     .argument('<app>', APP_HELP)
     .argument('<domains...>', `domains, each as ${DOMAIN_SYNTAX}`)
     .addHelpText('after', addHelp)
-    .action(async (app: string, addDomains: string[], _: object, command: Command) => {
-      await runSettingsChange(command, app, () => ({ addDomains }));
+    .action(async (app: string, addDomains: string[], flags: LabelFlags, command: Command) => {
+      await runSettingsChange(command, app, () => ({ addDomains, ...labelChangesOf(flags) }));
     });
 }
 

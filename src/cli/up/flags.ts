@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { collectRepeatedOption } from '../options.ts';
+import { addLabelFlags } from './proxy-labels.ts';
 
 export interface PathFlags {
   data?: string[];
@@ -29,11 +30,15 @@ export interface ProjectFlags {
 /** The flags that `covey up` and `covey check` share. */
 export interface SettingsFlags extends PathFlags, PortFlags, VariableFlags, ProjectFlags {
   domain?: string[];
+  protect?: string[];
+  ignoreLabel?: string[];
 }
 
 const SETTINGS_FLAGS = [
   'name',
   'domain',
+  'protect',
+  'ignoreLabel',
   'data',
   'hostPath',
   'cache',
@@ -61,7 +66,7 @@ export function addSettingsFlags(command: Command): Command {
 /** Adds the flags for domains, ports and paths. */
 export function addRouteAndPathFlags(command: Command): Command {
   const collect = collectRepeatedOption;
-  return command
+  return addLabelFlags(command)
     .option('--domain <domain>', `serve the app at ${DOMAIN_SYNTAX} (repeatable)`, collect)
     .option('--data <path>', 'store this mounted path in a replicated volume (repeatable)', collect)
     .option('--cache <path>', 'do not replicate or back up this volume or path (repeatable)', collect)

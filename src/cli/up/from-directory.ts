@@ -18,6 +18,7 @@ import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { assertSeedsAreIdle } from './live-data.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
 import { terminalPrompt } from './prompt.ts';
+import { assertLabelsSupported } from './proxy-labels.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
 import { type DirectoryToDeploy, defaultAppName, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
@@ -57,6 +58,7 @@ export async function upFromDirectory(
       signal,
     );
     assertDeployable(analysis);
+    if (analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
     if (stored === undefined) assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
     const difference = await describeDifference(session, target, analysis);
     if (difference && !(await confirmReplacement(session, { name: target.name, difference }, flags))) return;

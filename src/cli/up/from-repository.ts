@@ -15,6 +15,7 @@ import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
 import { type ProjectSelection, selectProject } from './project-directory.ts';
 import { terminalPrompt } from './prompt.ts';
+import { assertLabelsSupported } from './proxy-labels.ts';
 import { askForSuggestedDomains } from './questions.ts';
 import { routeAndPathChangesOf } from './request.ts';
 import {
@@ -95,6 +96,7 @@ async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFl
   });
   const addDomains =
     planned && flags.domain === undefined ? await chooseSuggestedDomains(planned, session, yes) : [];
+  if (addDomains.length > 0) await assertLabelsSupported(session);
   if (addDomains.length === 0) await deployWithSettings(session, request, { ...flags, planned });
   else await deployWithSettings(session, { ...request, addDomains }, flags);
 }

@@ -1,6 +1,7 @@
 import type { PathUse } from '../../app/settings/settings.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { PathFlags, PortFlags } from './flags.ts';
+import { type LabelFlags, labelChangesOf } from './proxy-labels.ts';
 
 /** The fields of an `Up` request that change domains, paths and ports. */
 export interface RouteAndPathChanges {
@@ -8,6 +9,8 @@ export interface RouteAndPathChanges {
   paths: { path: string; use: PathUse }[];
   unpublish: number[];
   publish: number[];
+  protect?: string[];
+  ignoreLabels?: string[];
 }
 
 const PATH_FLAGS = [
@@ -19,7 +22,7 @@ const PATH_FLAGS = [
 
 /** @throws CoveyError `invalid` if two flags contradict each other */
 export function routeAndPathChangesOf(
-  flags: PathFlags & PortFlags & { domain?: string[] },
+  flags: PathFlags & PortFlags & LabelFlags & { domain?: string[] },
 ): RouteAndPathChanges {
   const { domain: addDomains = [], unpublish = [], publish = [] } = flags;
   const choices = PATH_FLAGS.flatMap(({ key, flag, use }) =>
@@ -31,7 +34,13 @@ export function routeAndPathChangesOf(
   }
   const port = publish.find((each) => unpublish.includes(each));
   if (port !== undefined) throw contradiction(`--publish ${port}`, `--unpublish ${port}`);
-  return { addDomains, paths: choices.map(({ path, use }) => ({ path, use })), unpublish, publish };
+  return {
+    addDomains,
+    paths: choices.map(({ path, use }) => ({ path, use })),
+    unpublish,
+    publish,
+    ...labelChangesOf(flags),
+  };
 }
 
 const contradiction = (one: string, other: string): CoveyError =>

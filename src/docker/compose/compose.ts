@@ -134,7 +134,12 @@ export interface Compose {
     dir: string,
     project: string,
     options?: ComposeOptions &
-      Pick<LoadOptions, 'onWarning'> & { allProfiles?: boolean; local?: LocalSource | undefined },
+      Pick<LoadOptions, 'onWarning'> & {
+        allProfiles?: boolean;
+        local?: LocalSource | undefined;
+        /** Applies the settings again, even if the release is pinned. */
+        fromSource?: boolean;
+      },
   ): Promise<unknown>;
   /** Returns the images of the services that `up` starts. */
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
@@ -369,7 +374,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
   const config: Compose['config'] = async (dir, project, { allProfiles = false, ...options } = {}) => {
     const release = await withSettings(dir, project, options);
-    if (release) return unescapeDollars((await release.declared({ allProfiles })).model);
+    if (release) return unescapeDollars((await release.declared({ ...options, allProfiles })).model);
     return allProfiles
       ? unescapeDollars(await escapedConfig(dir, project, { ...options, profiles: ['*'] }))
       : unpinModel(

@@ -260,7 +260,8 @@ export async function removeCoveyFiles(dir: string): Promise<void> {
  * Removes all such lines, even those that covey did not write. Removing them again then changes
  * nothing, so a tenant's release is validated with exactly the `.env` that compose reads later.
  */
-const withoutCoveyLines = (text: string): string => text.replace(COVEY_LINES, '').replace(LEGACY_LINES, '');
+export const withoutCoveyLines = (text: string): string =>
+  text.replace(COVEY_LINES, '').replace(LEGACY_LINES, '');
 
 /**
  * Returns the text of `.env`, or an empty string if it is missing. Errors: as `readReleaseFile`.

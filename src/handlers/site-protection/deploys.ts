@@ -1,4 +1,4 @@
-import type { ProtectionRule } from '../../app/protection.ts';
+import { assertServesSite, type ProtectionRule, parseProtectedSite } from '../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PeerReports } from '../../cluster/node-support.ts';
@@ -8,7 +8,12 @@ import type { AppOperation } from '../../engine/operations/operation.ts';
 import type { Trial__Output as TrialRequest } from '../../generated/covey/v1/Trial.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import { EVERY_SITE } from '../../render/protection.ts';
-import { assertProtectionSupported, requestedProtectionRule, signInRule } from './protection-rules.ts';
+import {
+  assertProtectionSupported,
+  requestedProtectionRule,
+  signInRule,
+  withProtectionRule,
+} from './protection-rules.ts';
 import { protectionWarnings } from './warnings.ts';
 
 /**
@@ -44,6 +49,26 @@ export function restoredProtection({ protection }: AppRecord, hasOtherName: bool
   const rules = protection ?? [];
   const needsWiderRule = hasOtherName && rules.length > 0 && !rules.some(({ site }) => site === EVERY_SITE);
   return needsWiderRule ? [...rules, signInRule(EVERY_SITE)] : rules;
+}
+
+/**
+ * Returns an app's rules with covey's sign-in for each of the sites that has no rule yet.
+ * @throws CoveyError `invalid` for a site, or `refused` for too many rules
+ */
+export function protectionWithSites(
+  app: string,
+  record: AppRecord | undefined,
+  sites: readonly string[],
+): ProtectionRule[] {
+  let rules = record?.protection ?? [];
+  for (const site of sites.map(parseProtectedSite))
+    if (!rules.some((rule) => rule.site === site)) rules = withProtectionRule(app, rules, signInRule(site));
+  return rules;
+}
+
+/** A mistyped site would leave the intended one public. Errors: `not-found`. */
+export function assertServesSites(app: string, domains: readonly string[], sites: readonly string[]): void {
+  for (const site of sites) assertServesSite(app, domains, parseProtectedSite(site));
 }
 
 /** The parts of a deploy that concern the protection of its sites. */

@@ -2,9 +2,11 @@ import { once } from 'node:events';
 import { siteAccessSocket } from '../../proxy/caddy/protection.ts';
 import type { AccessFeature } from '../access/feature.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { ReleasesFeature } from '../releases/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { createSiteAccessCheck } from './access-check.ts';
 import { serveSiteAccess } from './access-server.ts';
+import { createExposedSitesCheck } from './exposed-sites.ts';
 import { protectHandler } from './protect.ts';
 import { SITE_PROTECTION_ACCESS_RULES } from './rules.ts';
 import { createSiteSignerLoader } from './signing.ts';
@@ -15,6 +17,7 @@ export function siteProtectionFeature(
   { config, settings, watched, cluster, engine }: Core,
   { admission, authenticateTokenId }: AccessFeature,
   { vault }: SecretsFeature,
+  { compose }: ReleasesFeature,
 ): Feature {
   const { logger } = cluster;
   const loadSigner = createSiteSignerLoader(vault, logger);
@@ -33,6 +36,7 @@ export function siteProtectionFeature(
     handlers: {
       Cluster: { Protect: protectHandler(engine), OpenSite: openSiteHandler(cluster, loadSigner) },
     },
+    periodicChecks: [createExposedSitesCheck({ ...engine, compose, view: watched.view.get })],
     tasks: {
       'protected sites': async (signal) => {
         const server = await serveSiteAccess(check, siteAccessSocket(config.run), logger);

@@ -1,10 +1,4 @@
-import {
-  assertServesSite,
-  type ProtectionRule,
-  parseProtectedSite,
-  withoutProtectedSite,
-} from '../../app/protection.ts';
-import type { AppRecord } from '../../app/record.ts';
+import { assertServesSite, parseProtectedSite, withoutProtectedSite } from '../../app/protection.ts';
 import { findApp, loadRecord, loadRecords } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { describeUnconfirmedNodes, findUnconfirmedNodes } from '../../engine/operations/hold.ts';
@@ -16,11 +10,12 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { EVERY_SITE } from '../../render/protection.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { assertProtectionSupported, requestedProtectionRule } from './protection-rules.ts';
+import {
+  assertProtectionSupported,
+  requestedProtectionRule,
+  withProtectionRule,
+} from './protection-rules.ts';
 import { protectionWarnings } from './warnings.ts';
-
-/** Each rule is part of the configuration of every site of the app. */
-const MAX_RULES = 50;
 
 /** Handles `Protect`. It commits a record that differs only in `protection`. */
 export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Protect'] {
@@ -39,7 +34,8 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
           if (rule) assertProtectionSupported(deps.gossip, { members: await deps.members(), records });
           const rules = existing.record.protection ?? [];
           const remaining = rule || request.site === '' ? [] : withoutProtectedSite(app, rules, site);
-          const protection = rule ? withRule(app, existing.record, rule) : remaining;
+          if (rule) assertServesSite(app, existing.record.domains, site);
+          const protection = rule ? withProtectionRule(app, rules, rule) : remaining;
           if (!rule && request.site !== '' && remaining.length === rules.length)
             throw notProtectedError(app, site);
           const record = { ...existing.record, protection };
@@ -56,16 +52,6 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
       );
       if (rule && !request.planOnly) await assertInEffect(deps, app, call.signal);
     });
-}
-
-/** Returns the record's rules with `rule`, which replaces one for the same site. */
-function withRule(app: string, { domains, protection }: AppRecord, rule: ProtectionRule): ProtectionRule[] {
-  assertServesSite(app, domains, rule.site);
-  const others = (protection ?? []).filter(({ site }) => site !== rule.site);
-  if (others.length < MAX_RULES) return [...others, rule];
-  throw new CoveyError('refused', `${app} already has ${MAX_RULES} protected sites, which is the limit.`, {
-    hint: 'Protect a wildcard, a shorter path or the whole app instead.',
-  });
 }
 
 const notProtectedError = (app: string, site: string): CoveyError =>

@@ -30,6 +30,22 @@ export async function requestedProtectionRule(
   return access === 'password' ? { ...rule, password_hash: await hashSitePassword(password) } : rule;
 }
 
+/** Each rule is part of the configuration of every site of the app. */
+const MAX_RULES = 50;
+
+/** Returns the rules with `rule`, which replaces one for the same site. Errors: `refused`. */
+export function withProtectionRule(
+  app: string,
+  rules: readonly ProtectionRule[],
+  rule: ProtectionRule,
+): ProtectionRule[] {
+  const others = rules.filter(({ site }) => site !== rule.site);
+  if (others.length < MAX_RULES) return [...others, rule];
+  throw new CoveyError('refused', `${app} already has ${MAX_RULES} protected sites, which is the limit.`, {
+    hint: 'Protect a wildcard, a shorter path or the whole app instead.',
+  });
+}
+
 /** An older peer would serve a protected site to everyone. Errors: `refused`. */
 export function assertProtectionSupported(
   gossip: PeerReports,

@@ -62,6 +62,8 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
     variablesVersion: variables?.version ?? '',
     imageVolumes: settings.image_volumes.map(({ service, target }) => ({ service, target })),
     adopted: settings.adopted ?? false,
+    ignoredLabels: settings.ignored_labels ?? [],
+    protectedSites: record.protection?.map(({ site }) => site) ?? [],
     volumes: record.volumes,
     urls: siteUrls(record),
     acceptedUploadWarnings: record.accepted_warnings?.upload ?? [],

@@ -27,6 +27,7 @@ import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
 import { changeReplica } from '../apps/replica/change.ts';
 import { assertMaster, liveMember } from '../operations/placement.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
+import { assertServesSites, protectionWithSites } from '../site-protection/deploys.ts';
 import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { acceptedWarningsAfter, assertWarningIds } from './accepted-warnings.ts';
@@ -97,6 +98,7 @@ async function changesOnlyProtection(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (request.requestId === record.replica_request_id) return true;
+  if (request.protect.length > 0) return false;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
   const source = record.settings?.source;
   // Only the first upload of a directory contains its data.
@@ -130,6 +132,7 @@ async function deployWithSettings(
     const summary = plan.summary && { summary: { ...plan.summary, dns } };
     const allWarnings = [...plan.warnings, ...warnings, ...domainDnsWarnings(dns)];
     const { tenant, dryRun, signal } = operation;
+    if (!dryRun) assertServesSites(request.app, hosts, request.protect);
     if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, request.app, tenant, signal);
     const accepting = withRecordFields(operation, () => ({
       accepted_warnings: acceptedWarningsAfter(request, allWarnings, existing?.record),
@@ -191,6 +194,9 @@ async function resolveUp(
       declinesSlave: request.noSlave,
       goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
+      ...(request.protect.length > 0 && {
+        protection: protectionWithSites(app, existing?.record, request.protect),
+      }),
       acceptDefaults: request.acceptDefaults,
       listsProblems: request.listProblems,
       update: request.update,

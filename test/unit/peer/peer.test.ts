@@ -103,6 +103,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'commands by the clock',
     'app addresses',
     'traffic encryption',
+    'proxy labels',
     'replica rebuilds',
     'secrets',
     'cluster settings',

@@ -40,6 +40,7 @@ describe('the Caddy configuration', () => {
     });
     expect(moved.apps?.http?.servers.srv0?.routes).toEqual([
       expect.objectContaining({ match: [{ vars: { '{http.shutting_down}': ['true'] } }] }),
+      expect.objectContaining({ handle: [expect.objectContaining({ handler: 'headers' })] }),
       expect.objectContaining({ handle: [{ handler: 'vars', covey_stream: '.' }] }),
       { terminal: true },
     ]);
@@ -52,7 +53,7 @@ describe('the Caddy configuration', () => {
     Object.assign(withProxy.apps.http.servers.srv0, { routes });
     expect(
       prepareCaddyConfig(parseAdaptResponse(adaptResponse(withProxy)), at).apps?.http?.servers.srv0
-        ?.routes[2],
+        ?.routes[3],
     ).toEqual(dials('unix//run/covey/caddy-https.17.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80')[0]);
   });
 

@@ -1,5 +1,7 @@
 import { domainAddress } from '../domain.ts';
 import type { ProjectModel, ProjectService } from '../model.ts';
+import type { RouteEffect } from './labels/route.ts';
+import { type ProjectLabels, type SiteBranch, siteRulesOf } from './labels/site-rules.ts';
 import { joinedText, startedServices } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
 import { expectsTls, tlsTwinOf } from './web-ports.ts';
@@ -10,11 +12,21 @@ const CONTAINER = '$$CONTAINER';
 /** The path that tests whether a container redirects to HTTPS. Requesting it has no side effects. */
 const PROBE_PATH = '/robots.txt';
 
-/** Returns the Caddyfile for sites that lead to one service. */
-export function generateCaddyfile(model: ProjectModel, sites: readonly ResolvedSite[]): string {
-  const lines = sites.flatMap((site) => {
+/**
+ * Returns the Caddyfile for the sites `own`, which lead to one service.
+ * @param sites all sites of the app
+ */
+export function generateCaddyfile(
+  labels: ProjectLabels,
+  own: readonly ResolvedSite[],
+  sites: readonly ResolvedSite[],
+): string {
+  const lines = own.flatMap((site) => {
     const url = `https://${domainAddress(site)}`;
-    return block(site.path === '' ? url : `${url}, ${url}/*`, proxyLines(model, site));
+    const { branches } = siteRulesOf(labels, site, sites);
+    const directives =
+      branches.length > 0 ? labelledLines(labels.model, site, branches) : proxyLines(labels.model, site);
+    return block(site.path === '' ? url : `${url}, ${url}/*`, directives);
   });
   return `# caddy v2\n${lines.join('\n')}\n`;
 }
@@ -24,6 +36,52 @@ const block = (head: string, lines: readonly string[]): string[] => [
   ...lines.map((line) => `\t${line}`),
   '}',
 ];
+
+/** Returns the directives of a site with proxy labels. `route` retains the order of their effects. */
+function labelledLines(model: ProjectModel, site: ResolvedSite, branches: readonly SiteBranch[]): string[] {
+  const lines = branches.flatMap(({ path, effects }, index) => {
+    const scheme = effects.find((effect) => effect.kind === 'scheme')?.scheme;
+    const proxy =
+      scheme === 'https'
+        ? tlsProxy(site.host, site.port)
+        : scheme === 'h2c'
+          ? [`reverse_proxy h2c://${CONTAINER}:${site.port}`]
+          : proxyLines(model, site);
+    const body = [...effects.flatMap(effectLines), ...proxy];
+    if (path === '') return block('route', body);
+    // An app may ignore the case of paths. That must neither avoid a restriction nor extend an exception.
+    const flags = effects.some(({ kind }) => kind === 'allow' || kind === 'password') ? '(?i)' : '';
+    const pattern = `${flags}^${path.replace(/[.+]/g, '[$&]')}`;
+    return [`@path${index} path_regexp ${pattern}`, ...block(`route @path${index}`, body)];
+  });
+  // Caddy matches the path without its dot segments, but the container receives them.
+  const dotSegments = ['@dots vars_regexp {http.request.uri.path} /[.][.]?(/|\\z)', 'respond @dots 400'];
+  const hasFallback = branches.at(-1)?.path === '';
+  return block('route', [
+    ...(branches.length > 1 || site.path !== '' ? dotSegments : []),
+    ...lines,
+    ...(hasFallback ? [] : block('route', proxyLines(model, site))),
+  ]);
+}
+
+function effectLines(effect: RouteEffect, index: number): string[] {
+  switch (effect.kind) {
+    case 'allow':
+      return [`@denied${index} not client_ip ${effect.ranges.join(' ')}`, `respond @denied${index} 403`];
+    case 'password':
+      return block(
+        'basic_auth',
+        effect.accounts.map((account) => account.join(' ')),
+      );
+    case 'strip':
+      return [
+        `uri strip_prefix ${effect.prefix}`,
+        ...(effect.announces ? [`request_header X-Forwarded-Prefix ${effect.prefix}`] : []),
+      ];
+    case 'scheme':
+      return [];
+  }
+}
 
 function proxyLines(model: ProjectModel, site: ResolvedSite): string[] {
   const service = model.services[site.via] ?? {};

@@ -17,6 +17,9 @@ const STORES = new Set(
     nats eclipse-mosquitto postfix openssh-server docker-socket-proxy watchtower`),
 );
 
+/** The `STORES` whose published ports are meant for clients outside the app. */
+const PUBLIC_SERVERS = new Set(words('kafka cp-kafka nats eclipse-mosquitto postfix openssh-server'));
+
 /** Each entry is `IMAGE:PORT`, with the port on which the image serves HTTP by default. */
 const WEB_IMAGES: Record<Exclude<ImageRole, 'store'>, string> = {
   backing: `elasticsearch:9200 opensearch:9200 meilisearch:7700 typesense:8108 solr:8983 qdrant:6333
@@ -53,6 +56,14 @@ const KNOWN_WEB_IMAGES = new Map(
   ),
 );
 
+/** Returns the last part of an image's repository, such as `traefik` for `docker.io/traefik:3`. */
+export const imageNameOf = (image: string | null | undefined): string =>
+  (image ?? '').replace(/@.*/, '').split('/').at(-1)?.replace(/:.*/, '') ?? '';
+
+/** Whether an image is a database or the like, which only the app's own services should reach. */
+export const isPrivateStore = (image: string | null | undefined): boolean =>
+  describeImage(image).role === 'store' && !PUBLIC_SERVERS.has(imageNameOf(image));
+
 /** Returns what is known about an image. An unknown image has the role `app` and no port. */
 export function describeImage(image: string | null | undefined): KnownImage {
   const [, repository = '', tag = ''] = /^(.*?)(?::([^:/@]*))?(?:@.*)?$/.exec(image ?? '') ?? [];
@@ -70,11 +81,13 @@ export function describeImage(image: string | null | undefined): KnownImage {
 
 const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 6432, 9042, 11211, 26257, 27017, 33060]);
 
+const MAIL_PORTS = [25, 110, 143, 465, 587, 993, 995, 2525, 4190];
+
 /** No domain leads to these ports unless it names them. */
 const NEVER_INFERRED_PORTS = new Set(
   [
     [20, 21, 22, 23, 222, 2022, 2222, 9418], // FTP, SSH, Telnet, git
-    [25, 110, 143, 465, 587, 993, 995, 1025, 2525, 4190], // mail
+    [...MAIL_PORTS, 1025], // mail, and mail catchers
     [53, 67, 68, 139, 389, 445, 514, 636, 853, 5044], // DNS, DHCP, SMB, LDAP, logs
     [2345, 9229, 9230], // debuggers
   ].flat(),
@@ -91,6 +104,8 @@ const OTHER_PROTOCOL_PORTS = new Set(
 
 /** Ports from here on are mostly those of peer-to-peer and media protocols. */
 const FIRST_DYNAMIC_PORT = 49_152;
+
+export const isMailPort = (port: number): boolean => MAIL_PORTS.includes(port);
 
 export const isDatabasePort = (port: number): boolean => DATABASE_PORTS.has(port);
 

@@ -3,17 +3,20 @@ import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel } from '../model.ts';
 import type { DomainSetting } from '../settings.ts';
 import { guessUpstream } from './candidates.ts';
+import type { LabelTarget } from './labels/site-rules.ts';
 import { networkOwnerOf } from './services.ts';
 
 /**
  * Returns the stored domains that the app serves. Nobody has requested an optional domain, which
  * comes from the cluster's base domain. It is therefore omitted if the compose file has sites of its
  * own, or if serving it would need an answer or a change to a service's network mode.
+ * @param withhold returns a warning if the optional domain must not lead to this upstream
  */
 export function servedDomains(
   model: ProjectModel,
   stored: readonly DomainSetting[],
   hasOwnSite: boolean,
+  withhold: (site: LabelTarget) => Problem | undefined,
 ): { domains: DomainSetting[]; warnings: Problem[] } {
   const requested = stored.filter(({ optional }) => !optional);
   const host = stored.find(({ optional }) => optional)?.host;
@@ -22,7 +25,11 @@ export function servedDomains(
   const [best] = candidates;
   if (best === undefined) return { domains: requested, warnings: [] };
   const hasNetworkMode = Boolean(model.services[networkOwnerOf(model, best.service)]?.network_mode);
-  if (isCertain && !hasNetworkMode) return { domains: [...stored], warnings: [] };
+  if (isCertain && !hasNetworkMode) {
+    const withheld = withhold({ host, path: '', ...best });
+    if (withheld === undefined) return { domains: [...stored], warnings: [] };
+    return { domains: requested, warnings: requested.length > 0 ? [] : [withheld] };
+  }
   const reason = isCertain
     ? `service ${best.service} sets \`network_mode\``
     : 'it could lead to several services or ports';

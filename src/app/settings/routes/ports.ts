@@ -3,7 +3,7 @@ import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel, ProjectPort, ProjectService } from '../model.ts';
 import type { SummaryPort } from '../summary.ts';
-import { describeImage, isDatabasePort } from './known-images.ts';
+import { isDatabasePort, isPrivateStore } from './known-images.ts';
 import { portInText } from './proxy-labels.ts';
 import { isStartedService } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
@@ -185,7 +185,7 @@ function addRange(plan: PortPlan, range: PortRange, service: ProjectService): vo
       }),
     );
   if (reach !== 'every-node') return;
-  if (isDatabasePort(first.target) || describeImage(service.image).role === 'store')
+  if (isDatabasePort(first.target) || isPrivateStore(service.image))
     plan.warnings.push(
       createWarning('database-port-open', {
         subject,

@@ -9,7 +9,11 @@ export interface LabelledSite {
 
 type Values = Readonly<Record<string, string | null>>;
 
-/** Returns the sites for Traefik, caddy-docker-proxy, nginx-proxy and Coolify. */
+/**
+ * Returns the sites for Traefik, caddy-docker-proxy, nginx-proxy and Coolify, as evidence for the
+ * inference of upstreams. A release infers them again in a failover, so new evidence could change a
+ * running app. `labels/` reads the complete routes.
+ */
 export function labelledSitesOf({ labels, environment }: ProjectService): LabelledSite[] {
   return [
     ...traefikSites(labels ?? {}),

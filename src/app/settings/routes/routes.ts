@@ -5,15 +5,31 @@ import { domainAddress } from '../domain.ts';
 import { declaredSettings } from '../extension.ts';
 import type { ProjectModel, SettingsStageResult } from '../model.ts';
 import { generateCaddyfile } from './caddyfile.ts';
+import { mailPortWarnings, ownProxyWarnings } from './client-addresses.ts';
 import { ensureResolvableName, replaceContainerNames } from './container-names.ts';
+import {
+  droppedLabelFindings,
+  labelledPortWarnings,
+  siteLabelsOf,
+  suggestDomains,
+  withheldDefaultDomain,
+  writtenSiteWarnings,
+} from './labels/findings.ts';
+import { type ProjectLabels, readProjectLabels } from './labels/site-rules.ts';
 import { nodeNeedsOf } from './needs.ts';
 import { joinClusterNetwork, leaveNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
 import { servedDomains } from './optional-domains.ts';
 import { generateHaproxy, type ProxiedPort, routePorts } from './ports.ts';
 import { enableProfiles, startedServices } from './services.ts';
-import { type ResolvedSite, resolveSites, suggestDomains } from './sites.ts';
+import { type ResolvedSite, resolveSites } from './sites.ts';
 import { dropForbiddenTenantKeys } from './tenant-keys.ts';
-import { ownRouteVariables, writtenUpstreamServices } from './written-routes.ts';
+import {
+  hostsOfCaddyfile,
+  ignoredVariableWarnings,
+  ownRouteVariables,
+  unmarkedRouteVariables,
+  writtenUpstreamServices,
+} from './written-routes.ts';
 
 type Routes = Record<string, ServiceRoutes>;
 
@@ -31,16 +47,32 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
   // Scripts and other apps may depend on the names that an adopted app has had.
   const aliases = settings.adopted ? new Map<string, string>() : replaceContainerNames(model, isTenant);
   if (!settings.adopted) privatizeNetworks(model, project);
-  const written = describeWrittenRoutes(model, aliases, context);
+  const hosts = [...settings.domains, ...declared.domains].map(({ host }) => host);
+  const written = describeWrittenRoutes(model, { aliases, hosts }, context);
+  // Labels and Caddyfiles depend on the published ports, which `routePorts` removes from the model.
+  const labels = {
+    ...readProjectLabels(structuredClone(model), settings.ignored_labels),
+    app: context.app,
+    protectedSites: context.protectedSites ?? [],
+  };
 
-  const served = servedDomains(model, settings.domains, declared.domains.length > 0 || written.hasSite);
+  // A default domain that is already served is treated like a requested one, so a move never drops it.
+  const served = servedDomains(
+    model,
+    settings.domains,
+    declared.domains.length > 0 || written.hasSite,
+    (site) => (context.isDefaultDomainNew ? withheldDefaultDomain(labels, site) : undefined),
+  );
   const domains = [...served.domains, ...declared.domains];
-  const suggestedDomains = suggestDomains(model);
+  const suggested = suggestDomains(labels, {
+    hosts: domains.map(({ host }) => host),
+    written: written.hosts,
+  });
   const resolution = resolveSites(model, domains);
   const reachable = makeSitesReachable(model, resolution.sites, context);
   const { sites } = reachable;
-  // The Caddyfile depends on the published ports, which `routePorts` removes.
-  const routes = withCaddyfiles(written.routes, model, sites);
+  const routes = withCaddyfiles(written.routes, labels, sites);
+  const dropped = droppedLabelFindings(labels, sites);
   const ports = routePorts(model, {
     sites,
     hasDomain: domains.length > 0 || written.hasSite,
@@ -72,13 +104,15 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
         port: site.port,
       })),
       ports: ports.ports,
-      suggestedDomains,
+      suggestedDomains: suggested.domains,
+      siteLabels: siteLabelsOf(labels, sites),
       needs: nodeNeedsOf(model),
       questions: resolution.questions,
       problems: [
         ...new Set([
           ...resolution.problems,
           ...reachable.problems,
+          ...dropped.problems,
           ...ports.problems,
           ...ports.proxied.flatMap(({ service }) => nameProblemOf(model, service, context) ?? []),
         ]),
@@ -87,6 +121,13 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
         ...served.warnings,
         ...resolution.warnings,
         ...reachable.warnings,
+        ...written.warnings,
+        ...writtenSiteWarnings(labels, written.upstreams),
+        ...suggested.warnings,
+        ...dropped.warnings,
+        ...labelledPortWarnings(labels, ports.ports),
+        ...ownProxyWarnings(labels.model, sites),
+        ...mailPortWarnings(ports.proxied),
         ...ports.warnings,
         ...tenantWarnings,
       ],
@@ -100,11 +141,11 @@ const nameProblemOf = (model: ProjectModel, name: string, context: SettingsConte
 /** Finds the hand-written routes, and the services that they need on the network of the proxies. */
 function describeWrittenRoutes(
   model: ProjectModel,
-  aliases: ReadonlyMap<string, string>,
+  { aliases, hosts }: { aliases: ReadonlyMap<string, string>; hosts: readonly string[] },
   { settings }: SettingsContext,
-): { routes: Routes; upstreams: string[]; hasSite: boolean } {
+): { routes: Routes; upstreams: string[]; hasSite: boolean; hosts: string[]; warnings: Problem[] } {
   const entries = Object.entries(model.services).flatMap(([name, service]): [string, ServiceRoutes][] => {
-    const ignored = settings.adopted ? [] : ownRouteVariables(model, service);
+    const ignored = settings.adopted ? [] : ownRouteVariables(model, service, hosts);
     const alias = aliases.get(name);
     if (ignored.length === 0 && alias === undefined) return [];
     return [[name, { ...(ignored.length > 0 && { ignored }), ...(alias && { alias }) }]];
@@ -115,7 +156,18 @@ function describeWrittenRoutes(
     return caddyfile === undefined ? [] : [{ name, caddyfile, aliases }];
   });
   const upstreams = caddyfiles.flatMap((each) => writtenUpstreamServices(model, each));
-  return { routes, upstreams, hasSite: caddyfiles.length > 0 };
+  // A site that needs no container, such as a redirect, does not replace the app's domain.
+  const isMarked = (name: string) =>
+    settings.adopted || !unmarkedRouteVariables(model, model.services[name] ?? {}).includes('CADDYFILE');
+  return {
+    routes,
+    upstreams,
+    hasSite: caddyfiles.some(({ name }) => isMarked(name)),
+    hosts: caddyfiles.flatMap(({ caddyfile }) => hostsOfCaddyfile(caddyfile)),
+    warnings: startedServices(model).flatMap(([name, service]) =>
+      ignoredVariableWarnings(name, service, routes[name]?.ignored ?? []),
+    ),
+  };
 }
 
 /** Prepares the containers of the sites for Caddy, and omits the sites that it cannot reach. */
@@ -138,10 +190,10 @@ function makeSitesReachable(
   return { sites: sites.filter(({ via }) => !problems.has(via)), problems: [...problems.values()], warnings };
 }
 
-function withCaddyfiles(routes: Routes, model: ProjectModel, sites: readonly ResolvedSite[]): Routes {
+function withCaddyfiles(routes: Routes, labels: ProjectLabels, sites: readonly ResolvedSite[]): Routes {
   const changed = { ...routes };
   for (const [name, own] of Map.groupBy(sites, ({ via }) => via))
-    changed[name] = { ...routes[name], CADDYFILE: generateCaddyfile(model, own) };
+    changed[name] = { ...routes[name], CADDYFILE: generateCaddyfile(labels, own, sites) };
   return changed;
 }
 

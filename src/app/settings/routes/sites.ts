@@ -1,4 +1,4 @@
-import { asCoveyError, unlessInvalid } from '../../../lib/errors.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { domainAddress, formatDomain, parseDomain } from '../domain.ts';
@@ -14,9 +14,8 @@ import {
   type UpstreamGuess,
   withoutTakenUpstreams,
 } from './candidates.ts';
-import { labelledSitesOf } from './proxy-labels.ts';
 import { isStartedService, networkOwnerOf, startedServices } from './services.ts';
-import { listeningPortsOf, targetOfHostPort, webPortsOf } from './web-ports.ts';
+import { listeningPortsOf, targetOfHostPort } from './web-ports.ts';
 
 /** A domain with its upstream. */
 export interface ResolvedSite extends UpstreamCandidate {
@@ -138,22 +137,4 @@ function hostPortWarnings(model: ProjectModel, site: ResolvedSite): Problem[] {
       fix: `If the container listens on ${target}, use \`--domain ${address}=${site.service}:${target}\`.`,
     }),
   ];
-}
-
-/** Returns `--domain` values for the hosts in the labels and variables of other reverse proxies. */
-export function suggestDomains(model: ProjectModel): string[] {
-  const services = startedServices(model);
-  // A bundled proxy reads the labels itself, so it receives all requests for their hosts.
-  const hasProxy = services.some(([, service]) => webPortsOf(service)?.evidence === 'site-port');
-  const domains = services.flatMap(([name, service]) =>
-    labelledSitesOf(service).flatMap(({ address, port }): DomainSetting[] => {
-      const parsed = address === undefined ? undefined : unlessInvalid(() => parseDomain(address));
-      if (parsed === undefined || parsed.host.endsWith('.localhost')) return [];
-      const { host, path } = parsed;
-      return [hasProxy ? { host, path: '' } : { host, path, service: name, port }];
-    }),
-  );
-  return [...Map.groupBy(domains, domainAddress).values()].flatMap((same) =>
-    same.slice(0, 1).map(formatDomain),
-  );
 }

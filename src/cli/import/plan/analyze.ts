@@ -5,6 +5,7 @@ import { clusterMethods } from '../../../rpc/proto.ts';
 import { analyzeDirectory, type DirectoryAnalysis } from '../../up/analyze.ts';
 import { assertDeployable, findOwner } from '../../up/from-directory.ts';
 import { terminalPrompt } from '../../up/prompt.ts';
+import { assertLabelsSupported } from '../../up/proxy-labels.ts';
 import { type DirectoryToDeploy, readCoveyExtension } from '../../up/source.ts';
 import type { UpTarget } from '../../up/target.ts';
 import { type ImportContext, importSourceOf } from '../context.ts';
@@ -57,6 +58,7 @@ export async function analyzeImport(context: ImportContext, scratch: string): Pr
   const prompt = flags.yes ? undefined : terminalPrompt(signal);
   const analysis = await analyzeDirectory(source, { ...app, prompt }, signal);
   assertDeployable({ ...analysis, result: { ...analysis.result, dir: importSourceOf(context) } });
+  if (flags.protect || analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
   if (flags.rehearse)
     assertOnlyChosenHosts(
       analysis.result.release?.domains ?? [],

@@ -6,7 +6,7 @@ import { ignoreMissing } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { explainMissingPlugin } from '../load-model.ts';
 import { parseModel, serializeModel, unescapeDollars } from '../model.ts';
-import { readReleaseFile } from '../release-files.ts';
+import { ENV_FILE, readReleaseFile, withoutCoveyLines } from '../release-files.ts';
 import { type DockerCall, formatInterpolationFile, runComposeConfig } from './config-command.ts';
 import { withScratchDirectory } from './scratch.ts';
 
@@ -31,7 +31,9 @@ export async function readEnvText(root: string, file: string): Promise<string | 
       hint: 'Replace the link with the file itself.',
     });
   const stats = await stat(join(root, file)).catch(ignoreMissing);
-  return stats?.isFile() ? readReleaseFile(root, file, MAX_ENV_FILE_BYTES) : undefined;
+  const text = stats?.isFile() ? await readReleaseFile(root, file, MAX_ENV_FILE_BYTES) : undefined;
+  // Pinning adds lines that are not part of the source.
+  return text && file === ENV_FILE ? withoutCoveyLines(text) : text;
 }
 
 const printedSchema = z.object({

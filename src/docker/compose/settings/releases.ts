@@ -64,7 +64,7 @@ export interface RunnableModel {
 /** The models of a release of an app with settings. In all of them, `$` is escaped. */
 export interface ReleaseWithSettings {
   /** Returns the model before pinning. `allProfiles` adds the services of inactive profiles. */
-  declared(options?: { allProfiles?: boolean }): Promise<RunnableModel>;
+  declared(options?: { allProfiles?: boolean; fromSource?: boolean }): Promise<RunnableModel>;
   /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
   structure(): Promise<unknown>;
   /**
@@ -150,9 +150,12 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     return { model: withGitDirectoryCovered(model, releaseRoot), files, declared: active };
   }
 
-  const declared: ReleaseWithSettings['declared'] = async ({ allProfiles = false } = {}) => {
+  const declared: ReleaseWithSettings['declared'] = async ({
+    allProfiles = false,
+    fromSource = false,
+  } = {}) => {
     const set = await readVariables();
-    if (await isPinned()) {
+    if (!fromSource && (await isPinned())) {
       const revealed = await reveal(set);
       return runnable(
         allProfiles ? { ...Object(revealed.declared), ...Object(revealed.model) } : revealed.declared,

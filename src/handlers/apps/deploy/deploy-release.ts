@@ -123,7 +123,12 @@ export async function resolveDeployRequest(
   const settings = await settingsOfDeploy(operation, spec, existing?.record);
   const owned = appWithOwnerOf({ existing, records, spec });
   const owner = owned ? owned.record.owner : tenant?.name;
-  const releaseSettings = releaseSettingsOf(app, { settings, owner });
+  const releaseSettings = releaseSettingsOf(app, {
+    settings,
+    owner,
+    domains: existing?.record.domains,
+    protection: spec.protection ?? existing?.record.protection,
+  });
   const source = gitSourceOf({ repo_url: repoUrl, branch, settings });
   // A later upload may have failed to deploy, so an uploaded app has no "newest" commit.
   const uploaded = settings?.source?.kind === 'upload' ? settings.source.commit : '';

@@ -129,7 +129,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     resolveHost: async () => [],
     publicAddresses: () => [],
   } as unknown as UpDeps;
-  const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '' };
+  const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '', protect: [] };
   return {
     kv,
     deps,
@@ -164,6 +164,17 @@ describe('Up', () => {
     const plan = messages.find((message) => message.plan)?.plan;
     expect(plan?.warningDetails).toContainEqual(expect.objectContaining({ reason: 'domain-not-pointed' }));
     expect(plan?.steps?.map(({ node }) => node)).toContain('n2');
+  });
+
+  test('loads the release with the sites that the request and the record protect', async () => {
+    const cluster = createCluster({ shop: { ...shop, protection: [{ site: 'old.example.com', id: '1' }] } });
+    await cluster.up({ protect: ['https://New.example.com/admin/', 'old.example.com'] });
+    expect(cluster.fetched()?.settings?.protectedSites).toEqual(['old.example.com', 'new.example.com/admin']);
+  });
+
+  test('rejects the protection of a host that the app does not serve', async () => {
+    const request = { protect: ['typo.example.com'], planOnly: false };
+    await expect(createCluster({ shop }).up(request)).rejects.toThrow('no site on the host typo.example.com');
   });
 
   test.each<[string, Partial<UpRequest>, object]>([
