@@ -35,7 +35,14 @@ export async function loadSettingsFields(
   }
 }
 
-function settingsFields({ project, domains, paths, unpublished, variables }: SettingsReply): AppField[] {
+function settingsFields({
+  project,
+  domains,
+  paths,
+  unpublished,
+  variables,
+  ignoredLabels,
+}: SettingsReply): AppField[] {
   const pathsFor = (use: string) => paths.flatMap((each) => (each.use === use ? [each.path] : [])).join(' ');
   return [
     ['directory', project?.path ?? ''],
@@ -43,6 +50,7 @@ function settingsFields({ project, domains, paths, unpublished, variables }: Set
     ['profiles', project?.profiles.join(' ') ?? ''],
     ['domains', domains.join(' ')],
     ['unpublished', unpublished.join(' ')],
+    ['ignored labels', ignoredLabels.join(' ')],
     ['data', pathsFor('data')],
     ['caches', pathsFor('cache')],
     ['host paths', pathsFor('host')],
