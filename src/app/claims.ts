@@ -227,6 +227,8 @@ export interface OperationCourse {
   /** True if the app starts from its replicas because its master is lost. */
   isTakeover: boolean;
   isRollback?: boolean;
+  /** The volume keys and host paths that the user allows the app to share with other apps. */
+  sharedStorage?: readonly string[] | undefined;
 }
 
 /** Why an operation cannot proceed for two apps that have the same volume, and how to fix it. */

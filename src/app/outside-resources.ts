@@ -9,6 +9,7 @@ import {
   isCacheVolume,
   serviceReplicas,
 } from './definition/compose.ts';
+import { findOutsideStorage, outsideStorageSchema } from './outside-storage.ts';
 import { unmountedDataDirectory } from './settings/data/known-images.ts';
 import { type SummaryPath, summaryOf } from './settings/summary.ts';
 
@@ -32,6 +33,8 @@ export const outsideSchema = z.looseObject({
   networks: names,
   /** The host directories that the app writes to. */
   folders: names,
+  /** The storage behind its written volumes. Absent before 0.4.0, and if no volume can have any. */
+  storage: z.array(outsideStorageSchema).optional(),
 });
 
 export type OutsideResources = z.output<typeof outsideSchema>;
@@ -112,6 +115,7 @@ export function findOutsideResources(
   );
   const unreplicated = volumes.filter(({ replicated }) => !replicated);
   const caches = unreplicated.filter(({ labels }) => isCacheVolume(labels)).map(({ full }) => full);
+  const storage = findOutsideStorage(config);
   const invalidShared = shared.filter((short) => !external.some(([key]) => key === short));
   return {
     outside: {
@@ -120,6 +124,7 @@ export function findOutsideResources(
       external: external.map(([short, volume]) => ({ name: volume?.name ?? short, use: useOf(short) })),
       networks,
       folders: [...new Set(folders)],
+      ...((storage.length > 0 || unreplicated.length > caches.length) && { storage }),
     },
     problems: invalidShared.map(
       (short) =>

@@ -28,6 +28,7 @@ export const APP_HELP = 'full or short name of the app, such as shop';
 export const PLAN_HELP = 'print the plan without changing anything';
 export const REQUEST_ID_HELP = 'make retries safe: requests with the same ID run only once';
 export const WAIT_HELP = 'wait if another operation has locked the app, instead of failing';
+export const SHARE_HELP = 'write to this volume or host path although another app does too (repeatable)';
 export const YES_HELP = 'skip the confirmation prompt';
 
 /** Keeps the released name of a renamed option working, without showing it in the help. */

@@ -50,6 +50,7 @@ export const WARNING_REASONS = {
     'volume-in-use',
     'volume-shared',
     'directory-shared',
+    'storage-shared',
     'volume-driver-unknown',
     'volume-label-ignored',
     'volume-seeded',

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { assertSeesLocalFiles } from '../local-files.ts';
-import { collectRepeatedOption } from '../options.ts';
+import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
 import { addSettingsFlags } from '../up/flags.ts';
 import type { ImportFlags } from './flags.ts';
 
@@ -31,6 +31,7 @@ export function importCommand(): Command {
       'do not copy this path or volume of the old host (repeatable)',
       collectRepeatedOption,
     )
+    .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('-i, --identity <file>', 'use this private key for SSH');
   return addSettingsFlags(command)
     .option('--master <node>', 'run the app on this node (default: chosen by covey)')

@@ -20,6 +20,7 @@ import { STAND_IN_VALUE } from './local-variables.ts';
 import { terminalPrompt } from './prompt.ts';
 import { assertLabelsSupported } from './proxy-labels.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
+import { askAboutSharedStorage } from './shared-storage.ts';
 import { type DirectoryToDeploy, defaultAppName, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
 import {
@@ -83,8 +84,18 @@ export async function upFromDirectory(
       paths: pathChoicesOf(analysis),
       variables: variables.changes,
       update: flags.update ?? false,
+      share: flags.share ?? [],
     };
-    await deployWithSettings(session, request, { ...flags, stored });
+    const { storage = [], folders = [] } = analysis.result.release?.outside ?? {};
+    const candidates = [...storage.map(({ key }) => key), ...folders];
+    const answered = prompt
+      ? await askAboutSharedStorage(
+          session,
+          { ...request, wait: flags.wait ?? false },
+          { candidates, prompt },
+        )
+      : request;
+    await deployWithSettings(session, answered, { ...flags, stored });
   });
 }
 

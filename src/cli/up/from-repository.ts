@@ -57,6 +57,7 @@ export async function upFromRepository(command: Command, repo: string, flags: Up
       project,
       variables: await variableChangesOfFlags(flags, signal),
       update: flags.update ?? false,
+      share: flags.share ?? [],
     };
     changeSettings(stored && settingsOfReply(stored), request); // validates the flags
     if (stored === undefined) return await deployNewApp(session, request, flags);

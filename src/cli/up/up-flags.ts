@@ -7,5 +7,6 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   /** False with `--no-slave`. */
   slave?: string | false;
   failover?: boolean;
+  share?: string[];
   update?: boolean;
 }

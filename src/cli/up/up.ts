@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { addFormerOption } from '../options.ts';
+import { addFormerOption, collectRepeatedOption, SHARE_HELP } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
 import { addSettingsFlags } from './flags.ts';
 import type { UpFlags } from './up-flags.ts';
@@ -42,6 +42,7 @@ export function upCommand(): Command {
       '--no-failover',
       'fail over only on request, so that the app also runs without a majority of the nodes',
     )
+    .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--update', 'run update.sh in the root of the source before starting the app');
   return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))
     .addHelpText('after', help)

@@ -11,6 +11,7 @@ import {
 } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { externalVolumeLocation } from '../../app/outside-storage.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -21,11 +22,12 @@ import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { describeHostOwnerConflicts } from './host-owners.ts';
+import { checkSharedStorage } from './shared-storage.ts';
 
 /**
  * Checks that no other app has any of this app's exclusive claims: site addresses, frontends,
- * backends, bind ports, and the names of volumes, containers and networks. Returns warnings about
- * volumes that two apps share already and may keep sharing.
+ * backends, bind ports, the names of volumes, containers and networks, and the storage behind volumes.
+ * Returns warnings about volumes that two apps share already and may keep sharing.
  * @param seen the current users of those names on the app's new master, according to Docker
  * @throws CoveyError `conflict` listing each claim and its owner; `refused` if two apps that share
  * a volume would be separated
@@ -48,16 +50,27 @@ export function checkClaimConflicts(
     ...(proxyConflicts.length > 0 ? proxyConflicts : describeHostOwnerConflicts(app, others, course.before)),
     ...names,
   ];
-  if (conflicts.length === 0) return checkSharedVolumes(app, recorded.filter(isAlreadyShared), course);
+  if (conflicts.length === 0)
+    return [
+      ...checkSharedVolumes(app, recorded.filter(isAlreadyShared), course),
+      ...checkSharedStorage(app, others, course),
+    ];
   const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
   const sharingHint =
     'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
   const routesHint = app.record.settings
     ? 'Choose another `--domain`, close the port with `--unpublish`, or remove the address from the other app.'
     : 'Change CADDYFILE or HAPROXY in one of the apps.';
+  const separate = (app.record.settings ? (app.record.outside?.storage ?? []) : [])
+    .filter(({ location }) => fresh.some(({ value }) => externalVolumeLocation(value) === location))
+    .map(({ key }) => `--data ${key}`);
+  const namesHint =
+    separate.length > 0
+      ? `For a separate volume that starts empty, pass \`${separate.join(' ')}\` to \`covey up\`.`
+      : 'Remove or change the name in the compose file.';
   const hint =
     names.length > 0
-      ? `Remove or change the name in the compose file. ${sharingHint}`
+      ? `${namesHint} ${sharingHint}`
       : `${routesHint} If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.`;
   throw new CoveyError('conflict', message, { hint });
 }

@@ -13,6 +13,7 @@ import { domainAddress } from '../../app/settings/domain.ts';
 import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
+import { withSeparateStorage } from '../../engine/claims/shared-storage.ts';
 import { redactUrl } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { PUBLIC_PORTS } from '../../lib/node-ports.ts';
@@ -62,7 +63,10 @@ export function describeRestoredApp(input: RestoredAppInput): RestoredApp {
   const identity = { name: app, project: projectOf(app), repoUrl, branch };
   const isUnchanged = backup.app === app && savedNameOf(backup) === app;
   if (isUnchanged || !settings || settings.data_only) return { identity, settings, warnings: [] };
-  return { identity, ...withoutTakenAddresses(input, settings) };
+  const addressed = withoutTakenAddresses(input, settings);
+  const original = { name: backup.app, record };
+  const copy = withSeparateStorage({ name: app, ...addressed }, original, input.records.readable);
+  return { identity, settings: copy.settings, warnings: [...addressed.warnings, ...copy.warnings] };
 }
 
 /** Returns the fields of the new record that describe the app's past, and which no release sets. */
@@ -106,7 +110,7 @@ function identifyingSource({ app, backup, record, records }: RestoredAppInput) {
 function withoutTakenAddresses(
   { app, backup, record, records, defaultHost }: RestoredAppInput,
   settings: AppSettings,
-): Omit<RestoredApp, 'identity'> {
+): { settings: AppSettings; warnings: Problem[] } {
   const originalExists = records.readable.some(({ name }) => name === backup.app);
   const others = records.readable.map((each) => each.record);
   const usedAddresses = others.flatMap((other) => other.settings?.domains.map(domainAddress) ?? []);

@@ -198,6 +198,7 @@ async function resolveUp(
         protection: protectionWithSites(app, existing?.record, request.protect),
       }),
       acceptDefaults: request.acceptDefaults,
+      sharedStorage: request.share,
       listsProblems: request.listProblems,
       update: request.update,
       images: null,

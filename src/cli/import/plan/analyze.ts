@@ -12,7 +12,13 @@ import { type ImportContext, importSourceOf } from '../context.ts';
 import { currentContainersOf } from '../discover/project.ts';
 import { additionalDataPaths } from './data-map.ts';
 import { chooseExcludedPaths, downloadSource, pathsInSource } from './download.ts';
-import { assertOnlyChosenHosts, portsClosedInRehearsal, rehearsalNameOf } from './rehearsal.ts';
+import {
+  assertOnlyChosenHosts,
+  assertOnlyChosenStorage,
+  portsClosedInRehearsal,
+  rehearsalNameOf,
+  volumesEmptiedInRehearsal,
+} from './rehearsal.ts';
 import { readRunningSettings } from './running-settings.ts';
 import { findImportTarget } from './target.ts';
 
@@ -24,6 +30,8 @@ export interface AnalyzedImport {
   excluded: string[];
   /** The names of the variables whose values come from the containers. */
   recovered: string[];
+  /** The volumes that start empty, because a rehearsal must not write to their storage. */
+  emptied: string[];
 }
 
 /** Downloads the source without its data, and analyzes it as `covey up` does. */
@@ -54,30 +62,37 @@ export async function analyzeImport(context: ImportContext, scratch: string): Pr
   const excluded = isWrongGuess ? await chooseExcludedPaths(context, released) : guessed;
   if (isWrongGuess) await downloadSource(context, scratch, excluded);
 
-  const source = { root, named: root, extension, flags: { ...found, ...importOnlyFlags(context, probe) } };
+  const { emptied, ...added } = importOnlyFlags(context, probe);
+  const source = { root, named: root, extension, flags: { ...found, ...added } };
   const prompt = flags.yes ? undefined : terminalPrompt(signal);
   const analysis = await analyzeDirectory(source, { ...app, prompt }, signal);
   assertDeployable({ ...analysis, result: { ...analysis.result, dir: importSourceOf(context) } });
   if (flags.protect || analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
-  if (flags.rehearse)
+  if (flags.rehearse) {
+    assertOnlyChosenStorage(analysis.result.summary?.paths ?? [], flags.share ?? []);
     assertOnlyChosenHosts(
       analysis.result.release?.domains ?? [],
       analysis.settings.domains.map(({ host }) => host),
     );
-  return { source, target, analysis, excluded, recovered: running.recovered };
+  }
+  return { source, target, analysis, excluded, emptied, recovered: running.recovered };
 }
 
 function importOnlyFlags(
   { project, flags }: ImportContext,
   { result, config }: DirectoryAnalysis,
-): { data: string[]; unpublish: number[] } {
+): { data: string[]; unpublish: number[]; emptied: string[] } {
   const { paths = [], ports = [] } = result.summary ?? {};
   const accepted = [...(flags.leave ?? []), ...(flags.hostPath ?? []), ...(flags.cache ?? [])];
   const services = Object.keys(projectModelSchema.parse(config ?? {}).services);
   const input = { root: project.root, containers: currentContainersOf(project), paths, accepted };
   const closed = flags.rehearse ? portsClosedInRehearsal(ports, flags.publish ?? []) : [];
+  const located = (result.release?.outside?.storage ?? []).map(({ key }) => key);
+  const storage = { containers: input.containers, located, shared: flags.share ?? [] };
+  const emptied = flags.rehearse ? volumesEmptiedInRehearsal(paths, storage) : [];
   return {
-    data: [...(flags.data ?? []), ...additionalDataPaths(input, services)],
+    emptied,
+    data: [...(flags.data ?? []), ...additionalDataPaths(input, services), ...emptied],
     unpublish: [...(flags.unpublish ?? []), ...closed],
   };
 }

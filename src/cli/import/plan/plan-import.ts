@@ -34,6 +34,8 @@ export interface ImportPlan {
   data: DataMap;
   recovered: string[];
   differences: string[];
+  /** The volumes that start empty, because a rehearsal must not write to their storage. */
+  emptied: string[];
   /** Uploads the source again as it is now, and returns its commit. */
   uploadAgain(): Promise<string>;
 }
@@ -77,6 +79,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
       paths: pathChoicesOf(analysis),
       variables: analysis.variables.changes,
       acceptDefaults: flags.yes ?? false,
+      share: flags.share ?? [],
       import: { source: importSourceOf(context), rehearsal: flags.rehearse ?? false, images },
     };
     // After an interruption, the previous call may still hold the lock.
@@ -92,6 +95,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
       // The cluster decides which volumes exist, so its summary replaces the local one.
       data: completeDataMap(context, { ...mapping, paths: planned.plan.summary.paths }),
       recovered: analyzed.recovered,
+      emptied: analyzed.emptied,
       differences: describeDifferences(services, currentContainersOf(project)),
       uploadAgain: () =>
         withImportDirectory(
@@ -103,7 +107,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
 
 async function dataMapInputOf(
   { host, project, flags, session }: ImportContext,
-  { analysis }: AnalyzedImport,
+  { analysis, emptied }: AnalyzedImport,
 ): Promise<DataMapInput> {
   const paths = analysis.result.summary?.paths ?? [];
   const stored = paths.flatMap(({ path, protection }) => (protection === 'replicated' ? path : []));
@@ -112,7 +116,7 @@ async function dataMapInputOf(
     root: project.root,
     containers: currentContainersOf(project),
     paths,
-    accepted: [...(flags.leave ?? []), ...onNode.map(({ path }) => path)],
+    accepted: [...(flags.leave ?? []), ...emptied, ...onNode.map(({ path }) => path)],
     unmounted: await findUnmountedData(host, project, stored, session.signal),
   };
 }

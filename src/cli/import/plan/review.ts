@@ -17,6 +17,9 @@ const REHEARSAL_NOTES = [
   "The copy does not get the original's domains or published ports.",
 ];
 
+const emptiedNote = (volume: string): string =>
+  `The copy gets an empty volume for ${volume}, because the original writes to that storage. To let both write there, pass \`--share ${volume}\`.`;
+
 /**
  * Prints the findings and the summary.
  * @throws CoveyError `refused` if the data does not fit on the master
@@ -62,7 +65,7 @@ function findingsOf(context: ImportContext, plan: ImportPlan, sizes: ReadonlyMap
     left,
     variablesFromContainers: plan.recovered,
     differences: plan.differences,
-    notes: flags.rehearse ? REHEARSAL_NOTES : [],
+    notes: flags.rehearse ? [...REHEARSAL_NOTES, ...plan.emptied.map(emptiedNote)] : [],
   };
 }
 

@@ -146,6 +146,7 @@ export async function resolveDeployRequest(
       before: existing?.record,
       isTakeover: spec.data.from === 'replicas',
       isRollback: spec.target !== undefined,
+      sharedStorage: spec.sharedStorage,
     },
     fetch: {
       kind: 'fetch',

@@ -63,6 +63,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   importedImages?: Readonly<Record<string, string>>;
   /** Open questions about the settings get their default answers. */
   acceptDefaults?: boolean | undefined;
+  /** The volume keys and host paths that the app may start to share with other apps. */
+  sharedStorage?: readonly string[];
   /** A dry run lists the problems with the settings in its summary instead of failing. */
   listsProblems?: boolean | undefined;
   /** The nodes that have the release's files, if no record names them. */
