@@ -1,5 +1,6 @@
 import { feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { type NumericUser, resolveContainerUser } from './image-user.ts';
 
 /** A Docker volume by its name, or a directory on the node by its path. */
 interface MountSource {
@@ -48,9 +49,25 @@ export interface MountAccess {
   ): Promise<void>;
   /** Removes the temporary containers of an interrupted `copyVolume`, if they exist. */
   removeCopiers(name: string): Promise<void>;
+  /**
+   * Returns the IDs with which an image's containers start. Returns undefined if the image is missing
+   * or does not have the user.
+   * @param options.user replaces the image's `USER`
+   * @param options.name the name of the temporary container
+   */
+  imageUser(
+    image: string,
+    options: { user: string | undefined; name: string; signal: AbortSignal },
+  ): Promise<NumericUser | undefined>;
 }
 
 const READER_TARGET = '/covey-source';
+
+const TAR_HEADER_BYTES = 512;
+const MAX_PASSWD_BYTES = 1024 * 1024;
+
+const isMissingFile = (thrown: unknown): boolean =>
+  /could not find the file|no such container:path/i.test(asCoveyError(thrown).message);
 
 /** `--mount` takes one line of CSV. */
 const mountArguments = (fields: readonly string[]) => [
@@ -82,9 +99,39 @@ export function createMountAccess({ socket }: { socket?: string } = {}): MountAc
     for (const end of ['from', 'to']) await removeReader(`${name}-${end}`);
   }
 
+  async function readPasswd(name: string, image: string, signal: AbortSignal): Promise<string> {
+    await removeReader(name);
+    try {
+      await create(name, image, labelArguments({ project: '', service: '' }), signal);
+      const args = ['cp', '--follow-link', `${name}:/etc/passwd`, '-'];
+      let archive = '';
+      for await (const chunk of streamCommandOutput('docker', args, {
+        env,
+        signal,
+        label: `docker cp (${name})`,
+      })) {
+        archive += Buffer.from(chunk).toString('latin1');
+        if (archive.length > MAX_PASSWD_BYTES) break;
+      }
+      return archive.slice(TAR_HEADER_BYTES);
+    } catch (thrown) {
+      if (isMissingFile(thrown)) return '';
+      throw thrown;
+    } finally {
+      await removeReader(name);
+    }
+  }
+
   return {
     removeReader,
     removeCopiers,
+
+    async imageUser(image, { user, name, signal }) {
+      const inspect = ['image', 'inspect', '--format', '{{.Config.User}}', '--', image];
+      const { exitCode, stdout } = await runCommand('docker', inspect, { env, signal, accept: [0, 1] });
+      if (exitCode !== 0) return undefined;
+      return resolveContainerUser(user ?? stdout.trim(), () => readPasswd(name, image, signal));
+    },
 
     async copyVolume(from, to, { name, image, labels, signal }) {
       const createWith = (end: string, fields: readonly string[]) => {
@@ -118,10 +165,7 @@ export function createMountAccess({ socket }: { socket?: string } = {}): MountAc
         await consume(streamCommandOutput('docker', args, { env, signal, label: `docker cp (${source})` }));
         return true;
       } catch (thrown) {
-        const isMissing = /could not find the file|no such container:path/i.test(
-          asCoveyError(thrown).message,
-        );
-        if (isMissing && subpath !== '') return false;
+        if (isMissingFile(thrown) && subpath !== '') return false;
         throw thrown;
       } finally {
         await removeReader(name);

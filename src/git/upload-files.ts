@@ -29,7 +29,7 @@ const invalidManifestError = (reason: string, cause?: unknown): CoveyError =>
  * Errors: `invalid`.
  */
 export async function applyUploadManifest(dir: string): Promise<void> {
-  const entries = await readManifestEntries(dir);
+  const { entries, root } = await readManifest(dir);
   const onDisk = (relative: string) => Buffer.concat([Buffer.from(dir), Buffer.from(relative, 'latin1')]);
   const directories = new Set<string>();
 
@@ -57,6 +57,8 @@ export async function applyUploadManifest(dir: string): Promise<void> {
   }
   // Change the content before its directory, which may become inaccessible.
   for (const [file, entry] of changes.reverse()) await applyEntry(file, entry);
+  // A private root would lock out the other users of a container.
+  if (root) await applyEntry(onDisk(''), { ...root, path: '', kind: 'directory', mode: root.mode | 0o755 });
 }
 
 /**
@@ -71,15 +73,15 @@ export async function restrictUploadRepository(dir: string): Promise<void> {
   await chmod(path.join(dir, '.git', 'objects'), 0o700);
 }
 
-async function readManifestEntries(dir: string): Promise<ManifestEntry[]> {
+async function readManifest(dir: string): Promise<Omit<UploadManifest, 'version'>> {
   const file = path.join(dir, UPLOAD_MANIFEST_FILE);
   const stats = await ifExists(lstat(file));
-  if (stats === undefined) return [];
+  if (stats === undefined) return { entries: [] };
   if (!stats.isFile()) throw invalidManifestError('it is not a regular file');
   if (stats.size > MAX_MANIFEST_BYTES) throw invalidManifestError('it is too large');
   const text = await readFile(file, 'utf8');
   try {
-    return uploadManifestSchema.parse(JSON.parse(text)).entries;
+    return uploadManifestSchema.parse(JSON.parse(text));
   } catch (cause) {
     throw invalidManifestError('it does not have the format of version 1', cause);
   }

@@ -26,6 +26,7 @@ export interface SettingsChange {
 
 interface SourceFields {
   upload?: string | undefined;
+  envInBuilds?: boolean | undefined;
   repo?: string | undefined;
   branch?: string | undefined;
 }
@@ -119,8 +120,8 @@ export function withDefaultDomain(settings: AppSettings, host: string): AppSetti
 
 const optionalDomain = (host: string): DomainSetting => ({ ...parseDomain(host), optional: true });
 
-function sourceOf({ upload = '', repo = '', branch = '' }: SourceFields): AppSource {
-  if (upload !== '') return { kind: 'upload', commit: upload };
+function sourceOf({ upload = '', repo = '', branch = '', envInBuilds }: SourceFields): AppSource {
+  if (upload !== '') return { kind: 'upload', commit: upload, ...(envInBuilds && { env_in_builds: true }) };
   return { kind: 'git', repo: normaliseRepo(repo), branch: branch.trim() };
 }
 

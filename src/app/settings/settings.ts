@@ -8,6 +8,8 @@ const sourceSchema = z.discriminatedUnion('kind', [
     commit: z.string(),
     /** The commit of the same files without the data that filled new volumes, if there was any. */
     without_data: z.string().optional(),
+    /** True if build contexts contain the stored env files. */
+    env_in_builds: z.boolean().optional(),
   }),
   z.looseObject({ kind: z.literal('git'), repo: z.string(), branch: z.string() }),
 ]);

@@ -78,7 +78,7 @@ export async function upFromDirectory(
       ...changes,
       ...placement,
       app: target.name,
-      source: { upload },
+      source: { upload, envInBuilds: true },
       uploadWithoutData,
       acceptedUploadWarnings,
       paths: pathChoicesOf(analysis),

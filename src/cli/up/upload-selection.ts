@@ -1,11 +1,15 @@
 import { readdir } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { numericUserOf } from '../../app/settings/data/bind-mounts.ts';
+import { projectModelSchema } from '../../app/settings/model.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import { ifExists } from '../../lib/files.ts';
 import type { DirectoryAnalysis } from './analyze.ts';
 import { pathInRoot } from './project-directory.ts';
 import { referencedPathsOf } from './referenced-paths.ts';
+import type { WritableMount } from './upload/owners.ts';
+import type { UploadPaths } from './upload/project-needs.ts';
 
 /** The paths that an upload treats specially. All of them are relative to the root. */
 export interface SelectedUploadPaths {
@@ -15,6 +19,7 @@ export interface SelectedUploadPaths {
   data: string[];
   required: string[];
   mounted: string[];
+  writable: WritableMount[];
   /** The omitted directories whose data is already in a replicated volume. */
   inVolumes: string[];
 }
@@ -39,7 +44,7 @@ export async function uploadPathsOf(
   root: string,
   { result, config, settings, variables }: DirectoryAnalysis,
   volumes: readonly string[],
-): Promise<Omit<SelectedUploadPaths, 'omitted'> & { omit: string[] }> {
+): Promise<Omit<SelectedUploadPaths, 'omitted'> & Pick<UploadPaths, 'omit' | 'envFiles'>> {
   const { omitted, ...selection } = selectUploadPaths({
     root,
     // `x-covey` may have overridden a stored path that was only inferred to be data.
@@ -48,7 +53,13 @@ export async function uploadPathsOf(
     paths: result.summary?.paths ?? [],
     volumes,
   });
-  return { ...selection, omit: [...variables.files, ...(await omitExceptNeeded(root, omitted, selection))] };
+  const stored = (variables.changes.files ?? []).flatMap(({ path }) => path ?? []);
+  const imported = variables.files.filter((file) => !stored.includes(file));
+  return {
+    ...selection,
+    envFiles: { stored, imported },
+    omit: [...variables.files, ...(await omitExceptNeeded(root, omitted, selection))],
+  };
 }
 
 /** Leaves out each data directory, unless it fills a volume that does not exist yet. */
@@ -78,8 +89,23 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
     data: unique(data),
     required: unique([...referenced.map(({ path }) => path), ...settings.files].flatMap(inSource)),
     mounted: unique(mounted.flatMap(({ path }) => inSource(path))),
+    writable: writableMountsOf(config).flatMap((mount) =>
+      inSource(mount.path).map((path) => ({ ...mount, path })),
+    ),
     inVolumes: unique(paths.filter(exists).flatMap(directoryOf)),
   };
+}
+
+/** Returns the writable bind mounts of a model, with absolute paths. */
+function writableMountsOf(config: unknown): WritableMount[] {
+  const services = Object.values(projectModelSchema.safeParse(config).data?.services ?? {});
+  return services.flatMap((service) =>
+    (service.volumes ?? []).flatMap(({ type, source, target, read_only: readOnly }) =>
+      type === 'bind' && source && target && !readOnly
+        ? [{ path: source, target, user: numericUserOf(service) }]
+        : [],
+    ),
+  );
 }
 
 /**

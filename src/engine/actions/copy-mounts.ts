@@ -57,7 +57,7 @@ export const copyStep = defineNodeStep({
         const extract = (archive: AsyncIterable<Uint8Array>) => extractArchive(archive, into, name, signal);
         const exists = await mountAccess.read(from, extract, { name: readerNameOf(name), image, signal });
         if (!exists && seed !== undefined)
-          await copySeed({ folder, seed, volume: name, isTenant }, into, signal);
+          await copySeed({ folder, seed, volume: name, isTenant, mountAccess }, into, signal);
       };
       await createFilledVolume(store, volume, fill, signal);
     }

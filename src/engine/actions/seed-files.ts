@@ -11,6 +11,8 @@ import {
   uploadManifestSchema,
 } from '../../app/settings/upload-manifest.ts';
 import { readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
+import type { NumericUser } from '../../docker/image-user.ts';
+import type { MountAccess } from '../../docker/mount-access.ts';
 import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { ifExists } from '../../lib/files.ts';
@@ -27,18 +29,19 @@ export interface SeedRequest {
   volume: string;
   /** A tenant's files lose their setuid and setgid bits. */
   isTenant: boolean;
+  mountAccess: Pick<MountAccess, 'imageUser'>;
 }
 
 const MAX_MANIFEST_BYTES = 128 * 1024 ** 2;
 
 /**
  * Copies a directory of the source into the empty directory `into`. The files get the owners, modes
- * and times from the upload. Git stores no owners, so otherwise they belong to the service's `user`,
- * or to root. Errors: `invalid` if the directory is a link that leaves the source, `refused` if the
+ * and times from the upload. If it has no owners, they belong to the user of the service or its image.
+ * Errors: `invalid` if the directory is a link that leaves the source, `refused` if the
  * volume store is too full.
  */
 export async function copySeed(request: SeedRequest, into: string, signal: AbortSignal): Promise<void> {
-  const { folder, seed, volume, isTenant } = request;
+  const { folder, seed, isTenant } = request;
   const source = await resolveSeed(folder, seed);
   const options = { signal, timeoutMs: 0 };
   if (source !== undefined) {
@@ -46,7 +49,9 @@ export async function copySeed(request: SeedRequest, into: string, signal: Abort
     await runCommand('cp', ['--archive', '--reflink=auto', `${join(folder, source)}/.`, into], options);
   }
   const entries = await manifestEntriesIn(folder, source ?? seed);
-  const user = entries.some(({ uid }) => uid !== undefined) ? undefined : await userOfVolume(folder, volume);
+  const hasOwners = entries.some(({ uid }) => uid !== undefined);
+  const users = hasOwners ? [] : await usersOfVolume(request, signal);
+  const user = users.find(({ uid }) => uid !== 0);
   if (user)
     await runCommand(
       'chown',
@@ -57,7 +62,12 @@ export async function copySeed(request: SeedRequest, into: string, signal: Abort
   const names = await readdir(into);
   if (names.every(isPlaceholderFile))
     for (const name of names) await rm(join(into, name), { recursive: true });
-  await applyEntries(into, entries, { fileMask: isTenant ? 0o1777 : 0o7777, signal });
+  // Locally, every user could write to this data. An image that starts as root may switch to any user.
+  const isForAnyUser = !hasOwners && (user === undefined || users.some(({ uid }) => uid !== user.uid));
+  await applyEntries(into, isForAnyUser ? entries.map(writableByAll) : entries, {
+    fileMask: isTenant ? 0o1777 : 0o7777,
+    signal,
+  });
 }
 
 /** Returns the real path of the directory relative to the release, or undefined if it is missing. */
@@ -76,12 +86,35 @@ async function resolveSeed(folder: string, seed: string): Promise<string | undef
   return inside;
 }
 
-async function userOfVolume(folder: string, volume: string): Promise<ReturnType<typeof numericUserOf>> {
+/** Returns the users of the services that write to a volume, or else of those that read it. */
+async function usersOfVolume(
+  { folder, volume, mountAccess }: SeedRequest,
+  signal: AbortSignal,
+): Promise<NumericUser[]> {
   const { services, volumes } = projectModelSchema.parse((await readPinnedModel(folder)) ?? {});
-  const users = Object.values(services)
-    .filter((service) => service.volumes?.some(({ source }) => volumes?.[source ?? '']?.name === volume))
-    .flatMap((service) => numericUserOf(service) ?? []);
-  return users.find(({ uid }) => uid !== 0);
+  const mounting = Object.values(services).flatMap((service) =>
+    (service.volumes ?? [])
+      .filter(({ source }) => volumes?.[source ?? '']?.name === volume)
+      .map((mount) => ({ service, isWriter: !mount.read_only })),
+  );
+  const writers = mounting.filter(({ isWriter }) => isWriter);
+  const users: NumericUser[] = [];
+  for (const { service } of writers.length > 0 ? writers : mounting) {
+    const options = {
+      user: service.user ? `${service.user}` : undefined,
+      name: `covey-user-${volume}`,
+      signal,
+    };
+    const user = numericUserOf(service) ?? (await mountAccess.imageUser(`${service.image}`, options));
+    if (user) users.push(user);
+  }
+  return users;
+}
+
+/** A private path stays private, because programs reject keys and databases that others can read. */
+function writableByAll(entry: ManifestEntry): ManifestEntry {
+  const isPublicData = entry.modified !== undefined && (entry.mode & 0o004) !== 0;
+  return isPublicData ? { ...entry, mode: entry.mode | (entry.kind === 'directory' ? 0o777 : 0o666) } : entry;
 }
 
 /** Returns the entries of a directory with paths relative to it, parents first. Its own path is `.`. */

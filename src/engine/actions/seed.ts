@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { MountAccess } from '../../docker/mount-access.ts';
 import { createFilledVolume, filledVolumeSchema, removeFilledVolumes } from './filled-volumes.ts';
 import { defineNodeStep } from './kind.ts';
 import { copySeed } from './seed-files.ts';
@@ -15,10 +16,14 @@ export const seedStep = defineNodeStep({
     volumes: z.array(filledVolumeSchema.required({ seed: true })),
     isTenant: z.boolean(),
   }),
-  run: async ({ store }: VolumeDeps, { folder, volumes, isTenant }, { signal, report }) => {
+  run: async (
+    { store, mountAccess }: VolumeDeps & { mountAccess: MountAccess },
+    { folder, volumes, isTenant },
+    { signal, report },
+  ) => {
     for (const volume of volumes) {
       report(-1, volume.name);
-      const request = { folder, seed: volume.seed, volume: volume.name, isTenant };
+      const request = { folder, seed: volume.seed, volume: volume.name, isTenant, mountAccess };
       await createFilledVolume(store, volume, (into) => copySeed(request, into, signal), signal);
     }
   },

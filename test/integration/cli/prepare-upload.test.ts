@@ -160,3 +160,18 @@ it('suggests sudo for a path that the user may not read', () => {
     hint: expect.stringContaining('sudo'),
   });
 });
+
+it.each([
+  ['COPY .env /app/', '', ['variable-visible']],
+  ['COPY . .', '', ['variable-visible', 'file-not-deployed']],
+  ['COPY . .', '*.env\n.env', []],
+  ['COPY src /app/', '', []],
+])(
+  'with `%s` and the .dockerignore %j, the warnings about env files are %j',
+  async (step, ignored, reasons) => {
+    await writeSourceTree(root, { Dockerfile: step, '.dockerignore': ignored, '.env': '', 'live.env': '' });
+    const envFiles = { stored: ['.env'], imported: ['live.env'] };
+    const { warnings } = await prepare({ required: ['.'], omit: ['.env', 'live.env'], envFiles });
+    expect(warnings.map(({ reason }) => reason)).toEqual(reasons);
+  },
+);

@@ -86,6 +86,29 @@ describe('the seed step', () => {
     expect(await store.list()).toEqual([]);
   });
 
+  it.each([
+    ['a user', 'USER node', ['1000:50 755', '1000:50 644', '1000:50 600']],
+    ['root, which may switch to any user', '', ['0:0 777', '0:0 666', '0:0 600']],
+  ])('makes data without owners writable for an image that starts as %s', async (_, user, expected) => {
+    await write('image/passwd', 'node:x:1000:50::/:/bin/sh\nroot:x:0:0::/:/bin/sh\n');
+    await write('image/Dockerfile', `FROM ${TINY_IMAGE}\nCOPY passwd /etc/passwd\n${user}\n`);
+    const image = `${project}-user`;
+    await runCommand('docker', ['build', '--tag', image, path.join(dir, 'image')]);
+    onTestFinished(async () => void (await runCommand('docker', ['image', 'rm', image])));
+    await write('compose.yml', `services: {web: {image: ${image}, volumes: [data:/d]}}\nvolumes: {data: {}}`);
+    await compose.pin(dir, project, { images: {}, logLimits: undefined });
+    for (const name of ['row', 'key']) await write(`data/${name}`, '');
+    await writeManifest([
+      { path: 'data', kind: 'directory', mode: 0o755, modified: 1 },
+      { path: 'data/row', kind: 'file', mode: 0o644, modified: 1 },
+      { path: 'data/key', kind: 'file', mode: 0o600, modified: 1 },
+    ]);
+    await actions().run(seed(), options);
+    expect(await Promise.all(['', 'row', 'key'].map((file) => ownerAndMode(inVolume(file))))).toEqual(
+      expected,
+    );
+  });
+
   it("gives a directory from git to the service's user, without its .gitkeep", async () => {
     await write('data/.gitkeep', '');
     await write(

@@ -55,9 +55,14 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
 
     // The volumes are treated as existing, so that no data directory is uploaded to fill one.
     const volumes = mapping.paths.flatMap(({ volume }) => volume ?? []);
-    const { omit, required, mounted } = await uploadPathsOf(source.root, analysis, volumes);
+    const selected = await uploadPathsOf(source.root, analysis, volumes);
     // Files that the app has written into the release are uploaded even if git ignores them.
-    const paths: UploadPaths = { omit, required, mounted, data: local.writableInSource };
+    const paths: UploadPaths = {
+      ...selected,
+      data: local.writableInSource,
+      // Only root can give the downloaded files the owners that they have on the old host.
+      ownersApply: process.getuid?.() === 0,
+    };
     const placement = placementRequestOf(flags, existing ? {} : declaredSettings(source.extension));
     const upload = async (root: string) => {
       const prepared = await prepareUpload(root, paths, session.signal);
@@ -75,7 +80,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
       ...analysis.changes,
       ...placement,
       app,
-      source: { upload: commit },
+      source: { upload: commit, envInBuilds: true },
       paths: pathChoicesOf(analysis),
       variables: analysis.variables.changes,
       acceptDefaults: flags.yes ?? false,

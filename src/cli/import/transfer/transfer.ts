@@ -100,7 +100,7 @@ export async function copyAfterStop(
   printNote(session, 'The app has changed files in its source, so the source is deployed again.');
   await runOperationOnPeer(session, clusterMethods.Up, {
     ...request,
-    source: { upload },
+    source: { ...request.source, upload },
     requestId: randomUUID(),
   });
 }

@@ -1,4 +1,4 @@
-import { realpath } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import {
@@ -11,12 +11,13 @@ import { readLocalGitState } from './git-state.ts';
 import { bytesOfEntry, UPLOAD_LIMITS, type UploadLimits } from './limits.ts';
 import { assertLinksStayInside } from './links.ts';
 import { manifestOf } from './manifest.ts';
-import { resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
+import { ownersApplyIn } from './owners.ts';
+import { type ProjectNeeds, resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
 import { type SourceEntry, sourceReadError } from './read-source.ts';
 import { type SourceScan, scanSource } from './scan.ts';
 import { createUploadSelector, type LeftOutPaths } from './selection.ts';
 import { hashSourceFile } from './source-blob.ts';
-import { uploadWarnings } from './upload-warnings.ts';
+import { copiedEnvFileWarnings, uploadWarnings } from './upload-warnings.ts';
 
 /** The number of files that are read at the same time. */
 const HASH_BATCH_SIZE = 16;
@@ -44,16 +45,21 @@ export async function prepareUpload(
   signal: AbortSignal,
   limits: UploadLimits = UPLOAD_LIMITS,
 ): Promise<PreparedUpload> {
-  const { root, scan, leftOut } = await scanUpload(directory, paths, signal, limits);
+  const { root, scan, leftOut, needs } = await scanUpload(directory, paths, signal, limits);
   const files = scan.entries.filter(({ stats }) => !stats.isDirectory());
   const leaves: TreeLeaf[] = [];
   for (let from = 0; from < files.length; from += HASH_BATCH_SIZE) {
     const batch = files.slice(from, from + HASH_BATCH_SIZE);
     leaves.push(...(await Promise.all(batch.map((entry) => leafOf(root, entry, signal)))));
   }
-  const manifest = manifestOf(scan.entries, process.platform === 'linux');
+  const manifest = manifestOf(scan.entries, {
+    rootStats: await stat(root),
+    writable: needs.writable,
+    data: needs.data,
+    ownersApply: paths.ownersApply ?? (await ownersApplyIn(root)),
+  });
   // Most projects need no manifest, and a web server that mounts the root would serve it.
-  if (manifest.entries.length > 0) {
+  if (manifest.entries.length > 0 || manifest.root) {
     const blob = objectOf('blob', Buffer.from(`${JSON.stringify(manifest)}\n`));
     leaves.push({ path: UPLOAD_MANIFEST_FILE, mode: '100644', blob });
   }
@@ -62,7 +68,7 @@ export async function prepareUpload(
     root,
     files: files.length,
     bytes: files.reduce((sum, entry) => sum + bytesOfEntry(entry), 0),
-    warnings: uploadWarnings(scan, leftOut),
+    warnings: [...uploadWarnings(scan, leftOut), ...copiedEnvFileWarnings(needs, paths.envFiles)],
   };
 }
 
@@ -72,7 +78,7 @@ export async function scanUpload(
   paths: UploadPaths,
   signal: AbortSignal,
   limits: UploadLimits = UPLOAD_LIMITS,
-): Promise<{ root: string; scan: SourceScan; leftOut: LeftOutPaths }> {
+): Promise<{ root: string; scan: SourceScan; leftOut: LeftOutPaths; needs: ProjectNeeds }> {
   const root = await realpath(directory).catch((thrown) => {
     throw sourceReadError('', thrown);
   });
@@ -80,7 +86,7 @@ export async function scanUpload(
   const selection = await createUploadSelector(root, needs, await readLocalGitState(root, signal));
   const scan = await scanSource(root, selection, limits, signal);
   await assertLinksStayInside(scan.entries);
-  return { root, scan, leftOut: selection.leftOut };
+  return { root, scan, leftOut: selection.leftOut, needs };
 }
 
 async function leafOf(root: string, entry: SourceEntry, signal: AbortSignal): Promise<TreeLeaf> {

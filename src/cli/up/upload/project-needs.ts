@@ -11,6 +11,7 @@ import {
   parseDockerignore,
   parsePathPattern,
 } from './ignore-rules.ts';
+import type { WritableMount } from './owners.ts';
 import { readSourceText, sourceReadError } from './read-source.ts';
 
 /** The paths of a compose project, relative to the root of the upload. */
@@ -26,6 +27,11 @@ export interface UploadPaths {
    * Dockerfile.
    */
   mounted?: readonly string[];
+  writable?: readonly WritableMount[];
+  /** The omitted env files. A build gets the `stored` ones, but not those of `--env-file`. */
+  envFiles?: { stored: readonly string[]; imported: readonly string[] };
+  /** If absent, the directory's file system decides. See `ownersApplyIn`. */
+  ownersApply?: boolean;
 }
 
 /** A build context with one of its Dockerfiles. */
@@ -42,6 +48,7 @@ export interface ProjectNeeds {
   /** The required paths and the data directories. */
   named: readonly BytePath[];
   mounted: readonly BytePath[];
+  writable: readonly WritableMount[];
   builds: readonly Build[];
 }
 
@@ -58,7 +65,13 @@ export async function resolveProjectNeeds(root: string, paths: UploadPaths): Pro
   ];
   const builds = await findBuilds(root, required);
   const isContext = (path: BytePath) => builds.some(({ context }) => context === path);
+  const writable = await Promise.all(
+    (paths.writable ?? []).map(async (mount) =>
+      (await resolve([mount.path])).map((path) => ({ ...mount, path })),
+    ),
+  );
   return {
+    writable: writable.flat(),
     omit: await resolve(paths.omit),
     data,
     named: [...required, ...mounted, ...data],

@@ -1,6 +1,7 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { type BytePath, displayPaths } from './byte-path.ts';
+import { type BytePath, displayPaths, toBytePath } from './byte-path.ts';
+import { buildSourcesOf, type ProjectNeeds, type UploadPaths } from './project-needs.ts';
 import type { SourceScan } from './scan.ts';
 import { isEnvFileName, type LeftOutPaths } from './selection.ts';
 
@@ -29,6 +30,22 @@ export function uploadWarnings({ entries, special }: SourceScan, leftOut: LeftOu
     ...warningAbout('variable-visible', envFiles, {
       text: 'These env files are uploaded without encryption, because compose does not read them',
       fix: 'If they contain secrets, name them under `env_file`, or list them in .coveyignore.',
+    }),
+  ];
+}
+
+/** Returns the warnings about env files that are not uploaded, and that a Dockerfile may copy. */
+export function copiedEnvFileWarnings(needs: ProjectNeeds, envFiles: UploadPaths['envFiles']): Problem[] {
+  const copied = (files: readonly string[] = []) =>
+    files.map(toBytePath).filter((path) => buildSourcesOf(needs, path, false).length > 0);
+  return [
+    ...warningAbout('variable-visible', copied(envFiles?.stored), {
+      text: 'A Dockerfile copies these env files, so the image contains their values unencrypted',
+      fix: 'If the image does not need them, list them in .dockerignore.',
+    }),
+    ...warningAbout('file-not-deployed', copied(envFiles?.imported), {
+      text: 'A Dockerfile may copy these files, but covey stores only their variables',
+      fix: 'If the build needs one, name it under `env_file` in the compose file. Otherwise, list it in .dockerignore.',
     }),
   ];
 }

@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { escapeText, mapModelStrings, unescapeText } from '../../../app/definition/model-text.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
@@ -9,6 +9,7 @@ import { isJsonObject } from '../../../lib/json.ts';
 import { temporaryPathBeside } from '../../../lib/release-dirs.ts';
 import { PINNED_FILE } from '../pinned.ts';
 import { VALUES_LINK } from '../release-files.ts';
+import type { EnvFileTexts } from './build-env-files.ts';
 
 /**
  * A release contains files that the source does not have. The `.git` of an upload has a copy of every
@@ -48,22 +49,33 @@ export function withGitDirectoryCovered(model: ProjectModel, { root, settings }:
 const COPY_TIMEOUT_MS = 10 * MINUTE_MS;
 
 /**
- * Runs `work` with a model whose builds get none of covey's files. If the release's root is a build
- * context, a temporary tree of hard links replaces it.
+ * Runs `work` with a model whose builds get none of covey's files, and get the stored env files. A
+ * temporary tree of hard links replaces each context that is the release's root or has such a file.
  */
 export async function withSourceOnlyContexts<T>(
   model: unknown,
-  { root, settings, signal }: ReleaseRoot & { signal: AbortSignal | undefined },
+  {
+    root,
+    settings,
+    envFiles,
+    signal,
+  }: ReleaseRoot & { envFiles: EnvFileTexts; signal: AbortSignal | undefined },
   work: (model: unknown) => Promise<T>,
 ): Promise<T> {
   const declared = projectModelSchema.parse(model);
-  const copy = temporaryPathBeside(root, 'building');
-  const replace = (path: string) => (isRootPath(path, root) ? escapeText(copy) : path);
+  const temporary = temporaryPathBeside(root, 'building');
+  const copy = posix.join(temporary, 'source');
   let isNeeded = false;
+  const replace = (path: string): string => {
+    if (!posix.isAbsolute(path)) return path;
+    const context = posix.relative(root, unescapeText(path));
+    if (context !== '' && ![...envFiles.keys()].some((file) => file.startsWith(`${context}/`))) return path;
+    isNeeded = true;
+    return escapeText(posix.join(copy, context));
+  };
   const services = Object.entries(declared.services).map(([name, service]) => {
     if (!isJsonObject(service.build)) return [name, service];
     const { context, additional_contexts: others } = service.build;
-    isNeeded ||= [context, ...Object.values(others ?? {})].some((path) => isRootPath(path, root));
     const build = {
       ...service.build,
       ...(typeof context === 'string' && { context: replace(context) }),
@@ -73,14 +85,24 @@ export async function withSourceOnlyContexts<T>(
   });
   if (!isNeeded) return work(model);
   try {
+    await mkdir(temporary, { mode: 0o700 });
     await runCommand('cp', ['--archive', '--link', '--', `${root}/.`, copy], {
       signal,
       timeoutMs: COPY_TIMEOUT_MS,
     });
     for (const name of [isUpload(settings) ? '.git' : RELEASE_SETTINGS_FILE, PINNED_FILE, VALUES_LINK])
       await rm(posix.join(copy, name), { recursive: true, force: true });
+    for (const [file, text] of envFiles) await replaceLinkedFile(posix.join(copy, file), text);
     return await work({ ...declared, services: Object.fromEntries(services) });
   } finally {
-    await rm(copy, { recursive: true, force: true });
+    await rm(temporary, { recursive: true, force: true });
   }
+}
+
+/** Writes a new file, because an existing one is a hard link into the release. */
+async function replaceLinkedFile(path: string, text: string): Promise<void> {
+  await mkdir(posix.dirname(path), { recursive: true });
+  await rm(path, { force: true });
+  await writeFile(path, text, { flag: 'wx' });
+  await chmod(path, 0o644); // Override the umask.
 }

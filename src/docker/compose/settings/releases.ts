@@ -19,6 +19,7 @@ import {
   VALUES_LINK,
   writePinnedModel,
 } from '../release-files.ts';
+import { envFilesForBuilds } from './build-env-files.ts';
 import { withBuildSecretFiles } from './build-secrets.ts';
 import { concealValues, keyOfVariables, type RevealedRelease, revealValues } from './concealed.ts';
 import type { DockerCall } from './config-command.ts';
@@ -203,10 +204,14 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     async whileBuilding(work) {
       const { model, redact } = await declared();
       const readSecret = (name: string) => requireStore().readSecret(holder, name, call.signal);
+      const envFiles = await envFilesForBuilds(model, releaseRoot, (await readVariables())?.variables ?? []);
       return withScratchDirectory(async (scratch) =>
         withSourceOnlyContexts(
-          await withBuildSecretFiles(withoutSummary(model), scratch, readSecret),
-          { ...releaseRoot, signal: call.signal },
+          await withBuildSecretFiles(withoutSummary(model), scratch, readSecret, {
+            root: dir,
+            texts: envFiles.all,
+          }),
+          { ...releaseRoot, envFiles: envFiles.inContexts, signal: call.signal },
           (buildable) => work({ model: buildable, redact }),
         ),
       );

@@ -28,6 +28,7 @@ it('uploads only the data directories that fill a new volume', () => {
     data: ['app/new'],
     required: ['app', 'app/Dockerfile', 'app/a.conf'],
     mounted: ['app/a.conf'],
+    writable: [],
     inVolumes: ['app/old'],
   });
 });
