@@ -11,6 +11,7 @@ import {
   type PathSetting,
   pathSettingSchema,
 } from './settings.ts';
+import { parseUploadOrigins } from './upload-origin.ts';
 
 /** The fields of `UpRequest` that change settings. An absent field changes nothing. */
 export interface SettingsChange {
@@ -27,6 +28,7 @@ export interface SettingsChange {
 interface SourceFields {
   upload?: string | undefined;
   envInBuilds?: boolean | undefined;
+  origins?: readonly object[] | undefined;
   repo?: string | undefined;
   branch?: string | undefined;
 }
@@ -120,8 +122,20 @@ export function withDefaultDomain(settings: AppSettings, host: string): AppSetti
 
 const optionalDomain = (host: string): DomainSetting => ({ ...parseDomain(host), optional: true });
 
-function sourceOf({ upload = '', repo = '', branch = '', envInBuilds }: SourceFields): AppSource {
-  if (upload !== '') return { kind: 'upload', commit: upload, ...(envInBuilds && { env_in_builds: true }) };
+function sourceOf({
+  upload = '',
+  repo = '',
+  branch = '',
+  envInBuilds,
+  origins = [],
+}: SourceFields): AppSource {
+  if (upload !== '')
+    return {
+      kind: 'upload',
+      commit: upload,
+      ...(envInBuilds && { env_in_builds: true }),
+      ...(origins.length > 0 && { origins: parseUploadOrigins(origins) }),
+    };
   return { kind: 'git', repo: normaliseRepo(repo), branch: branch.trim() };
 }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { uploadOriginSchema } from './upload-origin.ts';
 
 /** A directory that `covey up` uploaded, or a branch on a git server. */
 const sourceSchema = z.discriminatedUnion('kind', [
@@ -10,6 +11,8 @@ const sourceSchema = z.discriminatedUnion('kind', [
     without_data: z.string().optional(),
     /** True if build contexts contain the stored env files. */
     env_in_builds: z.boolean().optional(),
+    /** The directories from which the project was uploaded, the newest first. */
+    origins: z.array(uploadOriginSchema).optional(),
   }),
   z.looseObject({ kind: z.literal('git'), repo: z.string(), branch: z.string() }),
 ]);

@@ -1,14 +1,10 @@
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Command } from 'commander';
 import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
-import { redactUrl } from '../../git/names.ts';
 import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { MEGABYTE } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode } from '../../lib/files.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { indentMessage, printJson, sanitizeLine } from '../output.ts';
@@ -16,30 +12,32 @@ import { type CliSession, interruptible, withPeer } from '../session.ts';
 import { analyzeDirectory, type DirectoryAnalysis } from './analyze.ts';
 import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { assertSeedsAreIdle } from './live-data.ts';
+import { describeLocalDataChanges } from './local-data-changes.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
+import { withOrigin } from './origin/compare-origins.ts';
+import { readLocalOrigin } from './origin/local-origin.ts';
+import { describeOtherOrigin, describeOtherSource, storedOriginsOf } from './origin/other-project.ts';
 import { terminalPrompt } from './prompt.ts';
 import { assertLabelsSupported } from './proxy-labels.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
 import { askAboutSharedStorage } from './shared-storage.ts';
-import { type DirectoryToDeploy, defaultAppName, openSource } from './source.ts';
+import { defaultAppName, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
-import {
-  confirmReplacement,
-  currentRepository,
-  findUpTarget,
-  placementRequestOf,
-  type UpTarget,
-} from './target.ts';
+import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
 import type { UpFlags } from './up-flags.ts';
-import { prepareUpload } from './upload/prepare-upload.ts';
+import { type PreparedUpload, prepareUpload } from './upload/prepare-upload.ts';
 import { sendUpload } from './upload/send-upload.ts';
 import { uploadPathsOf } from './upload-selection.ts';
 
-/** `covey up [DIR]`: analyzes the directory, uploads it, and deploys the upload. */
+/**
+ * `covey up [DIR]`: analyzes the directory, uploads it, and deploys the upload.
+ * @param isSourceChange true if the user has asked for another directory, with `covey source`
+ */
 export async function upFromDirectory(
   command: Command,
   argument: string | undefined,
   flags: UpFlags,
+  isSourceChange = false,
 ): Promise<void> {
   const source = await interruptible((signal) => openSource(argument, flags, signal));
   const name = defaultAppName(source);
@@ -61,24 +59,37 @@ export async function upFromDirectory(
     assertDeployable(analysis);
     if (analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
     if (stored === undefined) assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
-    const difference = await describeDifference(session, target, analysis);
-    if (difference && !(await confirmReplacement(session, { name: target.name, difference }, flags))) return;
+    const { root } = source;
+    const volumes = stored?.volumes ?? [];
+    // This comes first, so that a file edited during the upload is never treated as deployed.
+    const uploadWithoutData = await commitWithoutData(root, analysis, volumes, signal);
+    const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, volumes);
+    await assertSeedsAreIdle(root, paths.data, signal);
+    const prepared = await prepareUpload(root, paths, signal);
+
+    const origin = await readLocalOrigin(root, prepared.digest, signal);
+    const otherSource = await describeOtherSource(session, { target, analysis });
+    const difference =
+      otherSource ?? (await describeOtherOrigin(session, { source, target, analysis, origin }));
+    const needsConsent = difference !== undefined && (otherSource !== undefined || !isSourceChange);
+    if (needsConsent && !(await confirmReplacement(session, { name: target.name, difference }, flags)))
+      return;
+    // The directories of a replaced project must not replace this one in turn.
+    const origins = withOrigin(origin, difference === undefined ? storedOriginsOf(stored) : []);
 
     const placement = placementRequestOf(flags, stored ? {} : declaredSettings(source.extension));
-    // This comes first, so that a file edited during the upload is never treated as deployed.
-    const uploadWithoutData = await commitWithoutData(source.root, analysis, stored?.volumes ?? [], signal);
-    const { upload, acceptedUploadWarnings } = await uploadSource(session, {
-      source,
-      target,
-      analysis,
-      placement,
-    });
+    const { upload, acceptedUploadWarnings } = await uploadSource(session, { prepared, target, placement });
+    if (target.existing && !session.json) {
+      const project = { app: target.existing.app, root, config: analysis.config };
+      for (const note of await describeLocalDataChanges(session, project, inVolumes))
+        printNote(session, note);
+    }
     const { changes, variables } = analysis;
     const request = {
       ...changes,
       ...placement,
       app: target.name,
-      source: { upload, envInBuilds: true },
+      source: { upload, envInBuilds: true, origins },
       uploadWithoutData,
       acceptedUploadWarnings,
       paths: pathChoicesOf(analysis),
@@ -127,28 +138,6 @@ export function assertDeployable({ result, config, variables, isGuess }: Directo
   throw new CoveyError('invalid', message, { hint: `Nothing was sent to the cluster.${defaults}` });
 }
 
-/** Returns a sentence about why an existing app may be another project, or undefined. */
-async function describeDifference(
-  { connection, signal }: CliSession,
-  target: UpTarget,
-  { result, settings }: DirectoryAnalysis,
-): Promise<string | undefined> {
-  const { name, existing } = target;
-  if (existing === undefined) return undefined;
-  const { repo = '' } = currentRepository(target) ?? {};
-  // A pushed repository came from a local directory too.
-  if (repo !== '' && !repo.startsWith('covey:')) return `${name} runs the repository ${redactUrl(repo)}.`;
-  const path = existing.stored.project?.path ?? '';
-  if (path !== settings.path) return `${name} runs the project in ./${path} of its source.`;
-  const { containers } = await connection.call(clusterMethods.App, { app: name }, { signal });
-  const running = [...new Set(containers.map(({ service }) => service))];
-  const isRelated =
-    running.length === 0 || result.summary?.services.some((each) => running.includes(each.name));
-  return isRelated
-    ? undefined
-    : `${name} has no service in common with this directory: it runs ${running.join(', ')}.`;
-}
-
 /**
  * Returns the user's choices, and the directories that the local analysis has found to be data. The
  * node must agree about those, although it sees only the uploaded part of the directory.
@@ -167,25 +156,19 @@ export function pathChoicesOf(analysis: DirectoryAnalysis): PathSetting[] {
 }
 
 interface UploadInput {
-  source: DirectoryToDeploy;
+  prepared: PreparedUpload;
   target: UpTarget;
-  analysis: DirectoryAnalysis;
   placement: { master?: string; slave?: string };
 }
 
 /** Sends the files that the cluster does not have. Returns the upload's commit and its warnings' IDs. */
 async function uploadSource(
   session: CliSession,
-  { source, target, analysis, placement }: UploadInput,
+  { prepared, target, placement }: UploadInput,
 ): Promise<{ upload: string; acceptedUploadWarnings: string[] }> {
-  const { root } = source;
-  const volumes = target.existing?.stored.volumes ?? [];
-  const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, volumes);
-  await assertSeedsAreIdle(root, paths.data, session.signal);
-  const prepared = await prepareUpload(root, paths, session.signal);
   const accepted = target.existing?.stored.acceptedUploadWarnings ?? [];
   printLocalWarnings(session, target.name, splitAcceptedWarnings(prepared.warnings, accepted).open);
-  const { files, bytes } = prepared;
+  const { root, files, bytes } = prepared;
   printNote(session, `Uploading ${sanitizeLine(root)} (${countText(files, 'file')}, ${sizeText(bytes)})`);
   const { commit, sentBytes } = await sendUpload(prepared, { app: target.name, ...placement }, session);
   if (session.json) printJson({ uploaded: { app: target.name, commit, files, bytes, sentBytes } });
@@ -193,12 +176,6 @@ async function uploadSource(
     session,
     sentBytes === 0 ? 'The cluster already has these files.' : `Sent ${sizeText(sentBytes)}.`,
   );
-  for (const path of inVolumes)
-    if (await hasLocalData(join(root, path)))
-      printNote(
-        session,
-        `Local changes in ./${sanitizeLine(path)} are not uploaded: the app's volume has that data.`,
-      );
   return { upload: commit, acceptedUploadWarnings: acceptWarnings(prepared.warnings) };
 }
 
@@ -220,13 +197,6 @@ async function commitWithoutData(
   const selection = await uploadPathsOf(root, analysis, [...existing, ...seeded]);
   return (await prepareUpload(root, selection, signal)).commit;
 }
-
-/** A directory that only a container's user can read has data too. */
-const hasLocalData = (directory: string): Promise<boolean> =>
-  readdir(directory).then(
-    (entries) => entries.length > 0,
-    (thrown) => hasCode(thrown, 'EACCES'),
-  );
 
 function sizeText(bytes: number): string {
   return bytes < MEGABYTE ? `${Math.ceil(bytes / 1_000)} kB` : `${(bytes / MEGABYTE).toFixed(1)} MB`;

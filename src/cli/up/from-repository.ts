@@ -13,6 +13,7 @@ import { assertCanConfirm } from '../operate.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
+import { comparableRepository } from './origin/local-origin.ts';
 import { type ProjectSelection, selectProject } from './project-directory.ts';
 import { terminalPrompt } from './prompt.ts';
 import { assertLabelsSupported } from './proxy-labels.ts';
@@ -46,7 +47,7 @@ export async function upFromRepository(command: Command, repo: string, flags: Up
     const target = await findUpTarget(session, { name, isExplicit: flags.name !== undefined }, history);
     const stored = target.existing?.stored;
     const current = stored && currentRepository(target);
-    const isSameRepo = current !== undefined && comparable(current.repo) === comparable(repo);
+    const isSameRepo = current !== undefined && isSameRepository(current.repo, repo);
     const branch = flags.branch ?? (isSameRepo ? current.branch : await findDefaultBranch(repo, signal));
     const project = selectProject(flags, isSameRepo ? stored?.project : undefined);
     const request = {
@@ -67,13 +68,13 @@ export async function upFromRepository(command: Command, repo: string, flags: Up
   });
 }
 
-/** Reduces a URL to its host and path, which are the same for HTTPS and SSH. */
-const comparable = (repo: string): string =>
-  normaliseRepo(repo)
-    .replace(/^[\w+]+:\/\//, '')
-    .replace(/^[^/]*@/, '')
-    .replace(/:(\d+\/)?/, '/')
-    .toLowerCase();
+/** HTTPS and SSH use different ports, but two ports for HTTP are two servers. */
+function isSameRepository(one: string, other: string): boolean {
+  const [first, second] = [one, other].map((repo) => (URL.canParse(repo) ? new URL(repo) : undefined));
+  const isOtherServer =
+    first?.protocol.startsWith('http') && first.protocol === second?.protocol && first.port !== second.port;
+  return !isOtherServer && comparableRepository(one) === comparableRepository(other);
+}
 
 function describeDifference(
   target: UpTarget,

@@ -1,8 +1,6 @@
 import { normaliseRepo } from '../../app/identity.ts';
-import { loadFullEnvironment } from '../../config/cli-environment.ts';
-import { runCommand } from '../../lib/command.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import { NAME_CONFIG_KEY } from '../apps/checkout.ts';
+import { queryGit } from './query-git.ts';
 import type { SourceHistory } from './target.ts';
 
 /**
@@ -10,13 +8,7 @@ import type { SourceHistory } from './target.ts';
  * Both deploy only the root of a repository, so it is empty for any other directory.
  */
 export async function sourceHistoryOf(root: string, signal: AbortSignal): Promise<SourceHistory> {
-  const git = async (...args: string[]): Promise<string> => {
-    const options = { cwd: root, env: loadFullEnvironment(), signal, accept: [0, 1, 128] };
-    const result = await runCommand('git', args, options).catch((thrown) => {
-      if (asCoveyError(thrown).code !== 'unavailable') throw thrown; // git is not installed
-    });
-    return result?.stdout.trim() ?? '';
-  };
+  const git = (...args: string[]) => queryGit(root, args, signal);
   if ((await git('rev-parse', '--show-toplevel')) !== root) return {};
   const pushedName = await git('config', '--local', '--get', NAME_CONFIG_KEY);
   const origin = normaliseRepo(await git('config', '--local', '--get', 'remote.origin.url'));

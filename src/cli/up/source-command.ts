@@ -130,5 +130,5 @@ async function changeToDirectory(
       });
   });
   const { upFromDirectory } = await import('./from-directory.ts');
-  await upFromDirectory(command, directory, { ...flags, name });
+  await upFromDirectory(command, directory, { ...flags, name }, true);
 }

@@ -127,10 +127,16 @@ export async function confirmReplacement(
       'conflict',
       `The app ${name} already exists and may be another project. ${difference}`,
       {
-        hint: `For a new app, choose another name with \`--name\`. To replace the app's code, pass \`--name ${name} --yes\`.`,
+        hint: `For a new app, choose another name with \`--name\`. If this is the same project, or is meant to replace it and run on its data, pass \`--name ${name} --yes\`.`,
       },
     );
-  if (await askYesOrNo(prompt, await session.shorten(`${difference}\nReplace the code of ${name}?`), false))
+  if (
+    await askYesOrNo(
+      prompt,
+      await session.shorten(`${difference}\nReplace the code of ${name}, and run it on that app's data?`),
+      false,
+    )
+  )
     return true;
   printNote(session, 'Nothing was deployed. For a new app, choose another name with `--name`.');
   return false;

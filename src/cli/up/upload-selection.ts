@@ -6,6 +6,7 @@ import type { AppSettings } from '../../app/settings/settings.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import { ifExists } from '../../lib/files.ts';
 import type { DirectoryAnalysis } from './analyze.ts';
+import type { DirectoryInVolume } from './local-data-changes.ts';
 import { pathInRoot } from './project-directory.ts';
 import { referencedPathsOf } from './referenced-paths.ts';
 import type { WritableMount } from './upload/owners.ts';
@@ -21,7 +22,7 @@ export interface SelectedUploadPaths {
   mounted: string[];
   writable: WritableMount[];
   /** The omitted directories whose data is already in a replicated volume. */
-  inVolumes: string[];
+  inVolumes: DirectoryInVolume[];
 }
 
 interface SelectionInput {
@@ -92,7 +93,11 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
     writable: writableMountsOf(config).flatMap((mount) =>
       inSource(mount.path).map((path) => ({ ...mount, path })),
     ),
-    inVolumes: unique(paths.filter(exists).flatMap(directoryOf)),
+    inVolumes: paths
+      .filter(exists)
+      .flatMap((path) =>
+        directoryOf(path).map((directory) => ({ directory, volume: path.volume ?? '', mounts: path.mounts })),
+      ),
   };
 }
 

@@ -71,4 +71,6 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
 }
 
 const sourceMessageOf = (source: AppSource): Source =>
-  source.kind === 'upload' ? { upload: source.commit } : { repo: source.repo, branch: source.branch };
+  source.kind === 'upload'
+    ? { upload: source.commit, origins: source.origins ?? [] }
+    : { repo: source.repo, branch: source.branch };

@@ -64,6 +64,9 @@ async function run(args: string[], cluster: { app?: App; settings?: SettingsRepl
     App: async () => ({ containers: [{ service: 'web' }] }),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
     BaseDomain: async () => ({}),
+    async *Files() {
+      yield* [];
+    },
     Settings: async () => ({ ...cluster.settings, urls: ['https://shop.example.com'] }),
     async *Push(inputs) {
       pushes += 1;
@@ -120,7 +123,7 @@ test('a later covey up from a clone without .env keeps the settings and omits th
   const { stdout, stderr, requests } = await run(['up', dir], { app: { name: 'shop' }, settings });
   expect(stderr).toBe('');
   expect(stdout).toContain('(1 file, 1 kB)');
-  expect(stdout).toContain('Local changes in ./data are not uploaded');
+  expect(stdout).not.toContain('Local changes');
   expect(requests.at(-1)).toMatchObject({ planOnly: false, project, master: '', variables: { files: [] } });
 });
 

@@ -79,6 +79,23 @@ it.each([
   expect(args.slice(-4)).toEqual([command, '--name', 'a b', '']);
 });
 
+it("covey up passes the directory's path on the node to its container", async () => {
+  const directory = join(bin, 'blog/my docker');
+  await mkdir(directory, { recursive: true });
+  const printMount = `#!/bin/sh\nprintf '%s\\n' "$NODE_MOUNT_SOURCE" "$NODE_MOUNT_TARGET" "$*"\n`;
+  await writeFile(join(bin, 'docker'), printMount, { mode: 0o755 });
+  const shell = spawn('sh', [resolve('node/covey'), 'up'], {
+    cwd: directory,
+    env: { PATH: `${bin}:/usr/bin:/bin`, PWD: directory },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  expect((await text(shell.stdout)).split('\n').slice(0, 3)).toEqual([
+    directory,
+    '/work/my docker',
+    expect.stringContaining('-e NODE_MOUNT_SOURCE -e NODE_MOUNT_TARGET'),
+  ]);
+});
+
 it.each(['push', 'check'])('covey %s in a subdirectory mounts the entire repository', async (command) => {
   const repoRoot = join(bin, 'my repo');
   const cwd = join(repoRoot, 'apps/shop');

@@ -27,6 +27,8 @@ export interface PreparedUpload {
   /** The real path of the directory. */
   root: string;
   commit: string;
+  /** Identifies the names and the contents of the files, without data, owners and modes. */
+  digest: string;
   /** The number and the total size of the files. */
   files: number;
   bytes: number;
@@ -52,6 +54,7 @@ export async function prepareUpload(
     const batch = files.slice(from, from + HASH_BATCH_SIZE);
     leaves.push(...(await Promise.all(batch.map((entry) => leafOf(root, entry, signal)))));
   }
+  const code = leaves.filter((_, index) => !files[index]?.isData).map(({ path, blob }) => [path, blob.id]);
   const manifest = manifestOf(scan.entries, {
     rootStats: await stat(root),
     writable: needs.writable,
@@ -65,6 +68,7 @@ export async function prepareUpload(
   }
   return {
     ...commitOfLeaves(leaves),
+    digest: objectOf('blob', Buffer.from(JSON.stringify(code))).id,
     root,
     files: files.length,
     bytes: files.reduce((sum, entry) => sum + bytesOfEntry(entry), 0),

@@ -29,7 +29,7 @@ it('uploads only the data directories that fill a new volume', () => {
     required: ['app', 'app/Dockerfile', 'app/a.conf'],
     mounted: ['app/a.conf'],
     writable: [],
-    inVolumes: ['app/old'],
+    inVolumes: [{ directory: 'app/old', volume: 'shop_old', mounts: [] }],
   });
 });
 

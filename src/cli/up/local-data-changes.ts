@@ -1,0 +1,161 @@
+import { lstat, readdir, readFile } from 'node:fs/promises';
+import { join, posix, relative } from 'node:path';
+import { parseDeployDate } from '../../app/record.ts';
+import { isDataFile, isPlaceholderFile } from '../../app/settings/data/classify.ts';
+import { parseServiceMount } from '../../app/settings/data/mount-paths.ts';
+import { projectModelSchema } from '../../app/settings/model.ts';
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { hasCode } from '../../lib/files.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
+import { sanitizeText } from '../output.ts';
+import type { CliSession } from '../session.ts';
+import { queryGit } from './query-git.ts';
+import { type RemotePath, readRemotePath } from './remote-files.ts';
+
+/** A local directory whose data is in a volume, and which is therefore not uploaded. */
+export interface DirectoryInVolume {
+  /** Relative to the root of the source. */
+  directory: string;
+  volume: string;
+  /** Each mount of the volume, as `SERVICE:/PATH`. */
+  mounts: readonly string[];
+}
+
+/** These limits keep the comparison short, because it runs in every deploy. */
+const MAX_REMOTE_READS = 60;
+const MAX_COMPARED_BYTES = 256 * 1024;
+const MAX_CHANGES = 100;
+const MAX_LISTED_CHANGES = 10;
+
+/** Files that a local run of the app writes. Copying one would damage the app's own. */
+const RUNTIME_FILE = /[.](log|pid|lock|sock)$|-(wal|shm|journal)$/;
+
+/** Entries that mark a directory as that of a database server. */
+const DATABASE_MARKER =
+  /^(PG_VERSION|ibdata1|aria_log_control|WiredTiger|appendonlydir|CURRENT|[.]minio[.]sys)$/;
+
+/**
+ * Returns a note for each directory with local changes that its volume does not have, with the commands
+ * that copy them.
+ */
+export async function describeLocalDataChanges(
+  session: CliSession,
+  {
+    app: { name: app, deployDate },
+    root,
+    config,
+  }: { app: Pick<App, 'name' | 'deployDate'>; root: string; config: unknown },
+  directories: readonly DirectoryInVolume[],
+): Promise<string[]> {
+  const notes: string[] = [];
+  for (const { directory, volume, mounts } of directories) {
+    const places = mounts.flatMap((mount) => parseServiceMount(mount) ?? []);
+    const read = (path: string) => readRemotePath(session, { app, volume, path });
+    const local = {
+      directory: join(root, directory),
+      deployedAt: parseDeployDate(deployDate) ?? 0,
+      signal: session.signal,
+    };
+    const changes = await findLocalChanges(local, read).catch((thrown) => {
+      const { code, message } = asCoveyError(thrown);
+      if (code === 'cancelled') throw thrown;
+      notes.push(`Cannot compare ./${directory} with the app's volume, which has that data. ${message}`);
+      return [];
+    });
+    if (changes.length === 0) continue;
+    const title = `Local changes in ./${directory} are not uploaded: the app's volume has that data.`;
+    const place = places.find((each) => isWritable(config, each));
+    if (place === undefined) {
+      notes.push(`${title} To copy them with \`covey cp\`, mount the directory without \`:ro\`.`);
+      continue;
+    }
+    const commands = changes.slice(0, MAX_LISTED_CHANGES).map((path) => {
+      const from = relative('', join(root, directory, path)).replace(/^(?!\.\.\/)/, './');
+      const to = `${app}:${place.service}:${posix.join(place.target, posix.dirname(path), '/')}`;
+      return `  \`covey cp ${shellQuote(from)} ${shellQuote(to)}\``;
+    });
+    const more = changes.length - commands.length;
+    notes.push(
+      `${title} To copy them, run:`,
+      ...commands,
+      ...(more > 0 ? [`At least ${more} more paths have changed.`] : []),
+    );
+  }
+  return notes.map(sanitizeText);
+}
+
+function isWritable(config: unknown, { service, target }: { service: string; target: string }): boolean {
+  const mounts = projectModelSchema.safeParse(config).data?.services[service]?.volumes ?? [];
+  return !mounts.some((mount) => mount.read_only && posix.relative(`${mount.target}`, target) === '');
+}
+
+/**
+ * Returns the paths in a directory that were edited or added after the volume got them. A seed and
+ * `covey cp` keep modification times, so a file that only the app has changed is newer in the volume.
+ * Databases are skipped, because their files cannot be copied into a running app.
+ */
+async function findLocalChanges(
+  { directory, deployedAt, signal }: { directory: string; deployedAt: number; signal: AbortSignal },
+  readRemote: (path: string) => Promise<RemotePath | undefined>,
+): Promise<string[]> {
+  const changes: string[] = [];
+  let reads = 0;
+  const read = (path: string) => {
+    reads += 1;
+    return readRemote(path);
+  };
+
+  async function isEditedAfter(path: string, time: number): Promise<boolean> {
+    if (Math.floor((await lstat(join(directory, path))).mtimeMs) <= time) return false;
+    // A fresh clone has new times, but an unmodified file is only as new as its last commit.
+    const git = (...args: string[]) => queryGit(directory, [...args, '--', `:(literal)${path}`], signal);
+    const committed = Number(await git('log', '-1', '--format=%ct'));
+    return committed === 0 || (committed + 1) * 1_000 > time || (await git('status', '--porcelain')) !== '';
+  }
+
+  async function hasChanged(path: string, remote: FileEntry): Promise<boolean> {
+    const { size, mtimeMs } = await lstat(join(directory, path));
+    if (size === remote.size && Math.floor(mtimeMs) === remote.modifiedAt) return false;
+    if (!(await isEditedAfter(path, Math.min(remote.modifiedAt, deployedAt)))) return false;
+    if (size !== remote.size) return true;
+    if (size > MAX_COMPARED_BYTES || reads >= MAX_REMOTE_READS) return false;
+    return !(await read(path))?.content.equals(await readFile(join(directory, path)));
+  }
+
+  const pending = [{ path: '', modifiedAt: deployedAt }];
+  for (const { path, modifiedAt } of pending) {
+    const entries = await listReadable(join(directory, path));
+    const names = entries.map(({ name }) => name);
+    if (names.length === 0 || reads >= MAX_REMOTE_READS || names.some((name) => DATABASE_MARKER.test(name)))
+      continue;
+    const remote = new Map((await read(path))?.entries.map((entry) => [entry.name, entry]));
+    for (const entry of entries) {
+      const child = posix.join(path, entry.name);
+      const known = remote.get(entry.name);
+      if (changes.length >= MAX_CHANGES) return changes.sort();
+      if (isIgnored(child) || !(entry.isFile() || entry.isDirectory())) continue;
+      if (known === undefined) {
+        // An older file was uploaded, and the app has deleted it.
+        if (await isEditedAfter(child, Math.min(modifiedAt, deployedAt))) changes.push(child);
+      } else if (entry.isDirectory()) {
+        if (known.kind === 'FOLDER') pending.push({ path: child, modifiedAt: known.modifiedAt });
+      } else if (known.kind === 'FILE' && (await hasChanged(child, known))) changes.push(child);
+    }
+  }
+  return changes.sort();
+}
+
+const isIgnored = (path: string): boolean =>
+  isPlaceholderFile(posix.basename(path)) ||
+  posix.basename(path) === '.git' ||
+  RUNTIME_FILE.test(path) ||
+  isDataFile({ path, targets: [] });
+
+/** A directory that only a container's user can read is not one that the user edits. */
+const listReadable = (directory: string) =>
+  readdir(directory, { withFileTypes: true }).catch((thrown) => {
+    if (!['ENOENT', 'ENOTDIR', 'EACCES'].some((code) => hasCode(thrown, code))) throw thrown;
+    return [];
+  });

@@ -1,0 +1,76 @@
+import { MAX_UPLOAD_ORIGINS, type UploadOrigin } from '../../../app/settings/upload-origin.ts';
+
+/** A directory from which the app was uploaded, and what this machine can find out about it. */
+export interface KnownOrigin {
+  origin: UploadOrigin;
+  /** Whether the local repository contains the origin's commits. */
+  hasHead: boolean;
+  hasFirst: boolean;
+  /** How the credentials in the local env files compare. They are `unknown` on another machine. */
+  credentials: 'same' | 'different' | 'unknown';
+}
+
+/** How the domains that a deploy names relate to those of the app. */
+export type DomainRelation = 'not-named' | 'same' | 'first' | 'other';
+
+/**
+ * - `same`: the directory is the app's project.
+ * - `same-path`: a new directory has the path of an earlier one, so only its content can decide.
+ * - `other`: it may be another project.
+ */
+export type OriginVerdict = 'same' | 'same-path' | 'other';
+
+export const isSameMachine = (one: UploadOrigin, other: UploadOrigin): boolean =>
+  one.host === other.host && one.machine === other.machine;
+
+const isSamePath = (one: UploadOrigin, other: UploadOrigin): boolean =>
+  one.directory !== '' && one.directory === other.directory && isSameMachine(one, other);
+
+const isSameInode = (one: UploadOrigin, other: UploadOrigin): boolean =>
+  one.inode !== '' && one.inode === other.inode;
+
+/** Returns the most favorable verdict of all origins. */
+export function compareOrigins(
+  local: UploadOrigin,
+  known: readonly KnownOrigin[],
+  domains: DomainRelation,
+): OriginVerdict {
+  const verdicts = known.map((each) => compareOrigin(local, each, domains));
+  return (['same', 'same-path'] as const).find((verdict) => verdicts.includes(verdict)) ?? 'other';
+}
+
+function compareOrigin(local: UploadOrigin, known: KnownOrigin, domains: DomainRelation): OriginVerdict {
+  const { origin, credentials } = known;
+  const repository = compareRepositories(local, known);
+  if (repository === 'different') return 'other';
+  if (isSameInode(local, origin)) return 'same';
+  const isClone = repository === 'same' && local.prefix === origin.prefix;
+  if (isSamePath(local, origin)) return isClone ? 'same' : 'same-path';
+  if (repository === 'same' && !isClone) return 'other';
+  if (domains === 'same') return 'same';
+  // Two sites can be clones of one template, and differ only in their domains or passwords.
+  if (domains === 'other' || credentials === 'different') return 'other';
+  const isCopy = local.files === origin.files && credentials === 'same' && domains === 'not-named';
+  return isClone || isCopy ? 'same' : 'other';
+}
+
+function compareRepositories(
+  local: UploadOrigin,
+  { origin, hasHead, hasFirst }: KnownOrigin,
+): 'same' | 'different' | 'unknown' {
+  const haveRemotes = local.remote !== '' && origin.remote !== '';
+  // Projects that started from one template have the same first commit.
+  if (hasHead || (haveRemotes ? local.remote === origin.remote : hasFirst)) return 'same';
+  return haveRemotes || (local.head !== '' && origin.head !== '') ? 'different' : 'unknown';
+}
+
+/** Returns the origins to store after a deploy of the same project, the newest first. */
+export function withOrigin(local: UploadOrigin, stored: readonly UploadOrigin[]): UploadOrigin[] {
+  const others = stored.filter((origin) => !isSameInode(local, origin) && !isSamePath(local, origin));
+  // A machine has one entry, so that a job with a changing directory displaces no other machine.
+  const isReplaced = (origin: UploadOrigin) =>
+    isSameMachine(local, origin) && local.remote !== '' && local.remote === origin.remote;
+  const kept = others.filter((origin) => !isReplaced(origin));
+  // The oldest origin is usually the directory in which the project is developed.
+  return [local, ...kept.slice(0, -1).slice(0, MAX_UPLOAD_ORIGINS - 2), ...kept.slice(-1)];
+}
