@@ -68,7 +68,7 @@ export async function describeLocalDataChanges(
     const title = `Local changes in ./${directory} are not uploaded: the app's volume has that data.`;
     const place = places.find((each) => isWritable(config, each));
     if (place === undefined) {
-      notes.push(`${title} To copy them with \`covey cp\`, mount the directory without \`:ro\`.`);
+      notes.push(`${title} To be able to copy them, mount the directory without \`:ro\`.`);
       continue;
     }
     const commands = changes.slice(0, MAX_LISTED_CHANGES).map((path) => {

@@ -21,7 +21,7 @@ const serviceCommand = (file: string) =>
     `trap 'echo stopped >> ${file}; exit 0' TERM; echo started >> ${file}; sleep 600 & wait`,
   ]);
 
-const COMPOSE = `services:
+export const COMPOSE = `services:
   web:
     image: ${TINY_IMAGE}
     command: ${serviceCommand('/state/log')}
@@ -45,7 +45,7 @@ volumes:
 const MOUNTS = { './data': 'db:/data', files: 'db:/files', 'web:/state': 'web:/state' };
 
 /** Starts a compose project and an SSH server. Commands over SSH see only the project's containers. */
-export async function startOldHost() {
+export async function startOldHost(composeText = COMPOSE) {
   const { dockerConfig } = await dockerTools();
   await aptInstall(['openssh-server', 'rsync']);
   const root = await realpath(await mkdtemp(join(tmpdir(), 'covey-old-host-')));
@@ -55,7 +55,7 @@ export async function startOldHost() {
   if (sshd === undefined) throw new Error('sshd is not installed');
   const docker = (await execa('which', ['docker'])).stdout;
   const files = {
-    [join(directory, 'compose.yaml')]: COMPOSE,
+    [join(directory, 'compose.yaml')]: composeText,
     [join(directory, '.env')]: 'USER_NAME=shop\n',
     [join(directory, 'app.conf')]: 'first\n',
     [join(root, 'laptop-bin/ssh')]: `#!/bin/bash
@@ -101,6 +101,8 @@ export interface FakeImportCluster {
   app?: { name: string; importing: string } | undefined;
   requests: UpRequest[];
   storeFreeBytes?: number;
+  /** Replicated paths that the usual project does not have, with their mounts. */
+  moreMounts?: Record<string, string>;
   /** Runs at the beginning of each transfer. */
   onTransfer?: ((isFinal: boolean) => Promise<void>) | undefined;
   failsToStart?: boolean;
@@ -109,7 +111,7 @@ export interface FakeImportCluster {
 export const volumeNameOf = (path: string): string => path.replace(/\W/g, '');
 
 export function serveImportCluster(cluster: FakeImportCluster) {
-  const paths = Object.entries(MOUNTS).map(([path, mount]) => ({
+  const paths = Object.entries({ ...MOUNTS, ...cluster.moreMounts }).map(([path, mount]) => ({
     path,
     mounts: [mount],
     protection: 'replicated',
