@@ -43,7 +43,8 @@ async function deployApps(names: readonly string[]): Promise<void> {
   const laptop = await createLaptop();
   const deployApp = async (name: string) => {
     await laptop.write(name, { 'compose.yaml': compose(name), release: 'one\n' }, NOTES_TEMPLATE);
-    await laptop.covey(name, 'up', '--domain', hostOf(name), '--host-path', WRITE_LOG_DIR, '--yes');
+    const writeLog = ['--host-path', WRITE_LOG_DIR, '--share', WRITE_LOG_DIR];
+    await laptop.covey(name, 'up', '--domain', hostOf(name), ...writeLog, '--yes');
     await fetchPage('node1', hostOf(name), '/release');
   };
   await limited(
