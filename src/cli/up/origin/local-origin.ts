@@ -67,7 +67,7 @@ async function readRepository(
     queryGit(root, ['rev-list', '--first-parent', '--max-parents=0', 'HEAD', '--'], signal),
     queryGit(root, ['rev-parse', '--quiet', '--verify', 'HEAD'], signal),
   ]);
-  // A CI job's container often has no git, or another user than the checkout.
+  // A CI job's container often has no git, or runs as a user who does not own the checkout.
   const config = configured === '' ? await readSourceText(top, '.git/config') : undefined;
   const url = /^\[remote "[^"]*"\][^[]*?^\s*url\s*=\s*(\S+)/m.exec(config ?? '')?.[1] ?? configured;
   return {

@@ -8,7 +8,7 @@ import { readSourceText } from '../upload/read-source.ts';
 const MAX_COMPARED_FILES = 20;
 const MAX_COMPARED_BYTES = 128 * 1024;
 
-/** Covey's own files, env files and lock files say nothing about which project this is. */
+/** Dotfiles, covey's own files, env files and lock files do not identify a project. */
 const UNCOMPARED_NAME = /^\.|^covey\.|\.env$|[.-]lock(\.|$)/;
 
 /** The shares of the running release's files and lines that the local directory has too. */
