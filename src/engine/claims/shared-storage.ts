@@ -3,9 +3,9 @@ import { projectOf } from '../../app/identity.ts';
 import { externalVolumeLocation, locationsOverlap, type OutsideStorage } from '../../app/outside-storage.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
-import { shellQuote } from '../../lib/shell-quote.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
 /** `key` is the value for `--data` and `--share`. */

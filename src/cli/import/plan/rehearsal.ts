@@ -1,7 +1,7 @@
 import { parseServiceMount, serviceMountName } from '../../../app/settings/data/mount-paths.ts';
 import type { SummaryPath, SummaryPort } from '../../../app/settings/summary.ts';
-import { shellQuote } from '../../../lib/shell-quote.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { HostContainer } from '../discover/containers.ts';
 
 const SUFFIX = '-rehearsal';
