@@ -65,7 +65,10 @@ export async function upFromDirectory(
     const uploadWithoutData = await commitWithoutData(root, analysis, volumes, signal);
     const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, volumes);
     await assertSeedsAreIdle(root, paths.data, signal);
-    const prepared = await prepareUpload(root, paths, signal);
+    // An older app's `COPY . .` has never had the values, and its image may serve the copied files.
+    const envInBuilds = stored === undefined || stored.source?.envInBuilds === true;
+    const envFiles = paths.envFiles && { ...paths.envFiles, isNamedOnly: !envInBuilds };
+    const prepared = await prepareUpload(root, { ...paths, ...(envFiles && { envFiles }) }, signal);
 
     const origin = await readLocalOrigin(root, prepared.digest, signal);
     const otherSource = await describeOtherSource(session, { target, analysis });
@@ -89,7 +92,7 @@ export async function upFromDirectory(
       ...changes,
       ...placement,
       app: target.name,
-      source: { upload, envInBuilds: true, origins },
+      source: { upload, envInBuilds, origins },
       uploadWithoutData,
       acceptedUploadWarnings,
       paths: pathChoicesOf(analysis),

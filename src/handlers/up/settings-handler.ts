@@ -72,5 +72,5 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
 
 const sourceMessageOf = (source: AppSource): Source =>
   source.kind === 'upload'
-    ? { upload: source.commit, origins: source.origins ?? [] }
+    ? { upload: source.commit, origins: source.origins ?? [], envInBuilds: source.env_in_builds ?? false }
     : { repo: source.repo, branch: source.branch };

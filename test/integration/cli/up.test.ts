@@ -142,6 +142,20 @@ test('a later covey up does not repeat the warnings about its upload', async () 
   expect(later.stdout).not.toContain('.env.staging');
 });
 
+test.each([
+  ['a new app', undefined, true],
+  ['an app whose builds have had them', true, true],
+  ['an app from 0.3.0, whose image may serve its files', false, false],
+])('covey up decides whether `COPY . .` gets the env files of %s', async (_, before, envInBuilds) => {
+  const compose = 'services: { web: { build: . } }';
+  const dir = await createProject({ 'compose.yaml': compose, Dockerfile: 'FROM x\nCOPY . .', '.env': 'A=b' });
+  const settings = { hasSettings: true, source: { upload: 'a'.repeat(40), envInBuilds: before } };
+  const cluster = before === undefined ? {} : { app: { name: 'shop' }, settings };
+  const { stdout, requests } = await run(['up', dir, '--name', 'shop', '--yes'], cluster);
+  expect(requests.at(-1)?.source).toMatchObject({ envInBuilds });
+  expect(stdout.includes('only if it names the file')).toBe(!envInBuilds);
+});
+
 test('covey up stores no guessed path if only the cluster has the variable that names it', async () => {
   const dir = await createProject({ 'compose.yaml': COMPOSE.replace('./data', '$DATA') });
   const variables = ['PASSWORD', 'DATA'].map((name) => ({ name, file: '.env' }));

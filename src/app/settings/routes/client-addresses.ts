@@ -18,7 +18,7 @@ export function mailPortWarnings(ports: readonly ProxiedPort[]): Problem[] {
     return createWarning('client-address-hidden', {
       subject: `${service}:${first.published}/tcp`,
       message: `The mail server ${service} sees every client on port ${numbers.join(', ')} as Docker's gateway. If it trusts Docker's networks, it is an open relay. SPF checks fail, and a ban hits every client.`,
-      fix: `To let it see the clients, deploy with \`${flags('--unpublish')}\`. Then bind each port to the master's IP address in the compose file, as in "ADDRESS:${first.published}:${first.target}", and deploy with \`${flags('--publish')}\`. A move needs the new master's address. For a server that supports the PROXY protocol, see "Preserve the client address" in the manual.`,
+      fix: `To let it see the clients, deploy with \`${flags('--unpublish')}\`. Then bind each port to the master's IP address in the compose file, as in "ADDRESS:${first.published}:${first.target}", and deploy with \`${flags('--publish')}\`. The app then cannot move or fail over until you change that address. For a server that supports the PROXY protocol, see "Preserve the client address" in the manual.`,
     });
   });
 }

@@ -29,7 +29,12 @@ export interface UploadPaths {
   mounted?: readonly string[];
   writable?: readonly WritableMount[];
   /** The omitted env files. A build gets the `stored` ones, but not those of `--env-file`. */
-  envFiles?: { stored: readonly string[]; imported: readonly string[] };
+  envFiles?: {
+    stored: readonly string[];
+    imported: readonly string[];
+    /** True if a build gets a stored file only if its Dockerfile names that file. */
+    isNamedOnly?: boolean;
+  };
   /** If absent, the directory's file system decides. See `ownersApplyIn`. */
   ownersApply?: boolean;
 }

@@ -34,15 +34,26 @@ export function uploadWarnings({ entries, special }: SourceScan, leftOut: LeftOu
   ];
 }
 
+const COPIED = {
+  text: 'A Dockerfile copies these env files, so the image contains their values unencrypted',
+  fix: 'If the image does not need them, list them in .dockerignore.',
+};
+
+const COPIED_IF_NAMED = {
+  text: 'A Dockerfile copies these env files, but in this app it gets their values only if it names the file',
+  fix: 'If the build needs the values, add an instruction such as `COPY .env ./`, which stores them in the image unencrypted. Otherwise, list the files in .dockerignore.',
+};
+
 /** Returns the warnings about env files that are not uploaded, and that a Dockerfile may copy. */
 export function copiedEnvFileWarnings(needs: ProjectNeeds, envFiles: UploadPaths['envFiles']): Problem[] {
   const copied = (files: readonly string[] = []) =>
     files.map(toBytePath).filter((path) => buildSourcesOf(needs, path, false).length > 0);
   return [
-    ...warningAbout('variable-visible', copied(envFiles?.stored), {
-      text: 'A Dockerfile copies these env files, so the image contains their values unencrypted',
-      fix: 'If the image does not need them, list them in .dockerignore.',
-    }),
+    ...warningAbout(
+      'variable-visible',
+      copied(envFiles?.stored),
+      envFiles?.isNamedOnly ? COPIED_IF_NAMED : COPIED,
+    ),
     ...warningAbout('file-not-deployed', copied(envFiles?.imported), {
       text: 'A Dockerfile may copy these files, but covey stores only their variables',
       fix: 'If the build needs one, name it under `env_file` in the compose file. Otherwise, list it in .dockerignore.',
