@@ -116,6 +116,10 @@ export const recordSchema = z.looseObject({
   restored_from: text.nullish(),
   /** IDs of the warnings that the last `Up` reported in its plan, and that the CLI showed for its upload. */
   accepted_warnings: z.looseObject({ plan: z.array(text), upload: z.array(text) }).nullish(),
+  /** When the app's first record was committed, in Unix milliseconds. Version 0.3.0 wrote none. */
+  created_at: z.number().nullish(),
+  /** If the app was restored from its backup: the periods in which it existed until that backup. */
+  continues: z.array(z.looseObject({ from: z.number(), until: z.number() })).nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

@@ -123,6 +123,7 @@ export const WARNING_REASONS = {
     'backup-lacks-release',
     'backup-lacks-image',
     'backup-lacks-volume',
+    'backup-of-earlier-app',
     'backup-lacks-path',
     'image-not-restored',
     'retention-failed',

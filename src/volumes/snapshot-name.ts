@@ -33,8 +33,11 @@ export const BEFORE_MIGRATE_LABEL = 'before-migrate';
 /** Labels a volume before `covey cp` replaced files. No other safety snapshots expire. */
 export const BEFORE_COPY_LABEL = 'before-copy';
 
-/** Labels the data that a volume had when Docker removed it or another node's data replaced it. */
+/** Labels the data that a volume had when it was removed or another node's data replaced it. */
 export const REMOVED_LABEL = 'removed';
+
+/** Returns the name under which a plain snapshot is saved as the last state of a removed volume. */
+export const removedSnapshotNameOf = (plain: string): string => `${plain}@+${REMOVED_LABEL}`;
 
 /** Labels the data that was downloaded from a backup. */
 export const FROM_BACKUP_LABEL = 'from-backup';

@@ -44,7 +44,11 @@ export function AppBackups(props: Props) {
       <Button icon={RefreshCw} label={t('Refresh')} isBusy={fetched.isLoading} onClick={fetched.reload} />
       {canAct && app && (
         <>
-          <Button icon={ShieldCheck} isDisabled={backups.length === 0} onClick={() => setIsVerifying(true)}>
+          <Button
+            icon={ShieldCheck}
+            isDisabled={backups.every(({ earlierApp }) => earlierApp)}
+            onClick={() => setIsVerifying(true)}
+          >
             {t('Verify')}
           </Button>
           <Button variant="primary" icon={Archive} onClick={() => openAction({ kind: 'back-up', app })}>
@@ -96,10 +100,12 @@ function VerificationResult({ proof }: { proof: BackupProof }) {
 const COLUMNS: readonly Column<Backup>[] = [
   {
     title: t('Time'),
-    cell: ({ at, formerName }) => (
+    cell: ({ at, formerName, earlierApp }) => (
       <>
         {formatDateTime(at)}
-        {formerName && <small>{formerName}</small>}
+        {(earlierApp || formerName) && (
+          <small>{earlierApp ? t('Earlier app with this name') : formerName}</small>
+        )}
       </>
     ),
   },

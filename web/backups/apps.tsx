@@ -32,7 +32,9 @@ interface Row {
 
 function rowsOf({ apps, status }: ClusterState, listed: readonly Backup[] | undefined): Row[] {
   const existing = new Map(apps.map((app) => [app.name, app]));
-  const backups = new Map(listed?.map((backup) => [backup.app, backup]));
+  const backups = new Map(
+    listed?.filter(({ earlierApp }) => !earlierApp).map((backup) => [backup.app, backup]),
+  );
   const proofs = new Map(status.proofs.map((proof) => [proof.app, proof]));
   return [...new Set([...existing.keys(), ...backups.keys()])].map((name) => {
     const backup = backups.get(name);

@@ -11,7 +11,8 @@ import { verificationsText } from './verification-text.ts';
 
 const help = `
 Lists the newest backup of each app. If you name an app, lists all of its
-backups, oldest first.
+backups, oldest first. "earlier app" marks the backups of a destroyed app whose
+name has been reused. They never expire.
 
 Examples:
   covey backups
@@ -32,8 +33,14 @@ export function backupsCommand(): Command {
 
 function backupsText({ backups: all, proofs }: BackupsReply): string {
   const hasRenamed = all.some(({ formerName }) => formerName);
-  const rows = all.map(({ app, at, bytes, node, id, formerName }) => [
-    ...[app, formatUtcTime(at), bytes === 0 ? '-' : formatSize(bytes), node, id.slice(0, 8)],
+  const rows = all.map(({ app, at, bytes, node, id, formerName, earlierApp }) => [
+    ...[
+      earlierApp ? `${app} (earlier app)` : app,
+      formatUtcTime(at),
+      bytes === 0 ? '-' : formatSize(bytes),
+      node,
+      id.slice(0, 8),
+    ],
     ...(hasRenamed ? [formerName || '-'] : []),
   ]);
   const titles = ['APP', 'TIME', 'SIZE', 'NODE', 'ID', ...(hasRenamed ? ['FORMER NAME'] : [])];

@@ -17,6 +17,7 @@ import {
   removeSavedVolume,
 } from '../../volumes/unchanged.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { discardPreviewSnapshots, saveLastState } from './last-state.ts';
 import { stopInDependencyOrder } from './stop-containers.ts';
 import { findUnmanagedVolumes } from './unmanaged.ts';
 import type { VolumeDeps } from './volume-undo.ts';
@@ -68,11 +69,18 @@ export const clearStep = defineNodeStep({
     copies: z.boolean().optional(),
     /** A project that covey has not started may have the same name. Nothing of it is removed. */
     onlyManaged: z.boolean().optional(),
+    /** The app is destroyed, so save the last state of each volume as a safety snapshot. */
+    isFinal: z.boolean().optional(),
+    /**
+     * Set if a preview is destroyed: when it was created, in Unix milliseconds, or 0 if that is
+     * unknown. Its data is not saved, and its snapshots are deleted.
+     */
+    discardsSince: z.number().optional(),
   }),
   app: 'leaves',
   run: async (deps: ClearDeps, action, { signal, report }) => {
     const { name, project, folder, everything, volumes, leftTo } = action;
-    const { past = [], spared = [], unnamed = false, copies, onlyManaged } = action;
+    const { past = [], spared = [], unnamed = false, copies, onlyManaged, isFinal, discardsSince } = action;
     const { engine, store, registration, deployRoot } = deps;
     const anonymous = unnamed ? exclusiveAnonymousVolumes(await engine.containers({ signal }), project) : [];
     const containers = everything || onlyManaged ? await engine.containers({ project, signal }) : [];
@@ -103,8 +111,11 @@ export const clearStep = defineNodeStep({
       const isData = (await store.exists(volume)) && !provisional.includes(volume);
       // Docker cannot remove a volume that a container references, even a stopped one.
       const users = present.has(volume) ? await engine.containers({ volume, signal }) : [];
-      if (isData) await saveVolumeState(deps, volume, { leftTo, isHeld: users.length > 0, signal });
+      if (isData && discardsSince === undefined)
+        await saveVolumeState(deps, volume, { leftTo, isHeld: users.length > 0, signal });
       if (users.length > 0) throw volumeInUseError(volume, users);
+      const last = isData && isFinal ? await store.newest(volume) : null;
+      if (last) await saveLastState(store, last.name, signal);
       const isCopied = copies && !isData && !foreign.includes(volume);
       const copied = isCopied ? await saveLocalVolume(deps, volume, signal) : undefined;
       if (copied) local.push(copied.warning);
@@ -112,6 +123,8 @@ export const clearStep = defineNodeStep({
       if (present.has(volume)) await removeSavedVolume(volume, () => engine.removeVolume(volume, { signal }));
       await store.remove(volume, { signal });
     }
+    if (discardsSince !== undefined)
+      await discardPreviewSnapshots(store, { project, volumes, spared, since: discardsSince }, signal);
     report(-1, 'removing old release directories');
     const leftovers = await removeOldReleaseDirs(deployRoot, name, { keep: folder, past }, signal);
     return {

@@ -95,11 +95,13 @@ export const startStep = defineNodeStep({
     services: serviceSubsetSchema,
     /** A `create` step has created all containers, and no script has run since. */
     created: z.boolean().optional(),
+    /** The app is a preview, so an undo does not save its new volumes. */
+    isPreview: z.boolean().optional(),
   }),
   app: 'starts',
   run: async (
     deps: StartDeps,
-    { kind: _, newVolumes: __, inherits: ___, created, ...release },
+    { kind: _, newVolumes: __, inherits: ___, isPreview: ____, created, ...release },
     stepOptions,
   ) => {
     if (created && !release.only && (await startCreatedContainers(deps, release, stepOptions)))
@@ -222,7 +224,13 @@ export async function undoReleaseStart(
     project,
     newVolumes,
     inherits,
-  }: { project: string; newVolumes: readonly string[]; inherits?: boolean | undefined },
+    isPreview,
+  }: {
+    project: string;
+    newVolumes: readonly string[];
+    inherits?: boolean | undefined;
+    isPreview?: boolean | undefined;
+  },
   signal: AbortSignal,
 ): Promise<string[]> {
   const { engine } = deps;
@@ -234,7 +242,7 @@ export async function undoReleaseStart(
   const carriesAnonymousVolume = (container: Container) =>
     writableAnonymousVolumes([container]).length > 0 && !mountsNewVolume(container);
   await removeContainers(engine, project, signal, inherits ? carriesAnonymousVolume : undefined);
-  return removeAddedVolumes(deps, newVolumes, await engine.volumes({ signal }), signal);
+  return removeAddedVolumes(deps, newVolumes, await engine.volumes({ signal }), signal, isPreview);
 }
 
 /** Stops all containers of a project and removes them, except those for which `stays` is true. */

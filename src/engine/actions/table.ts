@@ -26,6 +26,7 @@ import { buildStep, pruneStep, retainStep } from './images.ts';
 import { importStep } from './import-volumes.ts';
 import { inspectStep } from './inspect.ts';
 import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
+import { saveLastStateStep } from './last-state.ts';
 import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
 import { withRedactedOutput } from './redacted-output.ts';
 import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
@@ -67,6 +68,7 @@ export const volumeSteps = stepGroup(
   importStep,
   seedStep,
   copyStep,
+  saveLastStateStep,
 );
 export const transferSteps = stepGroup(sendStep, expectStep, dropStep);
 export const cleanupSteps = stepGroup(clearStep);

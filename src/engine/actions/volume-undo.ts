@@ -85,17 +85,19 @@ export async function revertVolumes(
  * Removes the volumes that the undone step added, after saving their data. Returns remarks for the
  * user. Errors: `refused` while another container has one of them mounted.
  * @param dockerVolumes volumes to remove from Docker too, which no container may still reference
+ * @param discardsData whether the data is disposable, and is not saved
  */
 export async function removeAddedVolumes(
   deps: VolumeDeps,
   volumes: readonly string[],
   dockerVolumes: readonly string[],
   signal: AbortSignal,
+  discardsData = false,
 ): Promise<string[]> {
   const { engine, store } = deps;
   const remarks = await checkUsersBeforeUndo(deps, volumes, { signal, readersToo: true });
   for (const volume of volumes) {
-    const saved = await snapshotIfOnlyCopy(store, volume, UNDONE_LABEL, { signal });
+    const saved = discardsData ? null : await snapshotIfOnlyCopy(store, volume, UNDONE_LABEL, { signal });
     if (saved !== null) remarks.push(savedRemark(volume, saved));
     if (dockerVolumes.includes(volume))
       await removeSavedVolume(volume, () => engine.removeVolume(volume, { signal }));

@@ -1,5 +1,11 @@
 import { formerNamesEntries } from '../../app/former-names.ts';
-import { APP_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
+import {
+  APP_PREFIX,
+  BACKUP_PREFIX,
+  BACKUP_VERIFICATION_PREFIX,
+  LAST_KNOWN_PREFIX,
+  RELEASES_PREFIX,
+} from '../../app/keys.ts';
 import { formatLastKnown, lastRevision, nextRevision } from '../../app/last-known.ts';
 import { anonymousVolumeWarnings } from '../../app/outside-resources.ts';
 import { type AppRecord, formatRecord } from '../../app/record.ts';
@@ -85,6 +91,7 @@ export function commitWrites(
   const next = {
     ...change.record,
     ...(change.unnamed && { unnamed: findUnnamedVolumes(change.unnamed, results).all }),
+    ...(!existing && { created_at: Date.now() }),
     revision: nextRevision(Date.now(), record, destroyed),
   };
   if (change.rename) {
@@ -101,6 +108,10 @@ export function commitWrites(
   return [
     { op: 'cas', key, index, value: formatRecord(next) },
     { op: 'delete', key: `${LAST_KNOWN_PREFIX}${app}` },
+    // A destroy leaves these keys, which show that the store has backups under the name.
+    ...(existing ? [] : [BACKUP_PREFIX, BACKUP_VERIFICATION_PREFIX]).map(
+      (prefix): KvOp => ({ op: 'delete', key: `${prefix}${app}` }),
+    ),
     // No index is compared: the lock's guard ensures that the list has not changed.
     ...(releases
       ? [{ op: 'set', key: `${RELEASES_PREFIX}${app}`, value: formatReleases(releases) } as const]
@@ -118,7 +129,7 @@ export function removalWrites(
     ...[...appKeyPrefixes, RELEASES_PREFIX].map((prefix): KvOp => ({ op: 'delete', key: `${prefix}${app}` })),
     destroyedMarkerWrite(app, record),
     formerOwnerWrite(app, record),
-    ...formerNamesEntries(app, record?.former_names).map((entry): KvOp => ({ op: 'set', ...entry })),
+    ...formerNamesEntries(app, record ?? {}).map((entry): KvOp => ({ op: 'set', ...entry })),
   ];
 }
 

@@ -9,7 +9,7 @@ export function dataPathWarnings(input: DeployInput): Problem[] {
   // An import fills the new volumes afterwards.
   const newVolumes = input.record.importing ? [] : newDataVolumes(input);
   return [
-    ...newVolumes.flatMap((each) => [...newVolumeWarnings(each), ...earlierDataWarnings(each, input)]),
+    ...newVolumes.flatMap(newVolumeWarnings),
     ...lostProtectionWarnings(input),
     ...unprotectedDataWarnings(input),
   ];
@@ -33,24 +33,6 @@ function newVolumeWarnings({
   const message = `${path} is outside the source, so its volume ${volume} starts empty.`;
   const fix = 'To start with its files, move the directory into the project and mount it from there.';
   return [createWarning('volume-starts-empty', { volume, message, fix })];
-}
-
-function earlierDataWarnings(
-  { volume: { name: volume }, copy }: NewDataVolume,
-  input: DeployInput,
-): Problem[] {
-  const { identity, record, survey, target } = input;
-  const snapshot = survey.replicas[volume]?.snapshot;
-  // A rollback has its own warning, and a copy has newer data than any snapshot.
-  if (snapshot === undefined || target || copy) return [];
-  return [
-    createWarning('volume-starts-empty', {
-      volume,
-      subject: snapshot,
-      message: `${record.master} has snapshots of an earlier volume ${volume}. The app starts without that data.`,
-      fix: `To get it back, run \`covey restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
-    }),
-  ];
 }
 
 function lostProtectionWarnings({ existing, identity, record, release }: DeployInput): Problem[] {

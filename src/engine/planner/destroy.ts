@@ -22,7 +22,8 @@ export interface DestroyInput {
 }
 
 /**
- * Plans to stop the app, delete its record, and clean up every live node. Snapshots are retained.
+ * Plans to stop the app, delete its record, and clean up every live node. Snapshots are retained,
+ * except those of a preview.
  */
 export function planDestroy(input: DestroyInput): Plan {
   const { project, existing, survey, spared = [] } = input;
@@ -58,6 +59,7 @@ export function planDestroy(input: DestroyInput): Plan {
       ...(record.outside && { unnamed: true }),
       ...(retained.length > 0 && { spared: retained }),
       ...clearScopeOf(record),
+      ...(record.trial ? { discardsSince: record.created_at ?? 0 } : { isFinal: true }),
     });
   // Any node may have images, since a node that was down when its role ended has not removed them.
   for (const node of [...input.live].sort())
@@ -69,8 +71,24 @@ export function planDestroy(input: DestroyInput): Plan {
     app: name,
     operation: 'destroy',
     steps: steps.list,
-    warnings: [...deletionWarnings(input, retained), ...missing.map((node) => notCleanedWarning(node, name))],
+    warnings: [
+      ...previewWarnings(existing, retained),
+      ...deletionWarnings(input, retained),
+      ...missing.map((node) => notCleanedWarning(node, name)),
+    ],
   };
+}
+
+function previewWarnings({ record }: ExistingRecord, spared: readonly string[]): Problem[] {
+  return (record.trial ? record.volumes : [])
+    .filter((volume) => !spared.includes(volume))
+    .map((volume) =>
+      createWarning('volume-deleted', {
+        volume,
+        message: `Volume ${volume} belongs to a preview, so it is deleted with its snapshots.`,
+        fix: 'Copy any data that you still need before you destroy the app.',
+      }),
+    );
 }
 
 /** Warns of the volumes outside the BTRFS store. Only volumes in the store leave a snapshot. */

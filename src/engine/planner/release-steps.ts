@@ -122,7 +122,14 @@ export function addStart(
   const created = steps.list.some(({ action }) => action.kind === 'create' && !action.scripted) && {
     created: true,
   };
-  steps.add(master, title, { kind: 'start', folder, project, newVolumes, ...inherits, ...only, ...created });
+  const start = {
+    kind: 'start',
+    folder,
+    project,
+    newVolumes,
+    ...(record.trial && { isPreview: true }),
+  } as const;
+  steps.add(master, title, { ...start, ...inherits, ...only, ...created });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);
   if (!isStopped)

@@ -6,7 +6,7 @@ import type { Member } from '../../consul/members.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
-import type { BackupState } from './backup-state.ts';
+import { appJobKey, type BackupState } from './backup-state.ts';
 import { isRetentionPending, upkeepDue } from './store/upkeep.ts';
 import { UPKEEP_TASKS, type UpkeepTask } from './store/upkeep-state.ts';
 
@@ -130,12 +130,13 @@ export function backupJobs(deps: {
   const { node, backupState, backUp, retry = RETRY_MS } = deps;
   /**
    * The times of the latest backups started here. They bridge the delay until Consul reports them.
+   * The keys are those of the jobs.
    */
   const backedUpAt = new Map<string, number>();
 
-  async function backUpApp(app: string, signal: AbortSignal): Promise<'done' | 'soon'> {
+  async function backUpApp(app: string, key: string, signal: AbortSignal): Promise<'done' | 'soon'> {
     try {
-      backedUpAt.set(app, (await backUp(app, signal)).at);
+      backedUpAt.set(key, (await backUp(app, signal)).at);
       return 'done';
     } catch (thrown) {
       if (asCoveyError(thrown).code === 'locked') return 'soon';
@@ -154,10 +155,11 @@ export function backupJobs(deps: {
         .flatMap(({ name: app, record }): ScheduledJob[] => {
           const every = backupIntervalMs(record, defaultIntervalMs);
           if (every === 0) return [];
-          const at = Math.max(last?.get(app)?.good?.at ?? 0, backedUpAt.get(app) ?? 0);
+          const key = appJobKey(app, record);
+          const at = Math.max(last?.get(app)?.good?.at ?? 0, backedUpAt.get(key) ?? 0);
           // A clock that was set back must not postpone the backup.
           const due = dueWithin(hours, Math.min(at, Date.now()) + every);
-          return [{ key: app, subject: { app }, due, retry, run: (signal) => backUpApp(app, signal) }];
+          return [{ key, subject: { app }, due, retry, run: (signal) => backUpApp(app, key, signal) }];
         });
     },
   };

@@ -1,11 +1,14 @@
 import { z } from 'zod';
 import type { Hours } from '../../app/hours.ts';
 import {
+  APP_PREFIX,
   BACKUP_PREFIX,
   BACKUP_STORE_KEY,
   BACKUP_VERIFICATION_PREFIX,
   parseKeyValue,
 } from '../../app/keys.ts';
+import type { AppLifetime } from '../../app/lifetime.ts';
+import { type NamedRecord, parseRecord } from '../../app/record.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { unlessInvalid } from '../../lib/errors.ts';
@@ -102,6 +105,23 @@ const parseLast = (key: string, value: string): LastBackups =>
     lastSchema,
     `Run \`consul kv delete ${key}\`. The next backup recreates the key.`,
   );
+
+/** Returns the key of an app's job, which differs from that of an earlier app with the same name. */
+export const appJobKey = (app: string, { created_at: createdAt }: AppLifetime): string =>
+  createdAt ? `${app}@${createdAt}` : app;
+
+/**
+ * Returns whether another app has been created under the name of `existing`. An upload or a
+ * verification holds no lock on the app, and its outcome must not become the new app's state.
+ */
+export async function isReplacedByNewApp(
+  kv: Pick<Kv, 'get'>,
+  { name, record }: NamedRecord,
+): Promise<boolean> {
+  const entry = await kv.get(`${APP_PREFIX}${name}`, { consistent: true });
+  const current = entry && unlessInvalid(() => parseRecord(name, entry.value));
+  return current !== undefined && current.created_at !== record.created_at;
+}
 
 /** Records the outcome of a backup. For Consul's data, `app` is `CLUSTER_APP_NAME`. */
 export async function recordBackupOutcome(

@@ -1,4 +1,5 @@
 import { type AppRename, renamesSince } from '../../app/former-names.ts';
+import { type AppLifetime, hadNameAt } from '../../app/lifetime.ts';
 import { parseMoment } from '../../app/moment.ts';
 import { renamedVolume } from '../../app/rename.ts';
 import type { VolumePair } from '../../app/volume-pairs.ts';
@@ -7,7 +8,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { selectExpiredSnapshots } from '../../volumes/retention.ts';
 import { FROM_BACKUP_LABEL, formatSnapshotName } from '../../volumes/snapshot-name.ts';
-import { RENAME_TAG_PREFIX, renamesInTags } from './rename-tags.ts';
+import { RENAME_TAG_PREFIX, withRenamesInTags } from './rename-tags.ts';
 import type { ResticSnapshot } from './restic/restic.ts';
 import { type BackupStoreSettings, clusterTag } from './store/store.ts';
 
@@ -47,7 +48,7 @@ export function appBackupsOf(
   recorded: readonly AppRename[] = [],
 ): AppBackup[] {
   const ownTag = clusterTag(settings);
-  const renames = [...recorded, ...renamesInTags(snapshots, ownTag)];
+  const renames = withRenamesInTags(recorded, snapshots, ownTag);
   return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
     // Peers of older versions treat the first tag as the app's name, whatever follows it.
     const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX, RENAME_TAG_PREFIX];
@@ -67,6 +68,15 @@ export function appBackupsOf(
 /** Returns the name that the app had at the time of the backup. Its contents use that name. */
 export const savedNameOf = ({ app, renames }: Pick<AppBackup, 'app' | 'renames'>): string =>
   renames?.[0]?.from ?? app;
+
+/**
+ * Returns whether a backup was created by an earlier app, and not by the app that now has the name
+ * `backup.app` and this record.
+ */
+export const isBackupOfEarlierApp = (
+  backup: Pick<AppBackup, 'app' | 'renames' | 'at'>,
+  record: AppLifetime,
+): boolean => !hadNameAt(backup.app, record, { name: savedNameOf(backup), at: backup.at });
 
 /** Returns each volume of a backup with the name that it has in the app `app`. */
 export const backupVolumesIn = (backup: AppBackup, app: string): VolumePair[] =>

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { volumesBackedUp } from '../../app/definition/backup.ts';
 import { projectOf } from '../../app/identity.ts';
 import { releaseImageIds } from '../../app/releases.ts';
-import { findApp, loadRecords } from '../../cluster/records.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
@@ -17,7 +17,7 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { planOnMaster } from '../operations/on-master.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
-import { recordBackupOutcome, recordUploadStart } from './backup-state.ts';
+import { isReplacedByNewApp, recordBackupOutcome, recordUploadStart } from './backup-state.ts';
 import type { BackupDeps } from './catalog.ts';
 import type { BackupContents, SavedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
@@ -43,20 +43,24 @@ export function backupHandler(deps: BackupDeps): RpcHandlers['Cluster']['Backup'
 export async function backUpApp(deps: BackupDeps, app: string, options: BackupOptions): Promise<SavedBackup> {
   const { signal, emit } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
+  const existing = findApp(await loadRecords(deps.kv, signal), app);
+  const record = async (outcome: Parameters<typeof recordBackupOutcome>[2]) => {
+    if (!(await isReplacedByNewApp(deps.kv, existing))) await recordBackupOutcome(deps.kv, app, outcome);
+  };
   try {
-    const { node, at, outcome } = await createSnapshots(deps, app, options);
+    const { node, at, outcome } = await createSnapshots(deps, existing, options);
     const pulled = await pulledImages(deps, app, signal);
     await recordUploadStart(deps.kv, app);
     const saved = await upload(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, options);
     for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
-    await recordBackupOutcome(deps.kv, app, saved);
+    await record(saved);
     emit({ outcome });
     return saved;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     // A cancellation or a held lock is not a failure of the backup.
     if (code !== 'locked' && !signal.aborted)
-      await recordBackupOutcome(deps.kv, app, { error: message }).catch(
+      await record({ error: message }).catch(
         () => undefined, // the original error is thrown instead
       );
     throw thrown;
@@ -76,10 +80,10 @@ interface BackupSnapshots {
  */
 async function createSnapshots(
   deps: BackupDeps,
-  app: string,
+  existing: ExistingRecord,
   options: BackupOptions,
 ): Promise<BackupSnapshots> {
-  const existing = findApp(await loadRecords(deps.kv, options.signal), app);
+  const { name: app } = existing;
   const { master, slave, deploy_id: deployId = '' } = existing.record;
   const volumes = volumesBackedUp(existing.record);
   const live = liveMemberNames(await deps.members());

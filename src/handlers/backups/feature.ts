@@ -112,7 +112,7 @@ export function backupsFeature(
     handlers: {
       Cluster: {
         Backup: backupHandler(deps),
-        Backups: backupsHandler({ backups: catalog, backupState }),
+        Backups: backupsHandler({ backups: catalog, backupState, kv }),
         BackupStore: backupStoreHandler(deps),
         SetBackupStore: setBackupStoreHandler(deps),
         BackupCluster: backupClusterHandler(deps),

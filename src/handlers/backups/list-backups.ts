@@ -1,6 +1,8 @@
+import { loadRecords } from '../../cluster/records.ts';
+import type { Kv } from '../../consul/kv.ts';
 import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { backupsUntil } from './backup.ts';
+import { type AppBackup, backupsUntil, isBackupOfEarlierApp } from './backup.ts';
 import type { BackupState } from './backup-state.ts';
 import type { BackupCatalog } from './catalog.ts';
 
@@ -11,7 +13,9 @@ import type { BackupCatalog } from './catalog.ts';
 export function backupsHandler({
   backups: store,
   backupState,
+  kv,
 }: {
+  kv: Kv;
   backups: Pick<BackupCatalog, 'list'>;
   backupState: () => BackupState | undefined;
 }): RpcHandlers['Cluster']['Backups'] {
@@ -19,12 +23,21 @@ export function backupsHandler({
     const all = backupsUntil(await store.list(app, signal), at);
     const newest = [...Map.groupBy(all, (each) => each.app).values()].flatMap((ofApp) => ofApp.slice(-1));
     const shown = app === '' ? newest.toSorted((a, b) => (a.app < b.app ? -1 : 1)) : all;
+    const records = new Map(
+      (await loadRecords(kv, signal)).readable.map(({ name, record }) => [name, record]),
+    );
+    const isOfEarlierApp = (backup: AppBackup) => {
+      const record = records.get(backup.app);
+      return record !== undefined && isBackupOfEarlierApp(backup, record);
+    };
     return {
-      backups: shown.map(({ renames, ...each }) => ({
-        ...each,
-        bytes: each.bytes ?? 0,
-        formerName: renames?.[0]?.from ?? '',
-      })),
+      backups: shown
+        .map((backup) => ({ ...backup, earlierApp: isOfEarlierApp(backup) }))
+        .map(({ renames, ...each }) => ({
+          ...each,
+          bytes: each.bytes ?? 0,
+          formerName: renames?.[0]?.from ?? '',
+        })),
       proofs: verificationRows(backupState()).filter((proof) => app === '' || proof.app === app),
     };
   };

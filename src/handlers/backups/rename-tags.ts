@@ -31,3 +31,14 @@ export function renamesInTags(
     return { from: decodeURIComponent(from), to: decodeURIComponent(to), at: Number(at) };
   });
 }
+
+/** Adds the renames that only the tags record. A tag lacks `since`, so the recorded rename is preferred. */
+export function withRenamesInTags(
+  recorded: readonly AppRename[],
+  snapshots: readonly Pick<ResticSnapshot, 'tags'>[],
+  clusterTag: string,
+): AppRename[] {
+  const isRecorded = ({ from, at }: AppRename) =>
+    recorded.some((each) => each.from === from && each.at === at);
+  return [...recorded, ...renamesInTags(snapshots, clusterTag).filter((each) => !isRecorded(each))];
+}

@@ -13,7 +13,7 @@ import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { fullSnapshotName, resolveReplaceableVolumes } from '../volumes/app-volumes.ts';
 import { restoreSnapshotsHandler } from '../volumes/restore.ts';
-import { type AppBackup, backupSnapshotNames, backupVolumesIn } from './backup.ts';
+import { type AppBackup, backupSnapshotNames, backupVolumesIn, isBackupOfEarlierApp } from './backup.ts';
 import { type BackupDeps, selectAppBackup } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
 import { createAppFromBackup } from './restore-missing-app.ts';
@@ -49,6 +49,10 @@ async function* restoreFromBackup(
   for (const volume of request.volumes.length === 0 ? missingVolumes : []) {
     const message = `Volume ${volume} is not in the backup, so it keeps its current data.`;
     yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
+  }
+  if (isBackupOfEarlierApp(backup, existing.record)) {
+    const message = `This backup was created by an earlier app named ${app}, which was destroyed.`;
+    yield warningProgress(app, createWarning('backup-of-earlier-app', { message }));
   }
   if (request.to === '' && backup.variables !== existing.record.settings?.variables?.version)
     yield warningProgress(app, changedVariablesWarning(existing));

@@ -6,6 +6,7 @@ import {
   nameInAddress,
   projectOf,
 } from '../../app/identity.ts';
+import { periodsUntil } from '../../app/lifetime.ts';
 import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
@@ -72,13 +73,15 @@ export function describeRestoredApp(input: RestoredAppInput): RestoredApp {
 /** Returns the fields of the new record that describe the app's past, and which no release sets. */
 export function originFieldsOf(
   app: string,
-  backup: RestoredAppInput['backup'],
-  { former_names: earlier, former_sources: sources, restored_from: original }: AppRecord,
+  backup: Pick<AppBackup, 'app' | 'renames' | 'at'>,
+  record: AppRecord,
 ): Partial<AppRecord> {
+  const { former_names: earlier, former_sources: sources, restored_from: original } = record;
   if (backup.app !== app) return { restored_from: backup.app };
   const later = (backup.renames ?? []).map(({ from, at }) => ({ name: from, until: at }));
   const names = [...(earlier ?? []), ...later];
   return {
+    continues: periodsUntil(record, backup.at),
     ...(names.length > 0 && { former_names: names }),
     ...(sources && { former_sources: sources }),
     ...(original && { restored_from: original }),

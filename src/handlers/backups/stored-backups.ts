@@ -1,10 +1,11 @@
 import { z } from 'zod';
 import { type AppRename, appRenameSchema, renamesOf } from '../../app/former-names.ts';
 import { APP_PREFIX, FORMER_NAMES_PREFIX, parseKeyValue } from '../../app/keys.ts';
+import type { AppLifetime } from '../../app/lifetime.ts';
 import { recordSchema } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { type AppBackup, appBackupsOf } from './backup.ts';
-import { renamesInTags } from './rename-tags.ts';
+import { withRenamesInTags } from './rename-tags.ts';
 import type { Repository, Restic } from './restic/restic.ts';
 import { type BackupStoreSettings, clusterTag } from './store/store.ts';
 
@@ -28,7 +29,7 @@ export async function listStoredBackups(
   const recorded = await loadRenames(kv, signal, options);
   return {
     backups: appBackupsOf(snapshots, settings, recorded),
-    renames: [...recorded, ...renamesInTags(snapshots, tag)],
+    renames: withRenamesInTags(recorded, snapshots, tag),
   };
 }
 
@@ -64,12 +65,12 @@ export async function loadRenames(
   ];
 }
 
-const formerNamesSchema = recordSchema.pick({ former_names: true });
+const formerNamesSchema = recordSchema.pick({ former_names: true, created_at: true, continues: true });
 
-/** Reads only the former names of a record, so that a fault in another field has no effect. */
-export function formerNamesIn({ key, value }: { key: string; value: string }) {
-  if (!value.includes('"former_names"')) return undefined;
-  return parseKeyValue(key, value, formerNamesSchema, hintFor(key)).former_names;
+/** Reads only the fields of a record that describe its renames, so that a fault in another field has no effect. */
+export function formerNamesIn({ key, value }: { key: string; value: string }): AppLifetime {
+  if (!value.includes('"former_names"')) return {};
+  return parseKeyValue(key, value, formerNamesSchema, hintFor(key));
 }
 
 const hintFor = (key: string): string =>

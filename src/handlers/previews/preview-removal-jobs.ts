@@ -17,7 +17,7 @@ export interface PreviewRemovalDeps {
   git: Pick<Git, 'resolve'>;
   follows: Pick<FollowWatcher, 'get' | 'changes'>;
   destroy: RpcHandlers['Cluster']['Destroy'];
-  store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>;
+  store: Pick<VolumeStore, 'snapshots'>;
   /** Returns the reason why this node's clock is suspect, or null if nothing contradicts it. */
   checkClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
   logger: Logger;
@@ -29,7 +29,7 @@ const TIMES_MS = { every: 30 * 60_000, retry: { first: 10_000, longest: 10 * 60_
 
 /**
  * Removes previews that have expired, whose merge request is closed or whose branch was deleted.
- * The master of a preview destroys it and deletes its snapshots.
+ * The master of a preview destroys it, which deletes its snapshots.
  */
 export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
   const { node, git, follows, destroy, store, checkClock: findClockProblem, logger, times = TIMES_MS } = deps;
@@ -60,14 +60,11 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
   }
 
   async function removePreview(app: string, record: AppRecord, signal: AbortSignal): Promise<void> {
-    const { repo_url: repo, branch, volumes } = record;
+    const { repo_url: repo, branch } = record;
     const request = { repo: normaliseRepo(repo), branch, wait: false, planOnly: false, lost: false };
     const caller = { name: 'covey: end of a preview', role: 'peer', user: node } as const;
     for await (const { warning } of destroy({ ...request, requestId: randomUUID() }, { signal, caller }))
       if (warning) logger.warn({ app }, warning);
-    for (const volume of volumes)
-      for (const { name } of await store.snapshots(volume, { parts: true }))
-        await store.removeSnapshot(name, { signal });
   }
 
   const isClosed = ({ branch, trial: preview }: AppRecord): boolean =>

@@ -1,35 +1,85 @@
+import type { Step } from '../../../engine/plan.ts';
+import type { DeployPlan } from '../../../engine/planner/deploy.ts';
+import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { lastVolumeStateOf, parseSnapshotName } from '../../../volumes/snapshot-name.ts';
+import {
+  lastVolumeStateOf,
+  parseSnapshotName,
+  removedSnapshotNameOf,
+  type SnapshotName,
+} from '../../../volumes/snapshot-name.ts';
 import { queryNodeSnapshots } from '../../releases/releases.ts';
-import type { DeployDeps, PlacedDeploy } from './stages.ts';
+import type { DeployDeps } from './stages.ts';
+
+type LastState = SnapshotName & { node: string };
 
 /**
- * Warns if a new app with settings starts without the data that a destroyed app of its name has left
- * on another node. The planner warns about the snapshots on the master.
+ * Completes the plan of a deploy that reuses the name of a removed volume, such as that of a
+ * destroyed app. The last state of that volume would fall under the app's retention if it is a plain
+ * snapshot, so the plan saves it as a safety snapshot. An app with settings also gets a warning.
  */
-export async function earlierDataElsewhereWarnings(
+export async function withEarlierData(
   deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
-  { operation, spec, old, record, live, survey }: PlacedDeploy,
-): Promise<Problem[]> {
-  const { master, volumes, settings } = record;
-  if (old || !settings || spec.data.from !== 'volumes' || volumes.length === 0) return [];
-  const { name } = spec.identity;
-  const others = live.filter((node) => node !== master);
-  const request = { project: '', volumes, images: [] };
-  const replies = await queryNodeSnapshots(deps, others, request, operation.signal);
-  const found = replies.flatMap(({ node, snapshots = [] }) =>
-    snapshots.flatMap((each) => parseSnapshotName(each) ?? []).map((snapshot) => ({ ...snapshot, node })),
+  { input, plan }: { input: DeployInput; plan: DeployPlan },
+  signal: AbortSignal,
+): Promise<DeployPlan> {
+  const states = await findLastStates(deps, input, signal);
+  const plain = states.filter(({ kind }) => kind === 'plain');
+  const steps = [...Map.groupBy(plain, ({ node }) => node)].map(
+    ([node, snapshots]): Step => ({
+      id: `save-last-state@${node}`,
+      node,
+      title: 'save the last state of the earlier volumes as safety snapshots',
+      afterCommit: true,
+      action: { kind: 'save-last-state', snapshots: snapshots.map(({ name }) => name) },
+    }),
   );
-  return volumes.flatMap((volume) => {
-    const last = lastVolumeStateOf(found.filter((snapshot) => snapshot.volume === volume));
-    if (last?.at == null || last.at / 1000 <= (survey.replicas[volume]?.at ?? 0)) return [];
-    return createWarning('volume-starts-empty', {
-      node: last.node,
-      volume,
-      subject: last.name,
-      message: `${last.node} has the last state of an earlier volume ${volume}. The app starts without that data.`,
-      fix: `To get it back, deploy with \`--master ${last.node}\`, then run \`covey restore ${name} --snapshot ${last.name}\`.`,
+  return {
+    ...plan,
+    steps: [...plan.steps, ...steps],
+    warnings: [...plan.warnings, ...earlierDataWarnings(input, states)],
+  };
+}
+
+/** Returns the newest state on any live node of each volume that the deploy adds to the app. */
+async function findLastStates(
+  deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
+  { existing, record, survey, live, data }: DeployInput,
+  signal: AbortSignal,
+): Promise<LastState[]> {
+  // A rollback restores the volumes that it adds, and a failover queries no other node.
+  if (existing && data.from !== 'volumes') return [];
+  const present = [...(existing?.record.volumes ?? []), ...survey.volumes];
+  const volumes = record.volumes.filter((volume) => !present.includes(volume));
+  if (volumes.length === 0) return [];
+  const replies = await queryNodeSnapshots(deps, live, { project: '', volumes, images: [] }, signal);
+  // Of several nodes with the same snapshot, the last one is chosen.
+  const found = replies
+    .toSorted((a, b) => Number(a.node === record.master) - Number(b.node === record.master))
+    .flatMap(({ node, snapshots = [] }) =>
+      snapshots.flatMap((name) => parseSnapshotName(name) ?? []).map((snapshot) => ({ ...snapshot, node })),
+    );
+  return volumes.flatMap((volume) => lastVolumeStateOf(found.filter((each) => each.volume === volume)) ?? []);
+}
+
+function earlierDataWarnings(input: DeployInput, states: readonly LastState[]): Problem[] {
+  const { identity, record, data, target } = input;
+  // A rollback has its own warning, and an import or a restore brings its own data.
+  if (!record.settings || record.importing || target || data.from !== 'volumes') return [];
+  // A copy has newer data than any snapshot.
+  const copied = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? volume.name : []));
+  return states
+    .filter(({ volume }) => !copied.includes(volume))
+    .map(({ node, volume, kind, name }) => {
+      const snapshot = kind === 'plain' ? removedSnapshotNameOf(name) : name;
+      return createWarning('volume-starts-empty', {
+        node,
+        volume,
+        subject: snapshot,
+        message: `${node} has the last state of an earlier volume ${volume}. The app starts without that data.`,
+        fix: `To get it back, run \`covey restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
+      });
     });
-  });
 }

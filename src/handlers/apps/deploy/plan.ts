@@ -15,7 +15,7 @@ import { secretWarnings } from '../../secrets/secret-warnings.ts';
 import { createAppVariables } from '../../secrets/variable-versions.ts';
 import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
-import { earlierDataElsewhereWarnings } from './earlier-data.ts';
+import { withEarlierData } from './earlier-data.ts';
 import { estimateMove } from './move-estimate.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
@@ -80,7 +80,6 @@ export async function planRelease(
       ...deploy.claimWarnings,
       ...deploy.architectureWarnings,
       ...forwardedPortWarnings(deploy),
-      ...(await earlierDataElsewhereWarnings(deps, deploy)),
       ...sharedDirectoryWarnings({ name, record }, others),
       ...deploySeparationWarnings(deps, deploy),
       ...failoverWarnings({ ...release, takeover }, slave),
@@ -91,7 +90,7 @@ export async function planRelease(
     ],
     now: Date.now(),
   };
-  const plan = planDeploy(input);
+  const plan = await withEarlierData(deps, { input, plan: planDeploy(input) }, signal);
   if (!old || !deploy.oldSurvey || !operation.dryRun) return { input, plan };
   return { input, plan: { ...plan, expected: await estimateMove(deps, operation, { old, record, survey }) } };
 }

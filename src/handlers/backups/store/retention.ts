@@ -7,7 +7,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { appBackupsOf, type BackupClockCheck, expiredBackupIds } from '../backup.ts';
+import { appBackupsOf, type BackupClockCheck, expiredBackupIds, isBackupOfEarlierApp } from '../backup.ts';
 import { unusedImageBackups } from '../contents/images.ts';
 import type { Restic, ResticOptions, ResticSnapshot } from '../restic/restic.ts';
 import { isBackupStoreFull } from '../restic/restic-errors.ts';
@@ -17,8 +17,8 @@ import { type BackupStore, type BackupStoreSettings, consulDataTag } from './sto
 
 /**
  * Applies the retention patterns. It never removes the newest backup of an app, the last verified
- * one, or any backup of an app that no longer exists. In a list of apps, `CLUSTER_APP_NAME` stands
- * for Consul's data.
+ * one, or any backup of an app that no longer exists, even if its name is reused. In a list of apps,
+ * `CLUSTER_APP_NAME` stands for Consul's data.
  */
 export interface BackupRetention {
   /** Forgets the expired backups of an app after its backup. Returns a failure as a warning. */
@@ -75,8 +75,11 @@ export function createBackupRetention(deps: {
     }
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined) return { ids: [], hasPattern: false };
-    const keep = parseRecord(app, entry.value).backup?.keep ?? settings.keep;
-    const backups = appBackupsOf(snapshots, settings, renames).filter((backup) => backup.app === app);
+    const record = parseRecord(app, entry.value);
+    const keep = record.backup?.keep ?? settings.keep;
+    const backups = appBackupsOf(snapshots, settings, renames).filter(
+      (backup) => backup.app === app && !isBackupOfEarlierApp(backup, record),
+    );
     const verifiedAt = await readVerifiedBackupTime(kv, app, signal);
     return toExpired(
       keep,

@@ -1,7 +1,7 @@
 import { recordedAppsIn } from '../../../cluster/view.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { JobKind } from '../../job.ts';
-import type { BackupState } from '../backup-state.ts';
+import { appJobKey, type BackupState } from '../backup-state.ts';
 
 /** The retry delays. `first` applies while another backup is being verified. */
 const RETRY_MS = { first: 5 * 60_000, longest: 60 * 60_000 };
@@ -27,15 +27,15 @@ export function verificationJobs(deps: {
    */
   const finishedAt = new Map<string, number>();
 
-  async function verifyApp(app: string, signal: AbortSignal): Promise<'done' | 'soon'> {
+  async function verifyApp(app: string, key: string, signal: AbortSignal): Promise<'done' | 'soon'> {
     try {
       await verify(app, signal);
     } catch (thrown) {
       if (asCoveyError(thrown).code === 'locked') return 'soon';
-      finishedAt.set(app, Date.now());
+      finishedAt.set(key, Date.now());
       throw thrown;
     }
-    finishedAt.set(app, Date.now());
+    finishedAt.set(key, Date.now());
     return 'done';
   }
 
@@ -47,13 +47,14 @@ export function verificationJobs(deps: {
       if (every === 0) return [];
       return recordedAppsIn(view)
         .filter(({ name, record }) => record.master === node && last?.get(name)?.good)
-        .map(({ name: app }) => {
+        .map(({ name: app, record }) => {
+          const key = appJobKey(app, record);
           const { good, failed } = verifications?.get(app) ?? {};
-          const at = Math.max(good?.when ?? 0, failed?.when ?? 0, finishedAt.get(app) ?? 0);
+          const at = Math.max(good?.when ?? 0, failed?.when ?? 0, finishedAt.get(key) ?? 0);
           const wait = failed ? Math.min(every, DELAY_AFTER_FAILURE_MS) : every;
           // A clock that was set back must not postpone the verification.
           const due = Math.min(at, Date.now()) + wait;
-          return { key: app, subject: { app }, due, retry, run: (signal) => verifyApp(app, signal) };
+          return { key, subject: { app }, due, retry, run: (signal) => verifyApp(app, key, signal) };
         });
     },
   };

@@ -9,6 +9,8 @@ import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../../lib/warnings.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { isBackupOfEarlierApp } from '../backup.ts';
+import { isReplacedByNewApp } from '../backup-state.ts';
 import type { BackupDeps } from '../catalog.ts';
 import type { BackupOptions } from '../create-backup.ts';
 import { remoteTestRestore } from '../remote.ts';
@@ -46,23 +48,30 @@ export async function verifyNewestBackup(
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   const lock = await acquireVerificationLock(deps, app, options);
   const lockedSignal = AbortSignal.any([signal, lock.signal]);
+  let existing: ExistingRecord | undefined;
+  const record = async (outcome: Parameters<typeof recordVerificationOutcome>[2]) => {
+    if (existing && !(await isReplacedByNewApp(deps.kv, existing)))
+      await recordVerificationOutcome(deps.kv, app, outcome);
+  };
   try {
-    const existing = findApp(await loadRecords(deps.kv, lockedSignal), app);
-    const backup = (await deps.backups.list(app, lockedSignal)).at(-1);
+    existing = findApp(await loadRecords(deps.kv, lockedSignal), app);
+    const { record: current } = existing;
+    const backups = await deps.backups.list(app, lockedSignal);
+    const backup = backups.findLast((each) => !isBackupOfEarlierApp(each, current));
     if (backup === undefined)
       throw new CoveyError('not-found', `There is no backup of ${app} yet.`, {
         hint: `Run \`covey backup ${app}\` to create one.`,
       });
     const result = await verifyOnAnyNode(deps, existing, backup.id, { ...options, signal: lockedSignal });
     for (const warning of readWarnings(result)) emit(warningProgress(app, warning));
-    await recordVerificationOutcome(deps.kv, app, { ...result, at: backup.at });
+    await record({ ...result, at: backup.at });
     deps.logger.info({ app, by, ...result }, 'Verified the newest backup with a test restore');
     emit({ outcome: { app, elapsedMs: result.took } });
     return result;
   } catch (thrown) {
     // A cancellation is not a failure of the backup.
     if (!lockedSignal.aborted)
-      await recordVerificationOutcome(deps.kv, app, { error: asCoveyError(thrown).message }).catch(
+      await record({ error: asCoveyError(thrown).message }).catch(
         () => undefined, // the original error is thrown instead
       );
     throw thrown;

@@ -183,6 +183,11 @@ export async function createBackupCluster({ memory = MEMORY } = {}) {
       const value = kv.entries.get(`app/${name}`)?.value;
       return value === undefined ? undefined : parseRecord(name, value);
     },
+    /** Makes the app older than any backup, so that a backup with an early date is its own. */
+    backdate: () => {
+      const record = parseRecord(name, kv.entries.get(`app/${name}`)?.value ?? '');
+      kv.write(`app/${name}`, JSON.stringify({ ...record, created_at: 1 }));
+    },
     write: (text: string) => writeFile(row(), text),
     read: (node?: string) => readFile(row(node), 'utf8'),
     set: (overrides: object = {}) =>

@@ -75,6 +75,7 @@ describe('a backup', () => {
   });
 
   it('removes expired backups, but never the newest one', async () => {
+    cluster.backdate();
     await cluster.set({ keep: '1m:2m' });
     await cluster.backup();
     const old = ['--tag', APP, '--host', 'old', '--time', '2020-01-01 00:00:00'];
@@ -135,7 +136,8 @@ describe('an app with backup settings', () => {
   });
 
   it('retains its backups according to its own setting', async () => {
-    const { backup, alone } = cluster;
+    const { backup, alone, backdate } = cluster;
+    backdate();
     await backup();
     const [{ tags }] = JSON.parse(await alone('snapshots', '--json', '--tag', APP));
     const old = ['--tag', tags.join(','), '--host', 'old', '--time', '2020-01-01 00:00:00'];

@@ -104,6 +104,7 @@ describe("a restore from a destroyed app's snapshots", () => {
 });
 
 it('keeps the backups of a renamed app apart from those of the app that reuses its name', async () => {
+  cluster.backdate();
   const { kv, deps, read, record, vault, of } = cluster;
   await cluster.set();
   const renamedAt = Date.now() - 60_000;

@@ -82,14 +82,6 @@ describe('a new data directory', () => {
     for (const path of base.release.summary?.paths ?? []) path.seedIsEmpty = true;
     expect(planDeploy(base).warnings).toEqual([]);
   });
-
-  it('gets a warning if an earlier volume of its name has left snapshots', () => {
-    const base = planWith(['./data']);
-    const replicas = { [nameOf('./data')]: { snapshot: 'old@then', at: 1 } };
-    const { warnings } = planDeploy({ ...base, survey: { ...base.survey, replicas } });
-    expect(warnings.map(({ reason }) => reason)).toEqual(['volume-seeded', 'volume-starts-empty']);
-    expect(warnings[1]?.fix).toContain('--snapshot old@then');
-  });
 });
 
 describe('data that the running release has elsewhere', () => {

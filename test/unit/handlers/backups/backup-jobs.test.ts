@@ -46,6 +46,22 @@ it('skips an app with a recent backup, and retries a failed backup', async () =>
   expect(logLines.join()).toContain('Cannot back up the app: the store is away');
 });
 
+it('backs up a new app at once, although this node has just backed up a destroyed app of its name', async () => {
+  const state = { ...none, every: DAY };
+  const kind = backupJobs({
+    node: 'node1',
+    backupState: () => state,
+    backUp: async () => ({ at: Date.now() }),
+  });
+  const jobFor = async (createdAt: number) => {
+    const record = { repo_url: 'r', branch: 'b', master: 'node1', created_at: createdAt };
+    return (await kind.jobs({ ...view, apps: [readApp('shop', JSON.stringify(record), 1)] }))[0];
+  };
+  await (await jobFor(1))?.run(signal);
+  expect((await jobFor(1))?.due).toBeGreaterThan(Date.now());
+  expect((await jobFor(2))?.due).toBeLessThanOrEqual(Date.now());
+});
+
 it.each([[undefined], [none]])('has no jobs without a backup schedule: %j', (backupState) => {
   expect(
     backupJobs({ node: 'node1', backupState: () => backupState, backUp: async () => ({ at: 1 }) }).jobs(view),

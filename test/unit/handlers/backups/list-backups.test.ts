@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { backupsHandler } from '../../../../src/handlers/backups/list-backups.ts';
+import { fakeKv } from '../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
@@ -15,7 +16,10 @@ const all = [backup('shop', 1), backup('blog', 2), backup('shop', 3), backup('bl
 const list = async (app: string) => all.filter((each) => app === '' || each.app === app);
 
 const idsAt = async (app: string, at: string) => {
-  const reply = await backupsHandler({ backups: { list }, backupState: () => undefined })({ app, at }, call);
+  const reply = await backupsHandler({ backups: { list }, backupState: () => undefined, kv: fakeKv() })(
+    { app, at },
+    call,
+  );
   return (reply.backups ?? []).map(({ id }) => id);
 };
 

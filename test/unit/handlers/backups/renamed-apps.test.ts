@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { currentNameOf, renamesOf } from '../../../../src/app/former-names.ts';
 import { recordSchema } from '../../../../src/app/record.ts';
+import { appBackupsOf } from '../../../../src/handlers/backups/backup.ts';
 import { renamesInTags, renameTagsOf } from '../../../../src/handlers/backups/rename-tags.ts';
 import { describeRestoredApp } from '../../../../src/handlers/backups/restored-app.ts';
 import { createBackupRetention } from '../../../../src/handlers/backups/store/retention.ts';
@@ -10,11 +11,13 @@ import { fakeKv } from '../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
 const renames = [
-  ...renamesOf('a', [
-    { name: 'a', until: 10 },
-    { name: 'b', until: 20 },
-  ]),
-  ...renamesOf('d', [{ name: 'b', until: 30 }]),
+  ...renamesOf('a', {
+    former_names: [
+      { name: 'a', until: 10 },
+      { name: 'b', until: 20 },
+    ],
+  }),
+  ...renamesOf('d', { former_names: [{ name: 'b', until: 30 }] }),
 ];
 
 it.each([
@@ -24,6 +27,15 @@ it.each([
   ['b', 35, 'b'],
 ])('assigns a backup of %s from the time %i to %s', (name, at, expected) => {
   expect(currentNameOf(name, at, renames)).toBe(expected);
+});
+
+it('leaves the backups of a destroyed app under its name if the next app of that name is renamed', async () => {
+  const kv = fakeKv();
+  kv.write('app/new', JSON.stringify({ created_at: 10, former_names: [{ name: 'old', until: 20 }] }));
+  const tags = ['old', clusterTag({ cluster: 'c' }), ...renameTagsOf('new', await loadRenames(kv, signal))];
+  const snapshots = [5, 15].map((at) => ({ id: `${at}`, at, host: 'n1', tags, paths: [] }));
+  const backups = appBackupsOf(snapshots, { cluster: 'c' }, await loadRenames(kv, signal));
+  expect(backups.map(({ app }) => app)).toEqual(['old', 'new']);
 });
 
 it("reads an app's renames back from its tags, but not from another cluster's", () => {
@@ -58,10 +70,13 @@ describe('retention after a name was reused', () => {
   });
   const record = { repo_url: 'u', branch: 'b', master: 'n1' };
 
-  async function expiredOf(app: string, renamedRecord: string) {
+  const expiredOf = (app: string, renamedRecord: string) =>
+    expiredAmong({ 'app/old': record, 'app/new': renamedRecord }, app);
+
+  async function expiredAmong(records: Record<string, object | string>, app: string) {
     const kv = fakeKv();
-    kv.write('app/old', JSON.stringify(record));
-    kv.write('app/new', renamedRecord);
+    for (const [key, value] of Object.entries(records))
+      kv.write(key, typeof value === 'string' ? value : JSON.stringify(value));
     const forgotten: string[] = [];
     const restic = {
       list: async () => [backup('old', 1), backup('old', 2), backup('old', 11), backup('old', 12)],
@@ -78,6 +93,26 @@ describe('retention after a name was reused', () => {
     ['new', ['old1']],
   ])('expires only the backups of %s', async (app, expected) => {
     expect(await expiredOf(app, renamed)).toEqual(expected);
+  });
+
+  it('expires no backup of a destroyed app that had the name', async () => {
+    const kv = { 'app/old': { ...record, created_at: 10 } };
+    expect(await expiredAmong(kv, 'old')).toEqual(['old11']);
+  });
+
+  it('expires no backup of a destroyed app whose name was reused and then given up', async () => {
+    const kv = { 'app/new': { ...record, created_at: 10, former_names: [{ name: 'old', until: 20 }] } };
+    expect(await expiredAmong(kv, 'new')).toEqual(['old11']);
+  });
+
+  it('expires no backup of a destroyed app whose name an older app gets by a rename', async () => {
+    const kv = { 'app/old': { ...record, former_names: [{ name: 'first', until: 10 }] } };
+    expect(await expiredAmong(kv, 'old')).toEqual(['old11']);
+  });
+
+  it('continues to expire the backups from which an app was restored', async () => {
+    const kv = { 'app/old': { ...record, created_at: 10, continues: [{ from: 0, until: 1 }] } };
+    expect(await expiredAmong(kv, 'old')).toEqual(['old1', 'old11']);
   });
 
   it('expires nothing while the former names are unreadable', async () => {

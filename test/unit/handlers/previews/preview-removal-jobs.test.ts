@@ -36,14 +36,9 @@ const follow = (requests: readonly object[]) =>
 function start(branches: readonly string[], clockProblem: string | null = null, every = 20) {
   const follows = createWatched<ReadonlyMap<string, Follow>>(new Map());
   const destroyed: string[] = [];
-  const removed: string[] = [];
   const resolved: string[] = [];
   const store = {
     snapshots: async (volume: string) => [{ name: `${volume}@1` }],
-    removeSnapshot: async (name: string, { signal }: { signal: AbortSignal }) => {
-      signal.throwIfAborted();
-      return removed.push(name) > 0;
-    },
   } as unknown as PreviewRemovalDeps['store'];
   const kind = previewRemovalJobs({
     node: 'node1',
@@ -61,7 +56,7 @@ function start(branches: readonly string[], clockProblem: string | null = null, 
     destroy: async function* ({ branch }) {
       destroyed.push(branch);
       yield {};
-      // The record disappears before the snapshots are removed.
+      // The record disappears before the destroy has finished.
       currentView = { ...currentView, apps: currentView.apps.filter(({ name }) => name !== branch) };
       schedule.change(currentView);
       await sleep(20, new AbortController().signal);
@@ -70,13 +65,12 @@ function start(branches: readonly string[], clockProblem: string | null = null, 
   });
   let currentView = view;
   const schedule = startSchedule([kind], view);
-  return { ...schedule, destroyed, removed, resolved, follows };
+  return { ...schedule, destroyed, resolved, follows };
 }
 
-it("removes this master's previews that have expired or lost their branch, with their snapshots", async () => {
-  const { destroyed, removed } = start(['master', 'there', 'over']);
+it("removes this master's previews that have expired or lost their branch", async () => {
+  const { destroyed } = start(['master', 'there', 'over']);
   await vi.waitFor(() => expect(destroyed.toSorted()).toEqual(['gone', 'over']));
-  await vi.waitFor(() => expect(removed.toSorted()).toEqual(['gone_data@1', 'over_data@1']));
 });
 
 it('does not treat a branch as deleted if the repository is unreadable', async () => {

@@ -19,6 +19,7 @@ let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
 
 beforeEach(async () => {
   cluster = await createBackupCluster();
+  cluster.backdate();
   await mountSmallDisk(cluster.url, '8M');
   await cluster.write('first');
   await cluster.set({ keep: 'off' });

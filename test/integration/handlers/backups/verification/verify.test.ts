@@ -199,6 +199,7 @@ it('removes the copy that a crashed peer left behind', async () => {
 });
 
 it('the last verified backup never expires', async () => {
+  cluster.backdate();
   await cluster.backup();
   const [{ tags }] = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
   for (const year of ['2019', '2020']) {

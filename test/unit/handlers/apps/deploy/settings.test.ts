@@ -27,7 +27,7 @@ interface Scenario {
   declared?: object[];
   /** The number of the `inspect` step that fails, starting at 1. */
   rejectedAt?: number;
-  /** The release's replicated volumes, and the snapshots on the other node. */
+  /** The release's replicated volumes, and the snapshots on each node. */
   volumes?: string[];
   snapshots?: string[];
   /** Further fields of the release. */
@@ -113,12 +113,13 @@ describe('the first deploy of an app with settings', () => {
     expect(steps.slice(-2)).toEqual(['undo image-volumes', 'undo fetch']);
   });
 
-  it('warns if another node has the last state of a destroyed app of that name', async () => {
+  it('saves the last state of a destroyed app of that name, and names that snapshot in a warning', async () => {
     const snapshots = ['01', '02'].map((day) => `${full(['db'])}@2026-01-${day}T00:00:00.000001`);
     const { plan } = await deploy({ volumes: ['db'], snapshots });
     expect(plan?.warnings).toMatchObject([
-      { reason: 'volume-starts-empty', node: 'n2', subject: snapshots[1] },
+      { reason: 'volume-starts-empty', node: 'n1', subject: `${snapshots[1]}@+removed` },
     ]);
+    expect(plan?.steps.at(-1)).toMatchObject({ node: 'n1', action: { snapshots: [snapshots[1]] } });
   });
 
   it('checks both nodes for a project of the same name, but gets no images, in a dry run', async () => {

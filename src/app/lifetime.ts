@@ -1,0 +1,28 @@
+import type { AppRecord } from './record.ts';
+
+/** The fields of a record that distinguish an app from earlier apps with the same name. */
+export type AppLifetime = Pick<AppRecord, 'created_at' | 'continues' | 'former_names'>;
+
+/**
+ * Returns whether this app had the name `name` at the time `at` (Unix milliseconds). An app from
+ * before version 0.4.0 has no creation time, and is treated as if it had always existed.
+ */
+export function hadNameAt(
+  app: string,
+  lifetime: AppLifetime,
+  { name, at }: { name: string; at: number },
+): boolean {
+  const { created_at: createdAt, continues, former_names: formerNames } = lifetime;
+  const existed = at >= (createdAt ?? 0) || continues?.some(({ from, until }) => from <= at && at <= until);
+  return Boolean(existed) && name === (formerNames?.find(({ until }) => until > at)?.name ?? app);
+}
+
+/** Returns the earliest time at which the app existed, or undefined if that is unknown. */
+export const lifetimeStartOf = ({ created_at: createdAt, continues }: AppLifetime): number | undefined =>
+  continues?.[0]?.from ?? createdAt ?? undefined;
+
+/** Returns `continues` for an app that is restored from a backup with this record and this time. */
+export const periodsUntil = (
+  { created_at: createdAt, continues }: AppLifetime,
+  until: number,
+): AppRecord['continues'] => [...(continues ?? []), { from: createdAt ?? 0, until }];

@@ -1,0 +1,60 @@
+import { z } from 'zod';
+import { snapshotSubvolume } from '../../volumes/btrfs.ts';
+import { subvolumeExists } from '../../volumes/replace.ts';
+import { FROM_BACKUP_LABEL, removedSnapshotNameOf, type SnapshotName } from '../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import { defineNodeStep } from './kind.ts';
+
+/**
+ * Copies a plain snapshot to a safety snapshot with the same date, which no retention pattern
+ * removes. The plain one stays, because a restore selects plain snapshots by their time.
+ */
+export async function saveLastState(
+  store: Pick<VolumeStore, 'snapshotPath'>,
+  snapshot: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const [source, target] = [
+    store.snapshotPath(snapshot),
+    store.snapshotPath(removedSnapshotNameOf(snapshot)),
+  ];
+  if ((await subvolumeExists(source)) && !(await subvolumeExists(target)))
+    await snapshotSubvolume(source, target, { readonly: true, signal });
+}
+
+/** Saves the last snapshots of earlier volumes whose names the app now uses. */
+export const saveLastStateStep = defineNodeStep({
+  schema: z.object({ kind: z.literal('save-last-state'), snapshots: z.array(z.string()) }),
+  optional: true,
+  run: async ({ store }: { store: VolumeStore }, { snapshots }, { signal }) => {
+    for (const snapshot of snapshots) await saveLastState(store, snapshot, signal);
+  },
+  undo: null, // The step runs after the commit.
+});
+
+interface DestroyedPreview {
+  project: string;
+  volumes: readonly string[];
+  /** Volumes that other apps use. */
+  spared: readonly string[];
+  /** When the preview was created, in Unix milliseconds, or 0 if that is unknown. */
+  since: number;
+}
+
+/** Deletes a preview's snapshots. The safety snapshots of an earlier app with its name stay. */
+export async function discardPreviewSnapshots(
+  store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>,
+  { project, volumes, spared, since }: DestroyedPreview,
+  signal: AbortSignal,
+): Promise<void> {
+  const isOfPreview = ({ volume, kind, mark, at }: SnapshotName) => {
+    const isSinceCreation = (at ?? 0) >= since * 1000;
+    // An earlier release of the preview may have had other volumes.
+    if (!volumes.includes(volume)) return since > 0 && isSinceCreation && volume.startsWith(`${project}_`);
+    // Copied data keeps the date of its snapshot or backup.
+    return isSinceCreation || kind !== 'aside' || mark === FROM_BACKUP_LABEL;
+  };
+  for (const snapshot of await store.snapshots(undefined, { parts: true }))
+    if (isOfPreview(snapshot) && !spared.includes(snapshot.volume))
+      await store.removeSnapshot(snapshot.name, { signal });
+}
