@@ -83,6 +83,7 @@ export const STATUS_REASONS = {
   'diverged-data': notice('snapshot'),
   'nested-subvolumes': notice('volume'),
   'removed-data': notice('snapshot'),
+  'rolled-back-data': notice('snapshot'),
   'undone-data': notice('snapshot'),
   'volume-missing': notice('volume'),
   'failover-no-majority': notice('failover'),

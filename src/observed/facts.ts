@@ -89,6 +89,11 @@ const volumeFact = z.object({
     .array(z.string())
     .default([])
     .transform((names) => names.slice(-MAX_SNAPSHOT_NAMES)),
+  /** The safety snapshots that are omitted from `kept`, because a volume was restored from them. */
+  restored: z
+    .array(z.string())
+    .transform((names) => names.slice(-MAX_SNAPSHOT_NAMES))
+    .optional(),
   replicatedTo: z.string(),
   replicatedAt: z.number(),
   intervalMs: z.number(),

@@ -108,7 +108,7 @@ const CALLS = [
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
   ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
   ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
-  ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges'],
+  ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges', 'DeleteSnapshots'],
   ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification'],
 ];
 
@@ -116,6 +116,7 @@ const CALLS = [
 const SLOW_CALL_MINUTES: Record<string, number> = {
   Plan: 15,
   SetBackupStore: 5,
+  DeleteSnapshots: 10,
   Backups: 3,
   BackupCluster: 3,
 };

@@ -47,7 +47,7 @@ export const UNDONE_LABEL = 'undone';
 
 /** Whether the label marks an unrequested safety snapshot whose data a user may miss. */
 export const isOnlyCopy = ({ kind, mark }: Pick<SnapshotName, 'kind' | 'mark'>): boolean =>
-  kind === 'aside' && (mark === REMOVED_LABEL || mark === UNDONE_LABEL);
+  kind === 'aside' && (mark === REMOVED_LABEL || mark === UNDONE_LABEL || mark === BEFORE_ROLLBACK_LABEL);
 
 /**
  * Starts the label of a part of an initial copy (see transfer/parts.ts). Parts are never restored.

@@ -362,7 +362,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
           const renamed = `${to}${name.slice(volume.length)}`;
           if (await subvolumeExists(snapshotPath(renamed)))
             throw new CoveyError('conflict', `Cannot rename snapshot ${name}: ${renamed} already exists.`, {
-              hint: `Delete one of the two from ${snapshotsDir} with \`btrfs subvolume delete\`.`,
+              hint: 'Delete one of the two with `covey snapshot delete`.',
             });
           await rename(snapshotPath(name), snapshotPath(renamed));
         }

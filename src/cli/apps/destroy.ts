@@ -8,8 +8,9 @@ import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import type { CliSession } from '../session.ts';
 
 const help = `
-covey retains snapshots of the replicated volumes. The data in all other volumes
-is lost.
+covey saves the replicated volumes as safety snapshots, which stay until you run
+\`covey snapshot delete\`. Backups stay too. The data in all other volumes is
+lost, and so is all data of a preview.
 
 Examples:
   covey destroy shop

@@ -93,8 +93,9 @@ export function findCompletions(program: Command, before: readonly string[], cur
   const rest = { typed: current, prefix: '' };
   if (current.startsWith('-'))
     return { words: optionsOf(command).map(optionCandidate), kind: undefined, ...rest };
-  if (command.commands.length > 0) return { words: subcommandsOf(command), kind: undefined, ...rest };
   const parameters = command.registeredArguments;
+  if (command.commands.length > 0 && (parameters.length === 0 || operands.length === 0))
+    return { words: subcommandsOf(command), kind: parameters[0] && valuesOf(parameters[0]).kind, ...rest };
   const last = parameters.at(-1);
   const argument = parameters[operands.length] ?? (last?.variadic ? last : undefined);
   const values = argument ? valuesOf(argument) : noValues;

@@ -3,6 +3,7 @@ import type { SnapshotRequest } from '../../generated/covey/v1/SnapshotRequest.t
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP } from '../options.ts';
+import { snapshotDeleteCommand } from './snapshot-delete.ts';
 
 const help = `
 Takes the snapshots on the app's master, in one operation. A snapshot of a
@@ -15,8 +16,8 @@ Examples:
   covey snapshot shop --volume data --stop`;
 
 export function snapshotCommand(): Command {
-  return new Command('snapshot')
-    .description("snapshot an app's replicated volumes")
+  const command: Command = new Command('snapshot')
+    .description("snapshot an app's replicated volumes, or delete snapshots")
     .argument('<app>', APP_HELP)
     .option(
       '--volume <name>',
@@ -27,14 +28,15 @@ export function snapshotCommand(): Command {
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .addHelpText('after', help)
-    .action(
-      async (
-        app: string,
-        options: SnapshotRequest & ConfirmationOptions & { volume?: string[] },
-        command: Command,
-      ) => {
-        const request = { ...options, app, volumes: options.volume };
-        await runOperationCommand(command, clusterMethods.Snapshot, request, options);
-      },
-    );
+    .action(createSnapshots);
+  return command.addCommand(snapshotDeleteCommand((app) => createSnapshots(app, command.opts(), command)));
+}
+
+async function createSnapshots(
+  app: string,
+  options: SnapshotRequest & ConfirmationOptions & { volume?: string[] },
+  command: Command,
+): Promise<void> {
+  const request = { ...options, app, volumes: options.volume };
+  await runOperationCommand(command, clusterMethods.Snapshot, request, options);
 }

@@ -33,10 +33,14 @@ export function snapshotsCommand(): Command {
 }
 
 /** Returns the table, then a warning for each unreachable node. Times are in UTC, to the second. */
-export function snapshotsText(rows: readonly HeldSnapshot[], problems: readonly string[]): string {
+export function snapshotsText(
+  rows: readonly HeldSnapshot[],
+  problems: readonly string[],
+  empty = 'No snapshots.',
+): string {
   const cells = rows.map((row) => [row.node, row.volume, row.name, formatUtcTime(row.at), kindCell(row)]);
   return [
-    formatTable(['NODE', 'VOLUME', 'SNAPSHOT', 'DATE', 'KIND'], cells, 'No snapshots.'),
+    formatTable(['NODE', 'VOLUME', 'SNAPSHOT', 'DATE', 'KIND'], cells, empty),
     ...problems.map((line) => `warning: ${sanitizeLine(line)}`),
   ].join('\n');
 }

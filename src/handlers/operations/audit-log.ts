@@ -41,7 +41,9 @@ const AUDITED_CALLS: {
     ...removeNames,
   ],
   SetFloatingIp: ({ remove, addresses }) => [remove ? 'floating-ip remove' : 'floating-ip set', ...addresses],
-  SetBackupStore: () => ['backup-store set'],
+  SetBackupStore: ({ url }) => [url === 'off' ? 'backup-store off' : 'backup-store set'],
+  DeleteSnapshots: ({ app, volumes, snapshots, planOnly }) =>
+    !planOnly && ['snapshot delete', app, ...volumes, ...snapshots],
   RestoreCluster: ({ planOnly }) => !planOnly && ['restore consul'],
   SettleRecords: ({ apps, accept }) => [accept ? 'records accept' : 'records restore', ...apps],
   Cordon: ({ node, cordon }) => [cordon === 'none' ? 'uncordon' : 'cordon', node],

@@ -10,6 +10,7 @@ import { openReplicationStates, type ReplicationStates } from '../../volumes/rep
 import type { VolumeSnapshot } from '../../volumes/store.ts';
 import { snapshotIfChanged } from '../../volumes/unchanged.ts';
 import type { Core, Feature } from '../feature.ts';
+import { deleteSnapshotsHandler, nodeDeleteSnapshotsHandler } from './deletion/handlers.ts';
 import { runDepartedNodeCleanup } from './departed-nodes.ts';
 import { historyJobs } from './history/history-jobs.ts';
 import { openPastSnapshots } from './history/past-snapshots.ts';
@@ -112,10 +113,12 @@ export async function volumesFeature({
         Volumes: volumesHandler(cluster),
         Snapshots: snapshotsHandler(cluster),
         Snapshot: snapshotHandler(engine),
+        DeleteSnapshots: deleteSnapshotsHandler(engine),
         Clone: cloneHandler(engine),
       },
       Peer: {
         Snapshots: nodeSnapshotsHandler({ store, engine: docker }),
+        DeleteSnapshots: nodeDeleteSnapshotsHandler({ store, pins, replicas, guard, view: watched.view.get }),
         Retention: retentionHandler({ node, view: watched.view.get, purger, kv }),
       },
     },

@@ -39,6 +39,7 @@ export function volumeInventory(input: {
     const snapshots = byVolume.get(volume) ?? [];
     const newest = newestSnapshotOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
     const kept = snapshots.filter((one) => isOnlyCopy(one) && !origins.has(one.subvolume.uuid));
+    const restored = snapshots.filter((one) => isOnlyCopy(one) && origins.has(one.subvolume.uuid));
     return {
       volume,
       live: live.has(volume),
@@ -46,6 +47,7 @@ export function volumeInventory(input: {
       newest: newest?.name ?? '',
       newestAt: Math.floor((newest?.at ?? 0) / 1000),
       kept: kept.map(({ name }) => name),
+      ...(restored.length > 0 && { restored: restored.map(({ name }) => name) }),
     };
   };
   const saved = volumesWithSavedData(input.snapshots);

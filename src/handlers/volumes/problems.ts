@@ -7,7 +7,6 @@ import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volum
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { REMOVED_LABEL, UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
 import { isCatchingUpAfterDeploy } from './sets/catching-up.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
@@ -103,66 +102,6 @@ export function volumeTroubleFix({ troubleReason }: VolumeStatus): string | unde
   return (
     'Move the path out of the volume store. If you do not need its contents, delete it instead: ' +
     'use `btrfs subvolume delete` for a subvolume and `rm -r` for a directory.'
-  );
-}
-
-const SAFETY_SNAPSHOTS = [
-  { label: REMOVED_LABEL, reason: 'removed-data', event: 'before the volume was removed' },
-  { label: UNDONE_LABEL, reason: 'undone-data', event: 'before an operation was undone' },
-] as const;
-
-/** Returns notices for a volume's newest safety snapshots, and for volumes that a master lost. */
-export function safetySnapshotNotices(
-  records: readonly ExistingRecord[],
-  nodes: readonly NodeStatus[],
-): Problem[] {
-  const owners = Map.groupBy(
-    records.flatMap(({ name, record }) =>
-      record.volumes.map((volume) => ({ name, key: `${record.master} ${volume}` })),
-    ),
-    ({ key }) => key,
-  );
-  return perVolume(nodes, (node, status) => {
-    const { volume = '', live, newest = '', kept = [], trouble } = status;
-    const mastered = owners.get(`${node} ${volume}`)?.[0];
-    const app = mastered?.name ?? (status.app || undefined);
-    const fixFor = (snapshot: string) =>
-      mastered
-        ? `To restore the data, run \`covey restore ${app} --snapshot ${snapshot}\`.`
-        : 'To recover the data, see docs/guides/volumes.md.';
-    const described = `volume ${volume}${app ? ` of ${app}` : ''}`;
-    const notices = SAFETY_SNAPSHOTS.flatMap(({ label, reason, event }) => {
-      const snapshot = kept.findLast((name) => name.endsWith(`@+${label}`));
-      if (snapshot === undefined) return [];
-      return statusProblem(reason, {
-        app,
-        node,
-        volume,
-        subject: snapshot,
-        message: `${node} saved the data of ${described} in snapshot ${snapshot} ${event}.`,
-        fix: fixFor(snapshot),
-      });
-    });
-    const wasRemoved = notices.some(({ reason }) => reason === 'removed-data');
-    if (!mastered || live !== false || trouble || wasRemoved || newest === '') return notices;
-    const message = `Volume ${volume} of ${app} is missing on its master ${node}.`;
-    return [...notices, statusProblem('volume-missing', { app, node, volume, message, fix: fixFor(newest) })];
-  });
-}
-
-/** Returns a notice for each diverged snapshot, even if the app no longer declares its volume. */
-export function divergedNotices(nodes: readonly NodeStatus[]): Problem[] {
-  return perVolume(nodes, (node, { app, volume, diverged = [] }) =>
-    diverged.map((snapshot) =>
-      statusProblem('diverged-data', {
-        app,
-        node,
-        volume,
-        subject: snapshot,
-        message: `Snapshot ${snapshot} on ${node} contains data of ${app} that the current master does not have.`,
-        fix: 'To recover the data, see docs/guides/failover.md, "Get data out of a snapshot".',
-      }),
-    ),
   );
 }
 

@@ -3,6 +3,7 @@ import {
   type AccessRules,
   byName,
   byNameOrAll,
+  noApps,
   ownApp,
   READERS,
   type TenantCaller,
@@ -23,6 +24,8 @@ export const cloneRule = {
 
 export const VOLUME_ACCESS_RULES: AccessRules = {
   Snapshot: { does: 'create snapshots', staff: WRITERS, tenant: ownApp },
+  // The app may be destroyed, so the handler checks who owned it.
+  DeleteSnapshots: { does: 'delete snapshots', staff: WRITERS, tenant: noApps },
   Clone: { does: 'copy volumes', staff: WRITERS, tenant: cloneRule },
   Snapshots: { does: 'list snapshots', staff: READERS, tenant: ownApp },
   Volumes: {

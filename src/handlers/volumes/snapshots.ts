@@ -64,7 +64,7 @@ export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['
     const { replies, failures } = await querySnapshotsOnNodes(deps, targets, query, signal);
     const problems = failures.map((failure) => `${failure.node}: ${failure.message}`);
     const rows = replies
-      .flatMap(rowsOf)
+      .flatMap(snapshotRowsOf)
       .toSorted((a, b) => bySnapshotDate(a.parsed, b.parsed) || (a.node < b.node ? -1 : 1));
     if (!hasRecord && rows.length === 0 && problems.length === 0) {
       throw new CoveyError('not-found', `There is no app ${app}, and no snapshot of its volumes.`, {
@@ -122,14 +122,12 @@ async function querySnapshots(
   });
 }
 
+export type SnapshotRow = HeldSnapshot & { node: string; parsed: SnapshotName };
+
 /**
  * Returns the rows for one node's snapshots, and marks the newest plain snapshot of each volume.
  */
-function rowsOf({
-  node,
-  snapshots,
-  unfinished,
-}: MasterSnapshots): (HeldSnapshot & { node: string; parsed: SnapshotName })[] {
+export function snapshotRowsOf({ node, snapshots, unfinished }: MasterSnapshots): SnapshotRow[] {
   const complete = snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
   const byVolume = Map.groupBy(complete, ({ volume }) => volume);
   const newest = new Set([...byVolume.values()].flatMap((names) => newestSnapshotOf(names)?.name ?? []));

@@ -11,14 +11,13 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { ProblemSource } from '../feature.ts';
 import {
   clockProblems,
-  divergedNotices,
   replicationProblems,
-  safetySnapshotNotices,
   subvolumeNotices,
   volumeProblems,
   volumeTroubleFix,
 } from './problems.ts';
 import { queryRetention } from './retention.ts';
+import { safetySnapshotNotices } from './snapshot-notices.ts';
 
 /**
  * Lists the replicated volumes of one app or of all apps, with their newest snapshots and the age
@@ -102,5 +101,5 @@ export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => [
     ...volumeProblems(nodes),
     ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
   ],
-  [...divergedNotices(nodes), ...subvolumeNotices(nodes), ...safetySnapshotNotices(apps, nodes)],
+  [...subvolumeNotices(nodes), ...safetySnapshotNotices(apps, nodes)],
 ];

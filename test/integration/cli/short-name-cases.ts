@@ -48,6 +48,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'secret remove app': 'secret remove APP key',
   'secret set app': 'secret set APP key --consul shop',
   'snapshot app': 'snapshot APP',
+  'snapshot delete app': 'snapshot delete APP --all --yes',
   'snapshots app': 'snapshots APP',
   'source app': 'source APP --branch next --yes',
   'update app': 'update APP',

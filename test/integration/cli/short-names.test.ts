@@ -56,6 +56,7 @@ async function run(
       hasSettings: !line.startsWith('adopt'),
     }),
     Snapshots: call,
+    DeleteSnapshots: call,
     Volumes: call,
     Backup: stream,
     Clone: stream,

@@ -159,3 +159,44 @@ describe('snapshot commands', () => {
     ]);
   });
 });
+
+describe('snapshot delete', () => {
+  const name = 'shop_db@2026-03-01T10:00:03.214159@+undone';
+  async function run(args: readonly string[], { problems = [] as string[], apps = [{ name: 'shop' }] } = {}) {
+    const requests: object[] = [];
+    const served = await startFakePeer({
+      Apps: async () => ({ apps }),
+      DeleteSnapshots: async (request) => {
+        requests.push(request);
+        return { snapshots: ['n1', 'n2'].map((node) => ({ node, name, kind: 'aside' })), problems };
+      },
+      async *Snapshot({ app }) {
+        requests.push({ snapshotOf: app });
+        yield { plan };
+      },
+    });
+    return { ...(await covey(['snapshot', 'delete', ...args, ...peerArgs(served)])), requests };
+  }
+
+  test('deletes a snapshot by its name, and fails if a node may still have it', async () => {
+    expect(await run([name, '--yes'], { problems: ['n3 is down.'] })).toMatchObject({
+      exitCode: 1,
+      stdout: 'Deleted 1 snapshot on n1, n2.\nwarning: n3 is down.',
+      requests: [{ app: '', snapshots: [name], planOnly: false }],
+    });
+  });
+
+  test('requests only a plan with --plan, even with --yes', async () => {
+    const { stdout, requests } = await run(['shop', '--all', '--volume', 'db', '--plan', '--yes', '--json']);
+    expect(requests).toMatchObject([{ app: 'shop', all: true, volumes: ['db'], planOnly: true }]);
+    expect(JSON.parse(stdout).snapshots).toHaveLength(2);
+  });
+
+  test.each([[[name]], [[]]])('sends no request for %j without a terminal', async (args) => {
+    expect(await run(args)).toMatchObject({ exitCode: 65, requests: [] });
+  });
+
+  test('still snapshots an app that is named delete', async () => {
+    expect((await run([], { apps: [{ name: 'delete' }] })).requests).toEqual([{ snapshotOf: 'delete' }]);
+  });
+});

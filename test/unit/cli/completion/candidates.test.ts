@@ -94,3 +94,7 @@ describe('argument and option values', () => {
     expect(completionsFor('covey apps --json=')).toMatchObject({ kind: undefined, fixed: [] });
   });
 });
+
+test('completes both the subcommand and the apps after snapshot', () => {
+  expect(completionsFor('covey snapshot ')).toMatchObject({ fixed: ['delete'], kind: 'apps' });
+});

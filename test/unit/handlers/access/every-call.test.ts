@@ -66,7 +66,7 @@ const allowedCalls: Record<string, readonly string[]> = {
 const tenantGeneralCalls = [
   ...['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain', 'Usage'],
   // The handler compares the owner, because the app may have no record.
-  'PreviousLogs',
+  ...['PreviousLogs', 'DeleteSnapshots'],
 ];
 /** The calls that a tenant may make for their own apps. */
 const tenantAppCalls = [

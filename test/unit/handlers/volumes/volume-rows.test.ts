@@ -1,12 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
-import {
-  clockProblems,
-  divergedNotices,
-  replicationProblems,
-  safetySnapshotNotices,
-} from '../../../../src/handlers/volumes/problems.ts';
+import { clockProblems, replicationProblems } from '../../../../src/handlers/volumes/problems.ts';
+import { safetySnapshotNotices } from '../../../../src/handlers/volumes/snapshot-notices.ts';
 import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
 import { identities } from '../../../support/status.ts';
 import { app, both, HOUR, NOW, node, onMaster, onSlave } from '../volume-fixtures.ts';
@@ -163,7 +159,9 @@ describe('a replication problem', () => {
 
 it('a diverged-data notice names the node, the app and the snapshot', () => {
   const nodes = [...both, node('node3', { app: 'shop', volume: 'db', diverged: ['db@x@+diverged'] })];
-  expect(identities(divergedNotices(nodes))).toEqual(['diverged-data shop node3 db db@x@+diverged']);
+  expect(identities(safetySnapshotNotices([], nodes))).toEqual([
+    'diverged-data shop node3 db db@x@+diverged',
+  ]);
 });
 
 describe('a safety snapshot notice', () => {
@@ -171,20 +169,43 @@ describe('a safety snapshot notice', () => {
   const status = { volume: 'db', app: 'shop', live: true, newest: 'db@0', kept: [old, removed, undone] };
   const restore = (snapshot: string) => expect.stringContaining(`covey restore shop --snapshot ${snapshot}`);
 
-  it('names the newest snapshot of each kind, with the command that restores it', () => {
-    expect(safetySnapshotNotices([app()], [node('node1', status)])).toMatchObject([
-      { reason: 'removed-data', app: 'shop', subject: removed, fix: restore(removed) },
-      { reason: 'undone-data', app: 'shop', subject: undone, fix: restore(undone) },
+  it('names each snapshot once, however many nodes have it, with the commands that restore and delete it', () => {
+    const kept = [old, removed, 'db@2@+before-rollback'];
+    const nodes = ['node2', 'node1'].map((name) => node(name, { ...status, kept }));
+    const notices = safetySnapshotNotices([app()], nodes);
+    expect(notices).toMatchObject(
+      kept.map((subject) => ({ app: 'shop', node: 'node1', subject, fix: restore(subject) })),
+    );
+    for (const { subject, message, fix } of notices) {
+      expect(message).toContain('node1 and node2');
+      expect(fix).toContain(`\`covey snapshot delete ${subject}\``);
+    }
+  });
+
+  it('covers all snapshots of a repeatedly failed first deploy', () => {
+    const kept = [undone, 'db@4@+undone'];
+    expect(safetySnapshotNotices([], [node('node1', { ...status, app: '', kept })])).toMatchObject([
+      { subject: kept[1], fix: expect.stringContaining(`\`covey snapshot delete ${kept.join(' ')}\``) },
     ]);
   });
 
-  it.each([
-    ['is not on the master', [app()], node('node3', { ...status, kept: [removed] }), 'shop'],
-    ['belongs to no app', [], node('node1', { ...status, app: '', kept: [removed] }), undefined],
-  ])('refers to the manual if the snapshot %s', (_, records, report, app) => {
-    expect(safetySnapshotNotices(records, [report])).toMatchObject([
-      { app, node: report.name, subject: removed, fix: expect.stringContaining('docs/guides/volumes.md') },
-    ]);
+  it("is dropped once the master has restored the snapshot, despite the slave's copy", () => {
+    const master = node('node1', { ...status, kept: [], restored: [removed] });
+    expect(safetySnapshotNotices([app()], [master, node('node2', { ...status, kept: [removed] })])).toEqual(
+      [],
+    );
+  });
+
+  it('offers to delete all snapshots of a volume that belongs to no app', () => {
+    expect(safetySnapshotNotices([], [node('node1', { ...status, app: '', kept: [removed] })])).toMatchObject(
+      [
+        {
+          app: undefined,
+          subject: removed,
+          fix: expect.stringContaining('`covey snapshot delete --all --volume db`'),
+        },
+      ],
+    );
   });
 
   it('names the newest plain snapshot if the master has lost the volume', () => {
@@ -192,6 +213,11 @@ describe('a safety snapshot notice', () => {
       safetySnapshotNotices([app()], [node('node1', { ...status, kept: [], ...overrides })]);
     expect(noticesWith({ live: false })).toMatchObject([
       { reason: 'volume-missing', app: 'shop', node: 'node1', volume: 'db', fix: restore('db@0') },
+    ]);
+    const ofDestroyedApp = { live: false, newest: 'db@5', kept: [old] };
+    expect(noticesWith(ofDestroyedApp)).toMatchObject([
+      { reason: 'removed-data' },
+      { reason: 'volume-missing' },
     ]);
     expect([...noticesWith({}), ...noticesWith({ live: false, newest: '' })]).toEqual([]);
   });

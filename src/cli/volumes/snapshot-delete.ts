@@ -1,0 +1,109 @@
+import { Command } from 'commander';
+import type { DeleteSnapshotsReply__Output as DeleteSnapshotsReply } from '../../generated/covey/v1/DeleteSnapshotsReply.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
+import { matchName } from '../names/match.ts';
+import { appsInHistory, listApps, resolveAppName } from '../names/resolve.ts';
+import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
+import { APP_HELP, collectRepeatedOption, WAIT_HELP, YES_HELP } from '../options.ts';
+import { print, printJson } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
+import { snapshotsText } from './snapshots.ts';
+
+/** The call may wait for the app's lock, and then delete hundreds of snapshots. */
+const DELETION_TIMEOUT_MS = 60 * 60_000;
+
+interface Options extends ConfirmationOptions {
+  all?: boolean;
+  volume?: string[];
+  wait?: boolean;
+}
+
+const help = `
+Deletes the snapshots on every node that has them. This cannot be undone. A
+snapshot that replication, a rollback or an unfinished operation needs is never
+deleted. Exits with 1 if a node is unreachable.
+
+\`--all\` selects the snapshots that never expire: safety snapshots, and all
+snapshots of volumes that no app uses, such as those of a destroyed app.
+
+Examples:
+  covey snapshot delete shop_data@2026-03-01T09:42:50.589793@+undone
+  covey snapshot delete shop --all --plan
+  covey snapshot delete --all --volume oldshop_data`;
+
+/** @param snapshotApp runs `covey snapshot APP`, which was released before this subcommand */
+export function snapshotDeleteCommand(snapshotApp: (app: string) => Promise<void>): Command {
+  return new Command('delete')
+    .description('delete snapshots, such as safety snapshots or those of a destroyed app')
+    .argument('[app]', `${APP_HELP}; it may be a destroyed app, and is optional before full snapshot names`)
+    .argument('[snapshots...]', 'names of the snapshots, as in `covey snapshots` or `covey status`')
+    .option('--all', 'delete all snapshots of the app or the volume that never expire')
+    .option('--volume <name>', 'limit `--all` to this volume (repeatable)', collectRepeatedOption)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', 'list the snapshots without deleting them')
+    .option('--yes', YES_HELP)
+    .addHelpText('after', help)
+    .action(async (first: string | undefined, rest: string[], _: object, command: Command) => {
+      // The parent command parses the options that it has too.
+      const options = command.optsWithGlobals<Options>();
+      if (first === undefined && !options.all) {
+        await withPeer(command, assertAppNamedDelete);
+        return snapshotApp('delete');
+      }
+      const isSnapshot = first !== undefined && /@\d{4}-\d\d-\d\dT/.test(first);
+      const selection = isSnapshot
+        ? { app: '', snapshots: [first, ...rest] }
+        : { app: first ?? '', snapshots: rest };
+      assertCanConfirm({ plan: options.plan ?? false, yes: options.yes ?? false });
+      await withPeer(command, (session) => deleteSnapshots(session, selection, options));
+    });
+}
+
+async function assertAppNamedDelete(session: CliSession): Promise<void> {
+  if (matchName('delete', await listApps(session)).length > 0) return;
+  throw new CoveyError('invalid', 'No snapshot was specified.', {
+    hint: 'Name the snapshots, or use `--all` with an app or with `--volume`.',
+  });
+}
+
+async function deleteSnapshots(
+  session: CliSession,
+  selection: { app: string; snapshots: string[] },
+  { all = false, volume: volumes = [], wait = false, plan = false, yes = false }: Options,
+): Promise<void> {
+  const { connection, signal, json } = session;
+  const app = await resolveAppName(selection.app, session, { prefix: 'none', fallback: appsInHistory });
+  const call = async (fields: object, planOnly: boolean) => {
+    const request = { ...selection, app, all, volumes, wait, ...fields, planOnly };
+    const reply = await connection.call(clusterMethods.DeleteSnapshots, request, {
+      signal,
+      deadline: DELETION_TIMEOUT_MS,
+    });
+    if (json) printJson(reply);
+    else print(deletionText(reply, planOnly));
+    if (reply.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
+    return reply;
+  };
+  if (yes && !plan) return void (await call({}, false));
+  const snapshots = [...new Set((await call({}, true)).snapshots.map(({ name }) => name))];
+  if (plan || snapshots.length === 0) return;
+  if (!(await askForConfirmation(`Delete ${countText(snapshots.length)} permanently?`, session))) return;
+  // Snapshots that were created during the prompt are not deleted.
+  await call({ snapshots, all: false, volumes: [] }, false);
+}
+
+function deletionText({ snapshots, warnings, problems }: DeleteSnapshotsReply, isPlan: boolean): string {
+  const count = new Set(snapshots.map(({ name }) => name)).size;
+  const nodes = [...new Set(snapshots.map(({ node }) => node))].sort().join(', ');
+  const notes = [...warnings, ...problems];
+  if (isPlan && count > 0) return `Snapshots to delete:\n${snapshotsText(snapshots, notes)}`;
+  return snapshotsText(
+    [],
+    notes,
+    count === 0 ? 'No snapshots to delete.' : `Deleted ${countText(count)} on ${nodes}.`,
+  );
+}
+
+const countText = (count: number): string => (count === 1 ? '1 snapshot' : `${count} snapshots`);
