@@ -60,7 +60,7 @@ export function assertBackupStoreUrl(url: string): void {
     'invalid',
     `${JSON.stringify(url.replace(/:[^:/@]+@/, ':***@'))} is not a valid backup store URL.`,
     {
-      hint: 'Use a directory such as /mnt/backups, sftp:USER@HOST:/PATH, rest:https://HOST/PATH or s3:https://HOST/BUCKET. Do not include a password.',
+      hint: 'Use a directory such as /mnt/backups, sftp:USER@HOST:/PATH, sftp://USER@HOST:PORT//PATH, rest:https://HOST/PATH or s3:https://HOST/BUCKET. Do not include a password.',
     },
   );
 }

@@ -1,5 +1,6 @@
 import { CoveyError } from '../../../lib/errors.ts';
-import { SINGLE_LINE_OUTPUT, withOutput } from '../../../lib/output-block.ts';
+import { joinSentences, SINGLE_LINE_OUTPUT, withOutput } from '../../../lib/output-block.ts';
+import { sftpPortHint, unknownHostKeyHint } from './sftp-hints.ts';
 
 /** Why a restic command failed. */
 export type ResticFailureKind =
@@ -9,6 +10,8 @@ export type ResticFailureKind =
   | 'full'
   | 'local-full'
   | 'untrusted'
+  | 'unknown-host-key'
+  | 'changed-host-key'
   | 'denied'
   | 'unreachable'
   | 'timeout'
@@ -33,7 +36,8 @@ const PATTERNS: readonly (readonly [ResticFailureKind, RegExp])[] = [
   ['full', /no space left|quota exceeded|quota is exceeded|cap exceeded|disk full|\(507\)/i],
   ['full', /insufficient storage|StorageFull|minimum free (drive|disk) threshold/i],
   ['untrusted', /x509: /],
-  ['denied', /access ?denied|permission denied|\(40[13]\)|host key verification|read-only file system/i],
+  ['unknown-host-key', /host key verification|no \S+ host key is known/i],
+  ['denied', /access ?denied|permission denied|\(40[13]\)|read-only file system/i],
   ['denied', /access key id|signature we calculated|token has expired|token is malformed/i],
   ['no-repository', /bucket does not exist|NoSuchBucket|no (such )?bucket/i],
   ['unreachable', /connection (refused|reset|closed|timed out)|no such host|could not resolve/i],
@@ -42,6 +46,17 @@ const PATTERNS: readonly (readonly [ResticFailureKind, RegExp])[] = [
 
 /** Restic retries these for 15 minutes, although only an operator can fix them. */
 const PERMANENT: readonly ResticFailureKind[] = ['full', 'untrusted', 'denied', 'no-repository'];
+
+/** ssh prints this before the line that it also prints for an unknown key. */
+const CHANGED_HOST_KEY = /host key for \S+ has changed/i;
+
+const CONNECTION_FAILURES: readonly ResticFailureKind[] = [
+  'unknown-host-key',
+  'denied',
+  'unreachable',
+  'timeout',
+  'other',
+];
 
 const LOCK_FAILURE = /Save\(<lock\/|unable to create lock|invalid lock file|failed to refresh (stale )?lock/;
 
@@ -69,6 +84,9 @@ export function classifyResticFailure(run: {
   redact: (text: string) => string;
 }): ResticFailure {
   const { url, scratch, exitCode = 1, timedOut, lines, redact } = run;
+  const changedKey = lines.find((line) => CHANGED_HOST_KEY.test(line));
+  if (changedKey !== undefined)
+    return { kind: 'changed-host-key', detail: redact(changedKey), isLockError: false };
   const cause = lines.findLast((line) => kindOfLine(line, url) !== undefined);
   const byText = cause === undefined ? undefined : kindOfLine(cause, url);
   const isLocal = byText === 'full' && cause?.includes(`${scratch}/`);
@@ -97,7 +115,14 @@ export const isBackupStoreFull = (thrown: unknown): boolean => resticFailureOf(t
 
 /** Returns the error for users. `resticFailureOf` maps it back to the failure. */
 export function resticError(failure: ResticFailure, url: string): CoveyError {
-  const error = describe(failure, url);
+  const described = describe(failure, url);
+  // On port 22, the host may have no server, or another server with other keys and accounts.
+  const portHint = CONNECTION_FAILURES.includes(failure.kind) ? sftpPortHint(url) : undefined;
+  const error = portHint
+    ? new CoveyError(described.code, described.message, {
+        hint: joinSentences([portHint, ...(described.hint ? [described.hint] : [])]),
+      })
+    : described;
   failures.set(error, failure);
   return error;
 }
@@ -133,6 +158,22 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
         'denied',
         withOutput(`The TLS certificate of the backup store ${url} is not trusted.`, detail),
         { hint: 'For a private CA, set `RESTIC_CACERT`: see docs/guides/backups.md, "A private CA".' },
+      );
+    case 'unknown-host-key':
+      return new CoveyError(
+        'denied',
+        withOutput(`The SSH host key of the backup store ${url} is unknown.`, detail),
+        {
+          hint: unknownHostKeyHint(url),
+        },
+      );
+    case 'changed-host-key':
+      return new CoveyError(
+        'denied',
+        withOutput(`The SSH host key of the backup store ${url} has changed.`, detail),
+        {
+          hint: "If the server was reinstalled, replace its key in the setting `git.knownHosts`, or in the node's file /etc/covey/ssh/known_hosts. Otherwise another machine may be answering in its place.",
+        },
       );
     case 'denied':
       return new CoveyError(
