@@ -1,13 +1,15 @@
 import { Command } from 'commander';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { readHiddenInput } from '../hidden-input.ts';
+import { askForConfirmation } from '../operate.ts';
 import { addFormerOption, parsePositiveIntegerOption } from '../options.ts';
 import { formatUtcTime } from '../output.ts';
 import { parseCredentialLines } from '../secrets/credentials.ts';
 import { readSecretValue } from '../secrets/value.ts';
-import { interruptible } from '../session.ts';
+import { interruptible, withPeer } from '../session.ts';
 
 /** The peer tests the store before it responds. */
 const STORE_TEST_TIMEOUT_MS = 5 * 60_000;
@@ -20,14 +22,19 @@ interface Options {
   between?: string;
   zone?: string;
   adopt?: boolean;
+  yes?: boolean;
 }
 
 const help = `
 Without a URL or options, the command shows the current settings.
 
 The URL is a directory or a restic location: \`sftp:USER@HOST:/PATH\`,
-\`rest:https://HOST/PATH\` or \`s3:https://HOST/BUCKET\`. covey tests the store
-before it saves the setting, and creates a restic repository if there is none.
+\`sftp://USER@HOST:PORT//PATH\`, \`rest:https://HOST/PATH\` or
+\`s3:https://HOST/BUCKET\`. covey tests the store before it saves the setting, and
+creates a restic repository if there is none.
+
+\`off\` removes the store with its password from the cluster. The existing
+backups stay in the store.
 
 The command prompts for the password and credentials. It can also read them from
 standard input, as NAME=VALUE lines:
@@ -44,12 +51,13 @@ Examples:
   covey backup-store sftp:backup@vault.example.com:/srv/covey --every 1d --keep 1d:1w:4w:1y
   covey backup-store s3:https://s3.example.com/covey < store.env
   covey backup-store --every 1d --between 22:00-06:00
-  covey backup-store --every 6h --verify 7d`;
+  covey backup-store --every 6h --verify 7d
+  covey backup-store off`;
 
 export function backupStoreCommand(): Command {
   const store = new Command('backup-store')
     .description('configure or show the backup store and schedule')
-    .argument('[url]', 'location of the store (default: the current store)')
+    .argument('[url]', 'location of the store, or `off` to remove it (default: the current store)')
     .option(
       '--every <interval>',
       'back up each app at this interval, such as 6h or 1d; `off` disables scheduled backups',
@@ -73,20 +81,33 @@ export function backupStoreCommand(): Command {
       "set the time zone of `--between`, such as Europe/Berlin (default: this machine's)",
     )
     .option('--adopt', 'use a store that contains the backups of another cluster')
+    .option('--yes', 'remove the store without asking for confirmation')
     .addHelpText('after', help)
-    .action(async (url: string | undefined, options: Options, command: Command) => {
+    .action(async (url: string | undefined, { yes = false, ...options }: Options, command: Command) => {
       const { every = '', verify: prove = '', keep = '', limitUpload, between = '', adopt = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       if (url === undefined && Object.keys(options).length === 0)
         return callAndPrint(command, clusterMethods.BackupStore, {}, storeText);
       const limit = limitUpload === undefined ? {} : { limit: limitUpload };
-      const secrets = url === undefined ? {} : await interruptible((signal) => readSecrets(url, signal));
+      if (url === 'off' && !yes && !(await confirmRemoval(command))) return;
+      const secrets =
+        url === undefined || url === 'off' ? {} : await interruptible((signal) => readSecrets(url, signal));
       const request = { url: url ?? '', ...secrets, every, prove, keep, ...limit, between, zone, adopt };
       await callAndPrint(command, clusterMethods.SetBackupStore, request, storeText, {
         deadline: STORE_TEST_TIMEOUT_MS,
       });
     });
   return addFormerOption(store, '--prove', '--verify');
+}
+
+async function confirmRemoval(command: Command): Promise<boolean> {
+  if (!process.stdin.isTTY)
+    throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
+      hint: 'Run `covey backup-store off --yes`. It deletes the password of the backups from the cluster.',
+    });
+  const question =
+    'Stop all backups, and delete their password from the cluster? They cannot be read without it.';
+  return withPeer(command, (session) => askForConfirmation(question, session));
 }
 
 const parseUploadLimit = (text: string): number => (text === '0' ? 0 : parsePositiveIntegerOption(text));

@@ -14,7 +14,7 @@ import type { BackupStore } from './store/store.ts';
 import { listStoredBackups } from './stored-backups.ts';
 
 /** Access to the backups in the store, from any node. */
-export interface BackupCatalog extends Pick<BackupStore, 'find' | 'set'> {
+export interface BackupCatalog extends Pick<BackupStore, 'find' | 'set' | 'remove'> {
   /** Returns the backups of an app, or of all apps if `app` is empty, oldest first. */
   list(app: string, signal: AbortSignal): Promise<AppBackup[]>;
   /** Reads a path of a backup. The path starts with the full name of a volume. */
@@ -35,6 +35,7 @@ export function createBackupCatalog(
   return {
     find: backupStore.find,
     set: backupStore.set,
+    remove: backupStore.remove,
     own,
     list: async (app, signal) => {
       const { backups } = await listStoredBackups({ kv, restic }, await backupStore.open(signal), signal);

@@ -3,16 +3,24 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type Hours, hoursSchema } from '../../../app/hours.ts';
-import { BACKUP_STORE_KEY, CLUSTER_APP_NAME, parseKeyValue } from '../../../app/keys.ts';
+import {
+  BACKUP_PREFIX,
+  BACKUP_STORE_KEY,
+  BACKUP_UPKEEP_PREFIX,
+  BACKUP_VERIFICATION_PREFIX,
+  CLUSTER_APP_NAME,
+  parseKeyValue,
+} from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { parseInterval, parseRetention } from '../../../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError, unlessInvalid } from '../../../lib/errors.ts';
 import { isDirectory } from '../../../lib/files.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { Vault } from '../../secrets/vault/vault.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
 import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
 import { resticFailureOf } from '../restic/restic-errors.ts';
+import { sftpPortHint } from '../restic/sftp-hints.ts';
 
 /** The value of `covey/backup-store`: the settings of the backup store, without its secrets. */
 const settingsSchema = z.looseObject({
@@ -91,6 +99,11 @@ export interface BackupStore {
     by: string,
     signal: AbortSignal,
   ): Promise<BackupStoreSettings & { warnings: string[] }>;
+  /**
+   * Removes the settings, the secrets and the state of all backups from Consul, without contacting
+   * the store. Returns its URL, or undefined if that is unknown. Errors: `conflict`.
+   */
+  remove(signal: AbortSignal): Promise<string | undefined>;
 }
 
 /** @throws CoveyError `invalid` */
@@ -99,7 +112,7 @@ export const parseBackupStoreSettings = (value: string): BackupStoreSettings =>
     BACKUP_STORE_KEY,
     value,
     settingsSchema,
-    'Correct the key. Or delete it, which discards the backup settings, and run `covey backup-store URL --adopt`.',
+    'Correct the key. Or discard the backup settings with `covey backup-store off`, and run `covey backup-store URL --adopt`.',
   );
 
 export const noBackupStore = (): CoveyError =>
@@ -110,7 +123,7 @@ export const noBackupStore = (): CoveyError =>
 /** @param workDir the directory for the file that the test write uploads */
 export function createBackupStore(deps: {
   node: string;
-  kv: Pick<Kv, 'get' | 'cas'>;
+  kv: Pick<Kv, 'get' | 'cas' | 'list' | 'remove'>;
   vault: Pick<Vault, 'find' | 'open' | 'set' | 'remove'>;
   restic: Restic;
   workDir: string;
@@ -222,7 +235,8 @@ export function createBackupStore(deps: {
           { own: old?.cluster, adopt },
           signal,
         );
-        warnings.push(...prepared.warnings);
+        const portHint = url === old?.url ? undefined : sftpPortHint(url);
+        warnings.push(...prepared.warnings, ...(portHint ? [portHint] : []));
         // The secret gets a new name, so the current one stays valid until the settings refer to
         // this one.
         const secret = `backups-${randomUUID()}`;
@@ -248,12 +262,29 @@ export function createBackupStore(deps: {
       if (unused !== undefined && url !== '')
         await vault.remove({ app: CLUSTER_APP_NAME, name: unused }, signal);
       if (isSet !== undefined) return { ...next, warnings };
-      throw new CoveyError('conflict', 'The settings of the backup store were changed concurrently.', {
-        hint: 'Run `covey backup-store` to see the current settings, then try again.',
-      });
+      throw changedConcurrently();
+    },
+
+    remove: async (signal) => {
+      const options = { signal, consistent: true };
+      const entry = await kv.get(BACKUP_STORE_KEY, options);
+      // Unreadable settings are removed too.
+      const old = entry && unlessInvalid(() => parseBackupStoreSettings(entry.value));
+      if (entry && !(await kv.remove(BACKUP_STORE_KEY, entry.modifyIndex, signal)))
+        throw changedConcurrently();
+      if (old) await vault.remove({ app: CLUSTER_APP_NAME, name: old.secret }, signal);
+      // Otherwise status would report backups that the cluster cannot read, even with a new store.
+      for (const prefix of [BACKUP_PREFIX, BACKUP_VERIFICATION_PREFIX, BACKUP_UPKEEP_PREFIX])
+        for (const { key } of await kv.list(prefix, options)) await kv.remove(key, undefined, signal);
+      return old?.url;
     },
   };
 }
+
+const changedConcurrently = (): CoveyError =>
+  new CoveyError('conflict', 'The settings of the backup store were changed concurrently.', {
+    hint: 'Run `covey backup-store` to see the current settings, then try again.',
+  });
 
 /** @throws CoveyError `invalid` */
 function assertCredentials(password: string, credentials: Readonly<Record<string, string>>): void {

@@ -14,8 +14,10 @@ import {
   type BackupStoreChange,
   createBackupStore,
 } from '../../../../../src/handlers/backups/store/store.ts';
+import { setBackupStoreHandler } from '../../../../../src/handlers/backups/store/store-handlers.ts';
 import { generateSecretKey } from '../../../../../src/handlers/secrets/vault/cipher.ts';
 import { createVault } from '../../../../../src/handlers/secrets/vault/vault.ts';
+import { fakeContext } from '../../../../support/context.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
@@ -57,6 +59,11 @@ function setUp(snapshots: ResticSnapshot[] = []) {
   return {
     kv,
     kept: snapshots,
+    handle: (request: object) =>
+      setBackupStoreHandler(fakeContext({ backups: store }))(
+        { ...CHANGE, between: '', zone: '', ...request } as never,
+        { signal, caller: { name: 'alice', role: 'operator' } },
+      ),
     store,
     set: (overrides: Partial<BackupStoreChange> = {}) =>
       store.set({ ...CHANGE, ...overrides }, 'alice', signal),
@@ -194,4 +201,31 @@ it('records the outcome of backups, and overwrites an unreadable key', async () 
   expect(state().last.get('shop')?.failed).toMatchObject({ tries: 2, error: 'it is full' });
   await recordBackupOutcome(kv, 'shop', { at: 1, node: 'n1' });
   expect(state().last.get('shop')).toEqual({ good: { at: 1, node: 'n1' } });
+});
+
+describe('the URL off', () => {
+  it('removes the settings, the password and the backup state, and names the command that returns to the store', async () => {
+    const { kv, kept, handle } = setUp();
+    await handle({});
+    for (const key of ['backups/shop', 'backup-proofs/shop', 'backup-upkeep/check'])
+      kv.write(`covey/${key}`, '{}');
+    const { warnings } = await handle({ url: 'off' });
+    expect([...kv.entries.keys()].filter((key) => key.includes('backup'))).toEqual([]);
+    expect(warnings).toEqual([expect.stringContaining(`\`covey backup-store ${CHANGE.url} --adopt\``)]);
+    expect(await handle({ url: 'off' })).toEqual({ warnings: [] });
+    await handle({ adopt: true });
+    expect(kept.at(-1)?.tags).toEqual(kept[0]?.tags);
+  });
+
+  it('is rejected together with another option', async () => {
+    const { kv, handle } = setUp();
+    await handle({});
+    await expect(handle({ url: 'off', every: '1d' })).rejects.toMatchObject({ code: 'invalid' });
+    expect(kv.entries.has(BACKUP_STORE_KEY)).toBe(true);
+  });
+});
+
+it('warns if a working SFTP URL has a directory that looks like a port', async () => {
+  const { warnings } = await setUp().handle({ url: 'sftp:backup@vault:2222/covey' });
+  expect(warnings).toEqual([expect.stringContaining('sftp://backup@vault:2222//covey')]);
 });
