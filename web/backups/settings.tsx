@@ -19,7 +19,7 @@ const describeInterval = (interval: string) =>
 /** Shows the store, the schedule and the backup of the cluster's own data. */
 export function BackupSettings({ store }: { store: BackupStoreReply }) {
   const { canAct } = useUi();
-  const [dialog, setDialog] = useState<'store' | 'schedule' | 'cluster'>();
+  const [dialog, setDialog] = useState<'store' | 'remove' | 'schedule' | 'cluster'>();
   const onClose = () => setDialog(undefined);
   const button = (opens: typeof dialog, title: string, label: string) =>
     canAct && (
@@ -29,7 +29,15 @@ export function BackupSettings({ store }: { store: BackupStoreReply }) {
     );
   return (
     <div class="grid">
-      <Card title={t('Backup store')} actions={button('store', t('Edit'), t('Edit the backup store'))}>
+      <Card
+        title={t('Backup store')}
+        actions={
+          <>
+            {button('store', t('Edit'), t('Edit the backup store'))}
+            {button('remove', t('Remove'), t('Remove the backup store'))}
+          </>
+        }
+      >
         <code class="multiline">{store.url}</code>
         <small>{t('Last changed by {} on {}.', store.by, formatDateTime(store.changed))}</small>
       </Card>
@@ -60,6 +68,19 @@ export function BackupSettings({ store }: { store: BackupStoreReply }) {
         </p>
       </Card>
       {dialog === 'store' && <StoreDialog currentUrl={store.url} onClose={onClose} />}
+      {dialog === 'remove' && (
+        <FormDialog
+          isDanger
+          title={t('Remove the backup store')}
+          description={t(
+            'Stops all backups, and deletes the password and the credentials from the cluster. The existing backups stay in the store, and cannot be read without the password.',
+          )}
+          submitLabel={t('Remove')}
+          command={['backup-store', 'off']}
+          onSubmit={() => callApi('SetBackupStore', { url: 'off' })}
+          onClose={onClose}
+        />
+      )}
       {dialog === 'schedule' && <ScheduleDialog store={store} onClose={onClose} />}
       {dialog === 'cluster' && (
         <FormDialog

@@ -60,7 +60,7 @@ export function StoreDialog({ currentUrl, onClose }: { currentUrl: string; onClo
         hint={
           <InlineCode
             text={t(
-              '`s3:https://HOST/BUCKET`, `sftp:USER@HOST:/PATH`, `rest:https://HOST/PATH`, or a directory that every node mounts.',
+              '`s3:https://HOST/BUCKET`, `sftp:USER@HOST:/PATH`, `sftp://USER@HOST:PORT//PATH`, `rest:https://HOST/PATH`, or a directory that every node mounts.',
             )}
           />
         }

@@ -1,4 +1,5 @@
-import { ArchiveRestore, Camera, FolderOpen } from 'lucide';
+import { ArchiveRestore, Camera, FolderOpen, Trash2 } from 'lucide';
+import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../src/generated/covey/v1/SnapshotsReply.ts';
 import { useUi } from '../context.ts';
@@ -12,6 +13,7 @@ import { Menu } from '../ui/menu.tsx';
 import { Empty, Loaded } from '../ui/states.tsx';
 import { type Column, Table } from '../ui/table.tsx';
 import { RelativeTime } from '../ui/time.tsx';
+import { DeleteSnapshotsButton, DeleteSnapshotsDialog } from './delete-snapshots.tsx';
 import { formatSnapshotTime, groupSnapshots, type SnapshotSet } from './snapshot-sets.ts';
 import { shortVolumeName } from './volume-name.ts';
 
@@ -40,15 +42,19 @@ const COLUMNS: readonly Column<SnapshotSet>[] = [
 /** Lists the snapshots on an app's master. */
 export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<SnapshotsReply> }) {
   const { canAct, openAction } = useUi();
+  const [toDelete, setToDelete] = useState<SnapshotSet>();
   return (
     <Section
       title={t('Snapshots')}
       description={t('Earlier states of the volumes, stored on {}.', app.master)}
       actions={
         canAct && (
-          <Button icon={Camera} onClick={() => openAction({ kind: 'snapshot', app })}>
-            {t('Take a snapshot')}
-          </Button>
+          <>
+            <DeleteSnapshotsButton selection={{ app: app.name }} title={t('Delete safety snapshots')} />
+            <Button icon={Camera} onClick={() => openAction({ kind: 'snapshot', app })}>
+              {t('Take a snapshot')}
+            </Button>
+          </>
         )
       }
     >
@@ -69,17 +75,31 @@ export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<Snap
                 title: t('Actions'),
                 kind: 'actions',
                 width: '9rem',
-                cell: (set) => <SnapshotActions app={app} set={set} />,
+                cell: (set) => <SnapshotActions app={app} set={set} onDelete={() => setToDelete(set)} />,
               },
             ]}
           />
         )}
       </Loaded>
+      {toDelete && (
+        <DeleteSnapshotsDialog
+          selection={{ snapshots: toDelete.snapshots.map(({ name }) => name) }}
+          onClose={() => setToDelete(undefined)}
+        />
+      )}
     </Section>
   );
 }
 
-function SnapshotActions({ app, set: { at, snapshots } }: { app: App; set: SnapshotSet }) {
+function SnapshotActions({
+  app,
+  set: { at, snapshots },
+  onDelete,
+}: {
+  app: App;
+  set: SnapshotSet;
+  onDelete: () => void;
+}) {
   const { openAction } = useUi();
   const browse = snapshots.map(({ volume, name }) => ({
     title: t('Browse {}', shortVolumeName(volume)),
@@ -103,7 +123,11 @@ function SnapshotActions({ app, set: { at, snapshots } }: { app: App; set: Snaps
       <Menu
         isSmall
         label={t('More actions for {}', formatSnapshotTime(at))}
-        items={snapshots.length > 1 ? [...browse, ...restoreOne] : browse}
+        items={[
+          ...browse,
+          ...(snapshots.length > 1 ? restoreOne : []),
+          { title: t('Delete'), icon: Trash2, isDanger: true, onSelect: onDelete },
+        ]}
       />
     </div>
   );

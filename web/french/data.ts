@@ -73,8 +73,8 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
     'covey teste le dépôt avant d’enregistrer le réglage, et crée un dépôt restic s’il n’en existe pas.',
   'Test and save': 'Tester et enregistrer',
   Location: 'Emplacement',
-  '`s3:https://HOST/BUCKET`, `sftp:USER@HOST:/PATH`, `rest:https://HOST/PATH`, or a directory that every node mounts.':
-    '`s3:https://HOST/BUCKET`, `sftp:USER@HOST:/PATH`, `rest:https://HOST/PATH`, ou un répertoire monté sur chaque nœud.',
+  '`s3:https://HOST/BUCKET`, `sftp:USER@HOST:/PATH`, `sftp://USER@HOST:PORT//PATH`, `rest:https://HOST/PATH`, or a directory that every node mounts.':
+    '`s3:https://HOST/BUCKET`, `sftp:USER@HOST:/PATH`, `sftp://USER@HOST:PORT//PATH`, `rest:https://HOST/PATH`, ou un répertoire monté sur chaque nœud.',
   'The location must not contain a password.': 'L’emplacement ne doit pas contenir de mot de passe.',
   'Existing backups stay in the old store, and will no longer be listed.':
     'Les sauvegardes existantes restent dans l’ancien dépôt et ne seront plus listées.',
@@ -124,6 +124,17 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
     'Réessayez. Le nœud est peut-être en cours d’arrêt, ou le fichier a été tronqué.',
   'Safety snapshot: {}': 'Instantané de sécurité : {}',
   Snapshots: 'Instantanés',
+  Delete: 'Supprimer',
+  'Delete snapshots': 'Supprimer des instantanés',
+  'Delete safety snapshots': 'Supprimer les instantanés de sécurité',
+  'Deletes these snapshots on every node. They may be the only copy of their data. You cannot undo this.':
+    'Supprime ces instantanés sur tous les nœuds. Ils peuvent être la seule copie de leurs données. Cette action est irréversible.',
+  'There are no snapshots to delete.': 'Il n’y a aucun instantané à supprimer.',
+  'The snapshots were deleted.': 'Les instantanés ont été supprimés.',
+  'Earlier app with this name': 'Ancienne application de même nom',
+  'Remove the backup store': 'Retirer le dépôt de sauvegarde',
+  'Stops all backups, and deletes the password and the credentials from the cluster. The existing backups stay in the store, and cannot be read without the password.':
+    'Arrête toutes les sauvegardes, et supprime le mot de passe et les identifiants du cluster. Les sauvegardes existantes restent dans le dépôt, et sont illisibles sans le mot de passe.',
   'Earlier states of the volumes, stored on {}.': 'États antérieurs des volumes, stockés sur {}.',
   'No snapshots': 'Aucun instantané',
   'Restore only {}': 'Restaurer seulement {}',

@@ -1,5 +1,6 @@
 import type { ProblemTime__Output as ProblemTime } from '../../src/generated/covey/v1/ProblemTime.ts';
 import { useUi } from '../context.ts';
+import { DeleteSnapshotsButton } from '../data/delete-snapshots.tsx';
 import { appTitleOf, formatCount, formatRecentTime, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
 import { actionTitleOf } from '../operations/action-texts.ts';
@@ -9,7 +10,7 @@ import { Button, LinkButton } from '../ui/button.tsx';
 import { Collapsible } from '../ui/collapsible.tsx';
 import type { Tone } from '../ui/tone.ts';
 import { type ListedProblem, listProblems } from './listed.ts';
-import { pageOfProblem, remedyOf } from './remedies.ts';
+import { pageOfProblem, remedyOf, snapshotsOfNotice } from './remedies.ts';
 import { ProblemFix, ProblemMessage } from './text.tsx';
 
 /**
@@ -101,6 +102,7 @@ function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { ent
   );
   if (!problem || times.until) return <Alert tone={tone} title={title} />;
   const remedy = canAct && remedyOf(problem, cluster);
+  const snapshots = canAct && snapshotsOfNotice(problem);
   const page = pageOfProblem({
     ...problem,
     app: hasApp ? problem.app : '',
@@ -114,10 +116,18 @@ function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { ent
         </LinkButton>
       )}
       {remedy && <RemedyButton action={remedy} />}
+      {snapshots && (
+        <DeleteSnapshotsButton
+          isSmall
+          selection={snapshots}
+          title={t('Delete')}
+          label={t('{}: {}', t('Delete'), problem.subject)}
+        />
+      )}
     </>
   );
   return (
-    <Alert tone={tone} title={title} actions={(page || remedy) && actions}>
+    <Alert tone={tone} title={title} actions={(page || remedy || snapshots) && actions}>
       <ProblemFix problem={problem} />
     </Alert>
   );

@@ -2,6 +2,7 @@ import type { StatusReason } from '../../src/cluster/status-reasons.ts';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
+import type { SnapshotSelection } from '../data/delete-snapshots.tsx';
 import { isMasterLost, isNodeReachable } from '../facts.ts';
 import { appLinkOf, linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
@@ -46,6 +47,25 @@ export function remedyOf(
     default:
       return undefined;
   }
+}
+
+const SNAPSHOT_REASONS: readonly string[] = [
+  'diverged-data',
+  'removed-data',
+  'rolled-back-data',
+  'undone-data',
+] satisfies StatusReason[];
+
+/** Returns the snapshots whose deletion clears a notice, or undefined if it is not about a safety snapshot. */
+export function snapshotsOfNotice({
+  reason,
+  app,
+  volume,
+  subject,
+}: Pick<Problem, 'reason' | 'app' | 'volume' | 'subject'>): SnapshotSelection | undefined {
+  if (!SNAPSHOT_REASONS.includes(reason)) return undefined;
+  // The other snapshots of a destroyed app never expire, and no page lists them.
+  return reason === 'removed-data' && !app ? { volume } : { snapshots: [subject] };
 }
 
 /** Returns the action that adds a replica on the usable node with the fewest replicas, if there is one. */

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { safetySnapshotNotices } from '../../../src/handlers/volumes/snapshot-notices.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { problemText } from '../../../src/lib/problem.ts';
 import { BACKUP_TIME } from '../../support/fake-responses/data.ts';
 import { findAccessibilityViolations, useBrowser } from './browser.ts';
 import { openDataPage, SHOP } from './data-pages.ts';
@@ -26,6 +28,58 @@ test('a snapshot can be restored and browsed, and its files are downloaded uncha
   expect(await page.$('input[type=file]')).toBeNull();
   expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
+});
+
+const safetySnapshot = { volume: 'shop_data', name: 'shop_data@2026-03-01T09:42:50.589793@+removed' };
+const DeleteSnapshots = () => ({
+  snapshots: ['node1', 'node2'].map((node) => ({ ...safetySnapshot, node })),
+  warnings: [],
+  problems: [],
+});
+
+test('the Data tab lists the safety snapshots with their nodes, and deletes exactly those', async () => {
+  const { page, byRole, waitForText, submit, requestsOf, errors } = await openDataPage(`#/app/${SHOP}/data`, {
+    DeleteSnapshots,
+  });
+  await byRole('button', 'Delete safety snapshots').click();
+  await waitForText('node1, node2');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await submit();
+  await page.locator('table [aria-label^="More actions"]').click();
+  await byRole('button', 'Delete').click();
+  await waitForText('node1, node2');
+  expect(requestsOf('DeleteSnapshots')).toEqual([
+    { app: SHOP, all: true, planOnly: true },
+    { snapshots: [safetySnapshot.name] },
+    { snapshots: ['shop_data@1'], planOnly: true },
+  ]);
+  expect(errors).toEqual([]);
+});
+
+test("a destroyed app's snapshots are deleted from their notice", async () => {
+  const { page, responses, byRole, waitForText, submit, requestsOf } = await openDataPage('#/', {
+    DeleteSnapshots,
+  });
+  const status = responses.Status?.({});
+  const { volume, name } = safetySnapshot;
+  const details = safetySnapshotNotices([], [{ name: 'node1', volumes: [{ volume, kept: [name] }] }]);
+  responses.Status = () => ({ ...status, notices: details.map(problemText), details });
+  await page.reload();
+  await page.locator('.notices summary').click();
+  await byRole('button', `Delete: ${name}`).click();
+  await waitForText('node1, node2');
+  await submit();
+  expect(requestsOf('DeleteSnapshots')).toEqual([
+    { volumes: [volume], all: true, planOnly: true },
+    { snapshots: [name] },
+  ]);
+});
+
+test('the Backups page removes the store after a confirmation', async () => {
+  const { byRole, submit, requestsOf } = await openDataPage('#/backups');
+  await byRole('button', 'Remove the backup store').click();
+  await submit();
+  expect(requestsOf('SetBackupStore')).toEqual([{ url: 'off' }]);
 });
 
 test('the Backups page changes the schedule and restores a destroyed app with one query of the store', async () => {
