@@ -26,3 +26,12 @@ export const periodsUntil = (
   { created_at: createdAt, continues }: AppLifetime,
   until: number,
 ): AppRecord['continues'] => [...(continues ?? []), { from: createdAt ?? 0, until }];
+
+/**
+ * Returns whether a snapshot with this date (Unix milliseconds) has the data of an earlier app with
+ * the same volume. Such a snapshot is not a replica of this app.
+ */
+export const isEarlierData = (
+  { earlier_data: earlier }: Pick<AppRecord, 'earlier_data'>,
+  { volume, at }: { volume: string; at: number },
+): boolean => earlier?.some((each) => each.volume === volume && at <= each.until) ?? false;

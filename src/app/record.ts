@@ -120,6 +120,8 @@ export const recordSchema = z.looseObject({
   created_at: z.number().nullish(),
   /** If the app was restored from its backup: the periods in which it existed until that backup. */
   continues: z.array(z.looseObject({ from: z.number(), until: z.number() })).nullish(),
+  /** For volumes that an earlier app had too, the date of its last snapshot in Unix milliseconds. */
+  earlier_data: z.array(z.looseObject({ volume: text, until: z.number() })).nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

@@ -1,3 +1,4 @@
+import { isEarlierData } from '../../app/lifetime.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeSurvey } from '../../engine/actions/survey.ts';
@@ -118,7 +119,10 @@ export function assertReplicas(
   volumes: readonly string[],
   replicas: NodeSurvey['replicas'],
 ): void {
-  const missing = volumes.filter((volume) => !(volume in replicas));
+  const missing = volumes.filter((volume) => {
+    const replica = replicas[volume];
+    return replica === undefined || isEarlierData(existing.record, { volume, at: replica.at });
+  });
   if (missing.length === 0) return;
   const { slave } = existing.record;
   throw new CoveyError('refused', `${master} has no replica of ${formatVolumeList(missing)}.`, {

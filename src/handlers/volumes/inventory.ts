@@ -1,5 +1,7 @@
 import { replicationIntervalMs, retentionOn, snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
+import { isEarlierData } from '../../app/lifetime.ts';
+import type { AppRecord } from '../../app/record.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Fact } from '../../observed/facts.ts';
 import type { ReplicationState, ReplicationStates } from '../../volumes/replicas.ts';
@@ -35,9 +37,13 @@ export function volumeInventory(input: {
   const { node, view, replicas, pins, checkClock, now, origins } = input;
   const live = new Set(input.live);
   const byVolume = Map.groupBy(input.snapshots, ({ volume }) => volume);
-  const localFacts = (volume: string) => {
+  const localFacts = (volume: string, record: Pick<AppRecord, 'earlier_data'> = {}) => {
     const snapshots = byVolume.get(volume) ?? [];
-    const newest = newestSnapshotOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
+    const newest = newestSnapshotOf(
+      snapshots.filter(
+        ({ subvolume, at }) => subvolume.readonly && !isEarlierData(record, { volume, at: (at ?? 0) / 1000 }),
+      ),
+    );
     const kept = snapshots.filter((one) => isOnlyCopy(one) && !origins.has(one.subvolume.uuid));
     const restored = snapshots.filter((one) => isOnlyCopy(one) && origins.has(one.subvolume.uuid));
     return {
@@ -70,7 +76,7 @@ export function volumeInventory(input: {
         const common = to === null || clockDoubt !== '' ? [] : pins.common(volume, to);
         return [
           {
-            ...localFacts(volume),
+            ...localFacts(volume, record),
             app: name,
             diverged: snapshots
               .filter(({ kind, mark }) => kind === 'aside' && mark === DIVERGED_LABEL)
@@ -98,7 +104,9 @@ export function volumeInventory(input: {
   });
   if (view === undefined) return [];
   const reported = new Set(appVolumes.map(({ volume }) => volume));
-  const others = [...byVolume.keys()].filter((volume) => !reported.has(volume)).map(localFacts);
+  const others = [...byVolume.keys()]
+    .filter((volume) => !reported.has(volume))
+    .map((volume) => localFacts(volume));
   return [
     ...appVolumes,
     ...others.filter(({ kept }) => kept.length > 0).map((one) => ({ ...one, ...WITHOUT_APP })),

@@ -7,7 +7,8 @@ import type { PlacedDeploy } from './stages.ts';
 
 /** Describes what the engine writes in the commit, and what it checks again beforehand. */
 export function recordUpdateFor(deploy: PlacedDeploy, { input, plan }: PlannedRelease): RecordUpdate {
-  const { operation, old, records, live, course, viewer, owner, hasRun, record, releases } = deploy;
+  const { operation, old, records, live, course, viewer, owner, hasRun, releases } = deploy;
+  const { record } = input;
   const { takes, driver } = deploy.release;
   const stepOnMaster = (kind: ActionKind) =>
     plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';

@@ -19,12 +19,13 @@ type LastState = SnapshotName & { node: string };
  * Completes the plan of a deploy that reuses the name of a removed volume, such as that of a
  * destroyed app. The last state of that volume would fall under the app's retention if it is a plain
  * snapshot, so the plan saves it as a safety snapshot. An app with settings also gets a warning.
+ * A new app's record gets the dates of those states, so that no failover starts from the earlier data.
  */
 export async function withEarlierData(
   deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
   { input, plan }: { input: DeployInput; plan: DeployPlan },
   signal: AbortSignal,
-): Promise<DeployPlan> {
+): Promise<{ input: DeployInput; plan: DeployPlan }> {
   const states = await findLastStates(deps, input, signal);
   const plain = states.filter(({ kind }) => kind === 'plain');
   const steps = [...Map.groupBy(plain, ({ node }) => node)].map(
@@ -36,10 +37,17 @@ export async function withEarlierData(
       action: { kind: 'save-last-state', snapshots: snapshots.map(({ name }) => name) },
     }),
   );
+  const earlier = states
+    .map(({ volume, at }) => ({ volume, until: Math.ceil((at ?? 0) / 1000) }))
+    // A date from a wrong clock would also cover the new app's snapshots.
+    .filter(({ until }) => !input.existing && until <= input.now);
   return {
-    ...plan,
-    steps: [...plan.steps, ...steps],
-    warnings: [...plan.warnings, ...earlierDataWarnings(input, states)],
+    input: earlier.length === 0 ? input : { ...input, record: { ...input.record, earlier_data: earlier } },
+    plan: {
+      ...plan,
+      steps: [...plan.steps, ...steps],
+      warnings: [...plan.warnings, ...earlierDataWarnings(input, states)],
+    },
   };
 }
 

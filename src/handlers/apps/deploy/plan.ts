@@ -90,9 +90,12 @@ export async function planRelease(
     ],
     now: Date.now(),
   };
-  const plan = await withEarlierData(deps, { input, plan: planDeploy(input) }, signal);
-  if (!old || !deploy.oldSurvey || !operation.dryRun) return { input, plan };
-  return { input, plan: { ...plan, expected: await estimateMove(deps, operation, { old, record, survey }) } };
+  const planned = await withEarlierData(deps, { input, plan: planDeploy(input) }, signal);
+  if (!old || !deploy.oldSurvey || !operation.dryRun) return planned;
+  return {
+    input,
+    plan: { ...planned.plan, expected: await estimateMove(deps, operation, { old, record, survey }) },
+  };
 }
 
 /** Returns the plan with other owners' apps hidden in its warnings. */

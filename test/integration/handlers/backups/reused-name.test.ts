@@ -42,6 +42,17 @@ async function setUp() {
       const fields = { ...request(), master, slave, fromReplica: false, update: false, sameCommit: false };
       await Array.fromAsync(deployHandler(deps)(fields as DeployRequest__Output, call));
     },
+    failOver: () => {
+      const fields = {
+        ...request(),
+        master: 'n2',
+        slave: '',
+        fromReplica: true,
+        update: false,
+        sameCommit: false,
+      };
+      return Array.fromAsync(deployHandler(deps)(fields as DeployRequest__Output, call));
+    },
     /** Version 0.3.0 left the last state as a plain snapshot. */
     removeSafetySnapshots: async () => {
       for (const { name, kind } of await store.snapshots(VOLUME))
@@ -96,6 +107,23 @@ describe('the last state of a destroyed app', () => {
       expect(await readFile(join(store.snapshotPath(saved[0]?.name ?? ''), 'row'), 'utf8')).toBe('old');
     },
   );
+});
+
+it("refuses a failover to a destroyed app's replica, until the new app has its own", async () => {
+  const { write, read, set, backup, destroy, deploy, of, failOver } = await setUp();
+  await set();
+  await write('old');
+  await backup(); // sends a snapshot to the slave
+  await destroy();
+  await deploy();
+  await write('new');
+  of('n1').isOff = true;
+  await expect(failOver()).rejects.toThrow('n2 has no replica');
+  of('n1').isOff = false;
+  await backup();
+  of('n1').isOff = true;
+  await failOver();
+  expect(await read('n2')).toBe('new');
 });
 
 describe('a destroyed preview', () => {

@@ -75,6 +75,14 @@ describe('the volume inventory', () => {
   };
   const sending = { replicatedTo: 'node2', replicatedAt: 5, intervalMs: HOUR, replicationError: 'no room' };
 
+  it("does not report a destroyed app's snapshot as the replica of a new app with its name", () => {
+    const record = { earlier_data: [{ volume: 'db', until: at(2) / 1000 }] };
+    const newestOf = (hour: number) =>
+      inventoryOf(record, { node: 'node2', snapshots: [snapshot(formatSnapshotName('db', at(hour)))] })[0]
+        ?.newest;
+    expect([newestOf(2), newestOf(3)]).toEqual(['', formatSnapshotName('db', at(3))]);
+  });
+
   it('includes diverged snapshots of a volume that the app no longer declares', () => {
     const [mine, others] = ['shop_gone', 'shopping_gone'].map((name) =>
       snapshot(formatSnapshotName(name, at(1), 'diverged')),
