@@ -1,6 +1,6 @@
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -10,6 +10,7 @@ import { execa } from 'execa';
 import { z } from 'zod';
 import { abortError, streamSettings } from '../../../lib/command.ts';
 import { readJson } from '../../../lib/json.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { type ResticRepository, sshHostArguments, urlWithRestAccount } from './repository.ts';
 import {
   classifyResticFailure,
@@ -88,6 +89,17 @@ function messagesIn(line: string): string[] {
     .map((each) => each.trim().replace(/^Fatal: /, ''));
 }
 
+/** Returns the last lines that ssh has logged, and removes the file. Never rejects. */
+async function takeSshLog(file: string): Promise<string[]> {
+  try {
+    const log = await readFile(file, 'utf8');
+    await rm(file);
+    return messagesIn(log).slice(-MAX_STDERR_LINES);
+  } catch {
+    return []; // ssh has not started, and restic reports why
+  }
+}
+
 /** Replaces the password and the credentials of a repository in a text. */
 export function redactRepositorySecrets(
   { password, credentials }: ResticRepository,
@@ -122,8 +134,10 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
     const { url, password, credentials } = repository;
     const [cache, temporary] = [join(workDir, 'cache'), join(workDir, 'tmp')];
     for (const directory of [cache, temporary]) await mkdir(directory, { recursive: true, mode: 0o700 });
-    const sftp = url.startsWith('sftp:')
-      ? ['-o', `sftp.command=${await ssh()} ${sshHostArguments(url)} -s sftp`]
+    // Restic may exit before it has relayed the errors of ssh, so ssh writes them to a file.
+    const sshLog = url.startsWith('sftp:') ? join(temporary, `ssh-${randomUUID()}.log`) : undefined;
+    const sftp = sshLog
+      ? ['-o', `sftp.command=${await ssh()} -E ${shellQuote(sshLog)} ${sshHostArguments(url)} -s sftp`]
       : [];
     if (signal.aborted) throw abortError(signal, `restic ${verb}`);
     // Only restic gets the signal: it needs its ssh process to remove its lock.
@@ -146,6 +160,12 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
       buffer: false,
     });
 
+    const sshLines = sshLog
+      ? child.then(
+          () => takeSshLog(sshLog),
+          () => takeSshLog(sshLog),
+        )
+      : [];
     let lines: string[] = [];
     let retries = 0;
     let isStopped = false;
@@ -168,11 +188,11 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
     });
 
     async function exitCode(): Promise<number> {
-      const [result] = await Promise.all([child, closed]);
+      const [result, fromSsh] = await Promise.all([child, sshLines, closed]);
       const { exitCode: code, timedOut } = result;
       if (result.isCanceled) throw abortError(signal, `restic ${verb}`);
       if (code === 0 || (code !== undefined && accept.includes(code))) return code;
-      const messages = new Set(lines.map((line) => line.replace(RETRY, ': ')));
+      const messages = new Set([...fromSsh, ...lines].map((line) => line.replace(RETRY, ': ')));
       if (timedOut) messages.add(`restic ${verb} timed out after ${timeoutMs / 1000} s`);
       else if (code === undefined || messages.size === 0)
         messages.add(`restic ${verb} exited with ${code ?? result.signal ?? result.code}`);
