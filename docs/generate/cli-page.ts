@@ -76,7 +76,10 @@ export async function cliPage(): Promise<string> {
   const visible = program.createHelp().visibleCommands(program);
   const topLevel = visible.filter((command) => program.commands.includes(command));
   const withSubcommands = (commands: readonly Command[]) =>
-    commands.flatMap((command) => (command.commands.length > 0 ? command.commands : [command]));
+    commands.flatMap((command) => {
+      const runsItself = command.commands.length === 0 || command.registeredArguments.length > 0;
+      return [...(runsItself ? [command] : []), ...command.commands];
+    });
   const all = withSubcommands(topLevel);
   const lineOf = (command: Command) =>
     `- [${nameOf(command)}](#${anchorOf(command)}): ${escapeMarkdown(command.description())}\n`;
