@@ -1,7 +1,9 @@
 import { Command } from 'commander';
+import type { LeaveReply__Output as LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { formatTitledList, sanitizeLine } from '../output.ts';
 
 /** The peer first waits while other nodes fetch the node's snapshots, which may take hours. */
 const LEAVE_TIMEOUT_MS = 24 * HOUR_MS;
@@ -21,6 +23,14 @@ node. After \`docker compose up -d\`, it rejoins as an empty node.
 Example:
   covey drain node4 --replicas --yes && covey leave node4`;
 
+function leftText({ node, remainingSnapshots }: LeaveReply): string {
+  const left = `${sanitizeLine(node)} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;
+  if (remainingSnapshots.length === 0) return left;
+  const title =
+    'Its disk has the only copy of these safety snapshots. Save them before you erase the machine:';
+  return `${left}\n${formatTitledList(title, remainingSnapshots)}`;
+}
+
 export function leaveCommand(): Command {
   return new Command('leave')
     .description('remove a live node from the cluster')
@@ -28,8 +38,7 @@ export function leaveCommand(): Command {
     .option('--abandon-snapshots', 'leave even if the node has the only copy of retained snapshots')
     .addHelpText('after', help)
     .action(async (node: string, options: { abandonSnapshots?: boolean }, command: Command) => {
-      const text = `${node} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;
-      await callAndPrint(command, clusterMethods.Leave, { node, ...options }, () => text, {
+      await callAndPrint(command, clusterMethods.Leave, { node, ...options }, leftText, {
         deadline: LEAVE_TIMEOUT_MS,
       });
     });

@@ -6,7 +6,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
-import { waitUntilHistoryIsElsewhere } from '../volumes/history/last-copies.ts';
+import { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from '../volumes/history/last-copies.ts';
 import {
   assertNodeHasNoApps,
   assertNodeMayLeave,
@@ -40,11 +40,12 @@ export function leaveHandler(
       // The wait may have been long.
       await assertUnneeded(node, signal);
     }
+    const remainingSnapshots = abandonSnapshots ? [] : await findLastSafetyCopies(deps, node, signal);
     logger.info({ target: node, by: caller.name }, 'The node is leaving the cluster');
     // A node that removes itself cannot wait for confirmation, because its Consul agent stops.
     if (node === deps.node) await deps.membership.leave(signal);
     else await requestLeave(deps, node, signal);
-    return { node };
+    return { node, remainingSnapshots };
   };
 }
 

@@ -26,9 +26,10 @@ export function nodeSnapshotsHandler({
   store: Pick<VolumeStore, 'snapshots'>;
   engine: Pick<Engine, 'hasImage' | 'pulledAs'>;
 }): RpcHandlers['Peer']['Snapshots'] {
-  return async ({ project, volumes, images, origins }, { signal }) => {
+  return async ({ project, volumes, images, origins, allVolumes }, { signal }) => {
     const all = (await store.snapshots()).filter(
-      ({ volume }) => volumes.includes(volume) || (project !== '' && volume.startsWith(`${project}_`)),
+      ({ volume }) =>
+        allVolumes || volumes.includes(volume) || (project !== '' && volume.startsWith(`${project}_`)),
     );
     const names = (readonly: boolean) =>
       all.filter(({ subvolume }) => subvolume.readonly === readonly).map(({ name }) => name);

@@ -5,6 +5,7 @@ import { loadReleases } from '../../../cluster/releases.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { parseSnapshotName } from '../../../volumes/snapshot-name.ts';
 import { querySnapshotsOnNodes } from '../snapshots.ts';
 import { historyVolumesOf, retainedHistoryOf } from './retained.ts';
 
@@ -42,6 +43,27 @@ export async function waitUntilHistoryIsElsewhere(
     }
     await sleepOrThrow(pollMs, signal);
   }
+}
+
+/**
+ * Returns the safety snapshots whose data only `node` has. No node fetches those of a destroyed app,
+ * so they stay on its disk when it leaves.
+ */
+export async function findLastSafetyCopies(
+  deps: LastCopyDeps,
+  node: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { snapshots = [] } = await deps.peer(node).Snapshots({ allVolumes: true }, { signal });
+  const own = snapshots
+    .flatMap((name) => parseSnapshotName(name) ?? [])
+    .filter(({ kind }) => kind === 'aside');
+  if (own.length === 0) return [];
+  const members = (await deps.members()).filter(({ name, state }) => name !== node && state === 'alive');
+  const query = { project: '', volumes: [...new Set(own.map(({ volume }) => volume))] };
+  const { replies } = await querySnapshotsOnNodes(deps, members, query, signal);
+  const elsewhere = new Set(replies.flatMap((reply) => reply.snapshots));
+  return own.map(({ name }) => name).filter((name) => !elsewhere.has(name));
 }
 
 /** Returns the retained snapshots of all apps that `node` has and no other live node has. */

@@ -102,7 +102,7 @@ describe('a live node', () => {
       },
       peer,
     );
-    expect(await leave(world)).toEqual({ node: 'node4' });
+    expect(await leave(world)).toEqual({ node: 'node4', remainingSnapshots: [] });
     const other = cluster();
     other.deps.timeouts.acknowledge = 10;
     other.deps.peer = fakePeers({ Leave: () => Promise.reject(cutOff) }, other.deps.peer);
@@ -114,7 +114,7 @@ describe('a live node', () => {
       'app/a': record('node1', 'node2'),
       'covey/journal/a': journal(true, false),
     });
-    expect(await leave(world)).toEqual({ node: 'node4' });
+    expect(await leave(world)).toEqual({ node: 'node4', remainingSnapshots: [] });
     expect(world.did).toEqual(['leave node4']);
   });
 
@@ -130,7 +130,7 @@ describe('a live node', () => {
 
   it('can leave through its own peer', async () => {
     const world = cluster();
-    expect(await leave(world, 'node1')).toEqual({ node: 'node1' });
+    expect(await leave(world, 'node1')).toEqual({ node: 'node1', remainingSnapshots: [] });
     expect(world.did).toEqual(['leave by itself']);
   });
 
@@ -218,7 +218,7 @@ describe('a live node', () => {
   it('is reported as having left, with a logged warning, if the local Consul agent lags behind', async () => {
     const world = cluster();
     world.deps.peer = fakePeers({ Leave: async () => ({}) }, world.deps.peer);
-    expect(await leave(world)).toEqual({ node: 'node4' });
+    expect(await leave(world)).toEqual({ node: 'node4', remainingSnapshots: [] });
     expect(world.warn.mock.calls.flat()).toContain(
       'The local Consul agent does not report yet that the node has left',
     );

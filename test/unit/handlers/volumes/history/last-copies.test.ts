@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest';
-import { waitUntilHistoryIsElsewhere } from '../../../../../src/handlers/volumes/history/last-copies.ts';
+import {
+  findLastSafetyCopies,
+  waitUntilHistoryIsElsewhere,
+} from '../../../../../src/handlers/volumes/history/last-copies.ts';
 import { formatSnapshotName } from '../../../../../src/volumes/snapshot-name.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
@@ -10,8 +13,8 @@ const [newest, safety, expired] = [daysAgo(0), daysAgo(500, 'before-rollback'), 
 const record = { repo_url: 'r', branch: 'b', master: 'n1', slave: 'n2', volumes: ['shop_db'] };
 
 /** n3 is the node that leaves. */
-function wait(snapshotsOn: (node: string) => string[], stallMs = 0) {
-  const deps = fakeContext({
+const clusterWith = (snapshotsOn: (node: string) => string[]) =>
+  fakeContext({
     kv: {
       get: async () => undefined,
       list: async () => [{ key: 'app/shop', value: JSON.stringify(record), modifyIndex: 1, createIndex: 1 }],
@@ -20,8 +23,9 @@ function wait(snapshotsOn: (node: string) => string[], stallMs = 0) {
     timeouts: { observe: 1_000 },
     peer: fakePeers({ Snapshots: async (node) => ({ snapshots: snapshotsOn(node) }) }),
   });
-  return waitUntilHistoryIsElsewhere(deps, 'n3', new AbortController().signal, { pollMs: 1, stallMs });
-}
+const { signal } = new AbortController();
+const wait = (snapshotsOn: (node: string) => string[], stallMs = 0) =>
+  waitUntilHistoryIsElsewhere(clusterWith(snapshotsOn), 'n3', signal, { pollMs: 1, stallMs });
 
 it('refuses to let a node leave with the only copy of a retained snapshot', async () => {
   await expect(wait((node) => (node === 'n3' ? [safety] : [newest]))).rejects.toMatchObject({
@@ -39,4 +43,10 @@ it('waits until another node has fetched the snapshot', async () => {
   let queries = 0;
   await wait((node) => (node === 'n3' || (node === 'n1' && ++queries === 3) ? [safety] : [newest]), 60_000);
   expect(queries).toBe(3);
+});
+
+it("reports a destroyed app's last state that only the leaving node has", async () => {
+  const removed = formatSnapshotName('blog_db', Date.now() * 1000, 'removed');
+  const deps = clusterWith((node) => (node === 'n3' ? [expired, safety, removed] : [safety]));
+  expect(await findLastSafetyCopies(deps, 'n3', signal)).toEqual([removed]);
 });
