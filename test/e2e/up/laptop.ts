@@ -45,6 +45,19 @@ export async function createLaptop(node = 'node3') {
       if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} exited with status ${exitCode}:\n${all}`);
       return all;
     },
+    /** Runs a command line in a shell, as a user who pastes it. Returns its output, or throws if it fails. */
+    async paste(line: string, input = ''): Promise<string> {
+      const script = `covey() { "$NODE" "$COVEY" "$@"; }\n${line}`;
+      const programs = { NODE: process.execPath, COVEY: join(root, 'bin/covey') };
+      const options = {
+        cwd: home,
+        env: { ...env, ...programs },
+        extendEnv: false,
+        input,
+        all: true,
+      } as const;
+      return (await execa('sh', ['-c', script], options)).all;
+    },
     /** Creates or changes a project. `template` is a directory of this repository to copy first. */
     async write(project: string, files: Record<string, string>, template?: string): Promise<void> {
       if (template) await cp(join(root, template), join(home, project), { recursive: true });
@@ -55,6 +68,14 @@ export async function createLaptop(node = 'node3') {
     },
     remove: () => rm(home, { recursive: true, force: true }),
   };
+}
+
+/** Returns the first command in backticks that contains `word`. Throws if there is none. */
+export function suggestionIn(output: string, word: string): string {
+  const commands = [...output.matchAll(/`(covey [^`]*)`/g)].map(([, command = '']) => command);
+  const found = commands.find((command) => command.includes(word));
+  if (found === undefined) throw new Error(`No command with "${word}" is suggested in:\n${output}`);
+  return found;
 }
 
 /** Destroys an app that `covey up` created, and deletes its snapshots. */

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { eventually, must, record, requestVia, rootCertificate } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { createLaptop, fetchPage, type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 
 const APP = 'labelled';
@@ -53,11 +53,7 @@ async function expectStatus(host: string, path: string, expected: number): Promi
   );
 }
 
-/** Runs the first command in a text that contains the word. */
-function runSuggestion(text: string, word: string): Promise<string> {
-  const commands = [...text.matchAll(/`(covey [^`]*)`/g)].map(([, command = '']) => command);
-  return must('node1', 'sh', '-c', commands.find((command) => command.includes(word)) ?? 'false');
-}
+const runSuggestion = (text: string, word: string) => laptop.paste(suggestionIn(text, word));
 
 const exposure = async (): Promise<string> =>
   (await laptop.attempt(APP, ['status'])).all.match(/.*to everyone.*\n?.*/)?.[0] ?? '';
