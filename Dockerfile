@@ -9,6 +9,8 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
       zstd \
       # For the floating IP, RFC 2136 and DNS-01 certificates.
       iproute2 iputils-arping knot-dnsutils lego \
+      # For reading the host's firewall rules for tenants.
+      iptables \
       # The dependencies of Lexicon, which calls the APIs of DNS providers.
       python3-boto3 python3-bs4 python3-cryptography python3-dnspython python3-pyotp python3-requests \
       python3-requests-unixsocket python3-tldextract python3-yaml \
