@@ -4,6 +4,7 @@ import { ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
 import { projectModelSchema } from './model.ts';
+import { withPrebuiltImages } from './prebuilt-images.ts';
 import { withForwardedPorts } from './routes/forwarded-ports.ts';
 import { withRoutes } from './routes/routes.ts';
 import { type AppSummary, appSummarySchema, SUMMARY_KEY } from './summary.ts';
@@ -25,7 +26,8 @@ export function applySettings(model: unknown, context: SettingsContext): unknown
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapModelStrings(routes.summary, unescapeText));
   const summary = mergeSummaries([routesSummary, data.summary]);
-  return { ...data.model, [SUMMARY_KEY]: mapModelStrings(summary, escapeText) };
+  const final = withPrebuiltImages({ model: data.model, summary }, source, context);
+  return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };
 }
 
 /** Returns the model of an app without settings, minus any keys that imitate applied settings. */

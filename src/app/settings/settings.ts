@@ -88,6 +88,8 @@ export const appSettingsSchema = z.looseObject({
    * stays listed if a later image no longer declares it, because its volume still has the data.
    */
   image_volumes: z.array(z.looseObject({ service: z.string(), target: z.string() })).default([]),
+  /** The services that run their `image` although they have a `build`. Absent if there are none. */
+  prebuilt: z.array(z.string()).optional(),
   variables: variablesSchema.optional(),
   /** True if `covey adopt` converted the app. Its volumes then keep the names that they had. */
   adopted: z.boolean().optional(),

@@ -70,7 +70,14 @@ export type SettingsQuestion = z.output<typeof questionSchema>;
 
 /** The effects of an app's settings on its compose project. */
 export const appSummarySchema = z.object({
-  services: listOf(z.object({ name: z.string(), image: z.string(), built: z.boolean() })),
+  services: listOf(
+    z.object({
+      name: z.string(),
+      image: z.string(),
+      built: z.boolean(),
+      prefersImage: z.boolean().optional(),
+    }),
+  ),
   sites: listOf(siteSchema),
   ports: listOf(portSchema),
   paths: listOf(pathSchema),

@@ -2,7 +2,7 @@ import { sanitizeLine } from '../output.ts';
 
 /** The fields that a plan's summary and the summary of a local analysis have in common. */
 export interface PrintableSummary {
-  services: readonly { name: string; image: string; built: boolean }[];
+  services: readonly { name: string; image: string; built: boolean; prefersImage?: boolean | undefined }[];
   sites: readonly { url: string; service: string; port: number }[];
   ports: readonly { service: string; published: string; target: string; protocol: string; reach: string }[];
   paths: readonly PrintablePath[];
@@ -50,7 +50,7 @@ export function summaryLines(summary: PrintableSummary, options: SummaryTextOpti
   return [
     ...alignedSection(
       'services',
-      services.map(({ name, image, built }) => [name, built ? 'built from the source' : image]),
+      services.map((service) => [service.name, imageText(service)]),
     ),
     ...alignedSection(
       'sites',
@@ -63,6 +63,13 @@ export function summaryLines(summary: PrintableSummary, options: SummaryTextOpti
     ),
     ...needLines(needs),
   ];
+}
+
+function imageText({ image, built, prefersImage }: PrintableSummary['services'][number]): string {
+  if (!built) return image;
+  return prefersImage
+    ? `${image} if it is available. Otherwise built from the source, and from then on after each change`
+    : 'built from the source';
 }
 
 export function portLines(ports: PrintableSummary['ports']): string[] {

@@ -99,6 +99,12 @@ interface TenantOption {
   tenant?: string | undefined;
 }
 
+interface PullOptions {
+  missing?: boolean | undefined;
+  newest?: boolean | undefined;
+  force?: boolean | undefined;
+}
+
 interface BuildOptions {
   /** The network for RUN instructions. */
   network?: string;
@@ -155,11 +161,10 @@ export interface Compose {
   /**
    * Pulls the images that are not built. `missing` skips images that exist locally, and `newest`
    * overrides a `pull_policy` that would use the local image. If a pull fails, an existing local
-   * image is used, except for a tenant.
+   * image is used, except for a tenant. `force` pulls the selected services whatever their `build`
+   * and `pull_policy`, and never uses a local image.
    */
-  pull: ComposeCommand<
-    ServiceSelection & TenantOption & { missing?: boolean | undefined; newest?: boolean | undefined }
-  >;
+  pull: ComposeCommand<ServiceSelection & TenantOption & PullOptions>;
   /** Builds services, and returns the base images of each one. */
   build(
     dir: string,
@@ -541,20 +546,20 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },
 
-    async pull(dir, project, { missing = false, newest, tenant, services: selected, ...options } = {}) {
+    async pull(dir, project, { missing, newest, force, tenant, services: selected, ...options } = {}) {
       const { signal, onLine } = options;
       const runnable = await (await withSettings(dir, project, options))?.declared();
       const declaredModel = runnable ? unescapeDollars(runnable.model) : await config(dir, project, options);
       const declared = Object.entries(services.parse(declaredModel).services);
       const toPull: { service: string; image: string }[] = [];
       for (const [service, { image, build, pull_policy: policy }] of declared) {
-        if (!image || build || policy === 'never' || policy === 'build') continue;
+        if (!image || (!force && (build || policy === 'never' || policy === 'build'))) continue;
         if (selected && !selected.includes(service)) continue;
         if (!missing || !(await existsLocally('image', image, signal))) toPull.push({ service, image });
       }
       if (toPull.length === 0) return;
-      const isTenantApp = tenant !== undefined;
-      const isForced = isTenantApp || newest;
+      const needsRegistry = tenant !== undefined || force;
+      const isForced = needsRegistry || newest;
       const model = isForced
         ? withPullAlways(withoutSummary(runnable?.model ?? (await escapedConfig(dir, project, options))))
         : undefined;
@@ -569,7 +574,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         await pull(toPull.map(({ service }) => service));
         return;
       } catch (error) {
-        if (isTenantApp || asCoveyError(error).code !== 'failed') throw error;
+        if (needsRegistry || asCoveyError(error).code !== 'failed') throw error;
       }
       // One failed pull makes compose abort the others. Pull the images one by one, and fall back
       // to the local image if there is one.
@@ -577,8 +582,9 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         try {
           await pull([service]);
         } catch (error) {
-          if (asCoveyError(error).code !== 'failed' || !(await existsLocally('image', image, signal)))
-            throw error;
+          if (asCoveyError(error).code !== 'failed') throw error;
+          if (declared.some(([, other]) => other.build && other.image === image)) continue;
+          if (!(await existsLocally('image', image, signal))) throw error;
           onLine?.(`Cannot pull ${image}, using the local image instead`);
         }
       }

@@ -247,16 +247,18 @@ export interface DeclaredImage {
   pinned: string | undefined;
   /** The service's `platform`, such as `linux/amd64`. */
   platform?: string | undefined;
+  pullPolicy?: string | undefined;
 }
 
 export function declaredImagesOf(model: unknown, project: string): Record<string, DeclaredImage> {
   const { services, [SOURCE]: source } = config.parse(model);
   const declared = Object.entries(config.parse(unpinModel(model)).services);
   return Object.fromEntries(
-    declared.map(([service, { image, build, platform }]) => {
+    declared.map(([service, { image, build, platform, pull_policy: pullPolicy }]) => {
       const pinned = source && service in source.images ? services[service]?.image : undefined;
       const name = image ?? builtImageName(project, service);
-      return [service, { name, isNamed: image !== undefined, isBuilt: Boolean(build), pinned, platform }];
+      const isNamed = image !== undefined;
+      return [service, { name, isNamed, isBuilt: Boolean(build), pinned, platform, pullPolicy }];
     }),
   );
 }

@@ -28,6 +28,7 @@ export interface ImageApi {
    */
   untagImage(name: string, options?: DockerCallOptions): Promise<boolean>;
   image(name: string, options?: DockerCallOptions): Promise<ImageLayers | undefined>;
+  imageDetails(name: string, options?: DockerCallOptions): Promise<ImageDetails | undefined>;
   /** Returns the paths that an image declares with `VOLUME`, sorted. */
   imageVolumes(name: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns the layers of all images, including untagged ones. */
@@ -78,6 +79,25 @@ export interface ImageLayers {
   digests?: readonly string[];
 }
 
+/** The facts that decide whether a local image is used instead of a pull or a build. */
+export interface ImageDetails {
+  id: string;
+  architecture: string;
+  /** Milliseconds since the epoch. */
+  createdAt: number;
+  /** The time of the image's last tag on this node, in milliseconds since the epoch, or 0. */
+  taggedAt: number;
+  /** Compose has built the image or its base, on any machine. */
+  isComposeBuild: boolean;
+  /** A release of any app retains the image. */
+  isRetained: boolean;
+}
+
+const COMPOSE_PROJECT_LABEL = 'com.docker.compose.project';
+
+/** Docker omits an unknown time, or reports it as the year 1. */
+const parseDockerTime = (text: string | undefined): number => Math.max(Date.parse(text ?? '') || 0, 0);
+
 /** Removing the layers of a large image is slow. */
 const REMOVE_TIMEOUT_MS = 120_000;
 
@@ -87,29 +107,42 @@ const PRUNE_TIMEOUT_MS = 30 * 60_000;
 const LOAD_TIMEOUT_MS = 24 * 60 * 60_000;
 
 export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi {
-  const image: ImageApi['image'] = async (name, options) => {
+  async function inspectIfExists(name: string, options: DockerCallOptions | undefined) {
     // The library's types have no signal here, but it accepts one.
     const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
     try {
-      const found = await call(`inspect image ${name}`, options, inspect);
-      const { Id, RootFS, Architecture, RepoDigests } = found;
-      return {
-        id: Id,
-        layers: RootFS.Layers ?? [],
-        architecture: Architecture,
-        digests: RepoDigests ?? [],
-      };
+      return await call(`inspect image ${name}`, options, inspect);
     } catch (thrown) {
       const error = asCoveyError(thrown);
       if (error.code === 'not-found') return undefined;
       throw error;
     }
+  }
+  const image: ImageApi['image'] = async (name, options) => {
+    const found = await inspectIfExists(name, options);
+    if (!found) return undefined;
+    const { Id, RootFS, Architecture, RepoDigests } = found;
+    return { id: Id, layers: RootFS.Layers ?? [], architecture: Architecture, digests: RepoDigests ?? [] };
   };
   const imageId: ImageApi['imageId'] = async (name, options) => (await image(name, options))?.id;
 
   return {
     image,
     imageId,
+
+    async imageDetails(name, options) {
+      const found = await inspectIfExists(name, options);
+      if (!found) return undefined;
+      const { Metadata } = found as { Metadata?: { LastTagTime?: string } };
+      return {
+        id: found.Id,
+        architecture: found.Architecture,
+        createdAt: parseDockerTime(found.Created),
+        taggedAt: parseDockerTime(Metadata?.LastTagTime),
+        isComposeBuild: found.Config?.Labels?.[COMPOSE_PROJECT_LABEL] !== undefined,
+        isRetained: (found.RepoTags ?? []).some((tag) => tag.startsWith(RETAINED_IMAGE_PREFIX)),
+      };
+    },
 
     async imageVolumes(name, options) {
       const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
@@ -121,7 +154,7 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
       const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
       const { RepoDigests, Config } = await call(`inspect image ${name}`, options, inspect);
       // In containerd's store, a locally built image also has a digest for each of its tags.
-      if (Config?.Labels?.['com.docker.compose.project'] !== undefined) return undefined;
+      if (Config?.Labels?.[COMPOSE_PROJECT_LABEL] !== undefined) return undefined;
       const localPrefixes = [RETAINED_IMAGE_PREFIX, IMPORTED_IMAGE_PREFIX];
       return (RepoDigests ?? []).find((each) => !localPrefixes.some((prefix) => each.startsWith(prefix)));
     },

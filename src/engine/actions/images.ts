@@ -372,8 +372,7 @@ export async function pullOrBuild(
   );
   await trackPull(pulled, () => compose.pull(folder, project, { ...options, missing }), signal);
   const bases = await compose.build(folder, project, { ...options, alias, cgroup });
-  const digestOf = async (name: string) =>
-    repositoryDigestsOf(name, (await engine.image(name, { signal }))?.digests)[0] ?? '';
+  const digestOf = (name: string) => registryDigestOf(engine, name, signal);
   const ids: Record<string, string> = {};
   const origins: Record<string, ImageOrigins[string]> = {};
   for (const service of others) {
@@ -390,6 +389,11 @@ export async function pullOrBuild(
     origins[id] = { ...origins[id], ...Object.fromEntries(await Promise.all(digests)) };
   }
   return { ids, origins };
+}
+
+/** Returns the digest that a local image had in the registry of its name, or an empty string. */
+export async function registryDigestOf(engine: Engine, name: string, signal: AbortSignal): Promise<string> {
+  return repositoryDigestsOf(name, (await engine.image(name, { signal }))?.digests)[0] ?? '';
 }
 
 /** The first Docker version whose builds enforce a policy on the sources that they may load. */

@@ -165,7 +165,7 @@ const runsScript = ({ update, release }: DeployInput): boolean => update && rele
  * Returns the start-first deploy if nothing else about the app changes, or the reason against it.
  */
 function chooseStartFirst(input: DeployInput): ReturnType<typeof findStartFirstDeploy> {
-  const { data, survey, images, release } = input;
+  const { data, survey, images, prepared, release } = input;
   const startFirstOrReason = findStartFirstDeploy(input);
   if (typeof startFirstOrReason !== 'object') return startFirstOrReason;
   if (runsScript(input)) return 'update.sh runs';
@@ -175,8 +175,11 @@ function chooseStartFirst(input: DeployInput): ReturnType<typeof findStartFirstD
   if (input.newest && startFirstOrReason.isPartial) return 'the other services get newer images too';
   if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
   const staying = survey.containers.filter(({ service }) => release.swap?.kept.includes(service));
+  const current = input.releases.find(({ ended }) => ended === null)?.images.services;
   const others = staying.filter(({ service, image, imageId }) => {
-    const targetImage = images?.services?.[service] ?? images?.ids[image];
+    // A container reports the ID on its node, which may differ from that of its release.
+    const newImage = prepared?.ids[service] === current?.[service] ? undefined : prepared?.ids[service];
+    const targetImage = newImage ?? images?.services?.[service] ?? images?.ids[image];
     return targetImage !== undefined && targetImage !== (imageId ?? survey.images[image]);
   });
   if (others.length === 0) return startFirstOrReason;

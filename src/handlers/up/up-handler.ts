@@ -202,6 +202,7 @@ async function resolveUp(
       listsProblems: request.listProblems,
       update: request.update,
       images: null,
+      refresh: Boolean(request.source),
       data: { from: 'volumes' },
       ...importFieldsOf(request, { existing, owner: owner?.name ?? '', by: caller?.name ?? deps.node }),
     },

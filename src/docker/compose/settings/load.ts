@@ -17,6 +17,7 @@ import { createWarning } from '../../../lib/warnings.ts';
 import { loadComposeModel } from '../load-model.ts';
 import { ENV_FILE, envFileStamp } from '../release-files.ts';
 import { loadOnce } from '../source-cache.ts';
+import { withoutUnavailableBuilds } from '../unavailable-builds.ts';
 import {
   type DockerCall,
   formatInterpolationFile,
@@ -95,7 +96,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
 
   async function load(otherProfiles: readonly string[] = []): Promise<ProjectModel> {
     const profiles = [...scan.profiles, ...otherProfiles];
-    const { declared, mounts, fileProblems } = await loadOnce(
+    const { declared, mounts, fileProblems, buildWarnings } = await loadOnce(
       [
         'view',
         root,
@@ -112,7 +113,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
     const findings = [
       variableFindings(model, { exampleFile, uses: scan.uses, variables }),
       envFileFindings(model, source, { scan, envFiles, absent }),
-      { problems: fileProblems, warnings: [] },
+      { problems: fileProblems, warnings: buildWarnings },
     ];
     const { project, driver } = source;
     const context = {
@@ -162,9 +163,11 @@ async function loadThroughView(
     const printed = await loadComposeModel({ dir: root, file: scan.composeFiles.join(', '), config }).catch(
       (thrown) => Promise.reject(withMissingNames(thrown, [...standIns.keys()])),
     );
-    const viewed = mapModelStrings(printed, tokens.reveal);
     const viewedSource = { root, view, storedFiles };
+    const revealed = mapModelStrings(printed, tokens.reveal);
+    const { model: viewed, warnings: buildWarnings } = await withoutUnavailableBuilds(revealed, viewedSource);
     return {
+      buildWarnings,
       declared: withoutReservedKeys(projectModelSchema.parse(mapModelStrings(viewed, view.toSource))),
       mounts: await collectMountFacts(viewed, viewedSource),
       fileProblems: await missingFileProblems(viewed, viewedSource),

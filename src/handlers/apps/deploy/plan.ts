@@ -129,8 +129,8 @@ async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<De
 export function runningImages(deploy: PlacedDeploy): PastRelease['images'] | null {
   const { spec, old, live, releases, commit, settings } = deploy;
   if (spec.importedImages || !hasSameImageInputs(old?.settings, settings)) return null;
-  if (spec.newest || commit !== old?.commit || (old.master === spec.master && spec.commit === ''))
-    return null;
+  if (spec.newest || commit !== old?.commit) return null;
+  if (old.master === spec.master && (spec.commit === '' || spec.refresh)) return null;
   const images = releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;
   if (images === undefined || Object.keys(images.ids).length === 0) return null;
   return { ...images, node: live.includes(images.node) ? images.node : spec.master };

@@ -1,6 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
+import { type AppSettings, hasSameImageInputs, isSameSettings } from '../../../app/settings/settings.ts';
 import { imageVolumesResult } from '../../../engine/actions/image-volumes.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { runningImages } from './plan.ts';
 import type { PlacedDeploy } from './stages.ts';
 
@@ -19,23 +21,41 @@ export function imageVolumesAction(deploy: PlacedDeploy) {
     project: fetch.project,
     ...(spec.newest && { newest: true }),
     ...(reuse && { reuse }),
+    ...(!spec.newest && !settings.data_only && { policy: pullPolicyOf(deploy) }),
     ...(spec.importedImages && { imported: spec.importedImages }),
     ...(owner && { owner: owner.name }),
   } as const;
 }
 
 /**
- * Returns the running images by name if only the settings change. A new variable must not upgrade a
+ * Returns the running images by name if the commit stays the same. A new variable must not upgrade a
  * database whose tag has moved in the registry.
  */
-function imagesOfRunningCommit({ spec, old, releases }: PlacedDeploy): Record<string, string> | undefined {
+function imagesOfRunningCommit(deploy: PlacedDeploy): Record<string, string> | undefined {
+  const { spec, old } = deploy;
   if (!old || spec.newest || spec.commit !== old.commit || spec.master !== old.master) return undefined;
-  return releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images.ids;
+  return currentImages(deploy)?.ids;
+}
+
+const currentImages = ({ old, releases }: PlacedDeploy) =>
+  old && releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;
+
+function pullPolicyOf(deploy: PlacedDeploy) {
+  const { spec, old, settings } = deploy;
+  const images = currentImages(deploy);
+  const isSameCommit = spec.commit === old?.commit;
+  const unchanged = isSameCommit && hasSameImageInputs(old.settings, settings) && images?.services;
+  return {
+    running: images?.ids ?? {},
+    refresh: Boolean(spec.refresh) || !isSameCommit,
+    ...(unchanged && { unchanged }),
+    ...(spec.trial && !old && { isPreview: true }),
+  };
 }
 
 /**
- * Pulls or builds the images on the master. If they declare further volumes, the release is admitted
- * again with those.
+ * Pulls or builds the images on the master. If they declare further volumes, or replace other builds
+ * than before, the release is admitted again with the new settings.
  */
 export async function prepareImages(
   deploy: PlacedDeploy,
@@ -48,12 +68,41 @@ export async function prepareImages(
     await operation.prepare(spec.master, `check the limits of tenant ${owner.name}`, admit);
   }
   const result = await operation.prepare(spec.master, IMAGE_VOLUMES_TITLE, action);
-  const { volumes, ...prepared } = imageVolumesResult.parse(result);
-  if (!settings || isDeepStrictEqual(volumes, settings.image_volumes)) return { ...deploy, prepared };
-  return {
-    ...(await admitAgain({ ...deploy, settings: { ...settings, image_volumes: volumes } })),
-    prepared,
-  };
+  const {
+    volumes,
+    prebuilt = settings?.prebuilt ?? [],
+    warnings = [],
+    ...prepared
+  } = imageVolumesResult.parse(result);
+  for (const warning of [...warnings, ...skippedBuildWarnings(deploy, prebuilt)])
+    operation.emit(warningProgress(operation.app, warning));
+  const next = settings && withImageFindings(settings, { image_volumes: volumes, prebuilt });
+  if (isSameSettings(next, settings)) return { ...deploy, prepared };
+  return { ...(await admitAgain({ ...deploy, settings: next })), prepared };
+}
+
+function withImageFindings(
+  { prebuilt: _, ...settings }: AppSettings,
+  { prebuilt, ...others }: Pick<AppSettings, 'image_volumes'> & { prebuilt: string[] },
+): AppSettings {
+  return { ...settings, ...others, ...(prebuilt.length > 0 && { prebuilt }) };
+}
+
+/** Warns whenever new source code is deployed that a service does not run. */
+function skippedBuildWarnings(
+  { old, commit, release }: PlacedDeploy,
+  prebuilt: readonly string[],
+): Problem[] {
+  const isNew = (service: string) => commit !== old?.commit || !old.settings?.prebuilt?.includes(service);
+  return (release.summary?.services ?? [])
+    .filter(({ name }) => prebuilt.includes(name) && isNew(name))
+    .map(({ name, image }) =>
+      createWarning('build-skipped', {
+        subject: name,
+        message: `Service ${name} runs the existing image ${image}, as it would under Compose. It is not built, so changes to its source have no effect.`,
+        fix: 'To build the service instead, set `pull_policy: build`.',
+      }),
+    );
 }
 
 export const IMAGE_VOLUMES_TITLE = 'pull and build the images';

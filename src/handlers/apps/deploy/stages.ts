@@ -49,6 +49,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   goal?: AppRecord['protection_goal'];
   /** Use the registries' newest images, even if the commit is already running. */
   newest?: boolean;
+  /** Applies each `pull_policy` even if the commit is already running, unless the app moves. */
+  refresh?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
   trial?: PreviewSettings | undefined;
   /** The sites that are not public. If absent, the app keeps its current protection. */

@@ -72,6 +72,15 @@ it('falls back to a local image if a pull fails, but not for a tenant', async ()
   await expect(compose.pull(dir, 'shop', { tenant: 'alice' })).rejects.toMatchObject({ code: 'failed' });
 });
 
+it('ignores a failed pull of an image that another service builds', async () => {
+  const services = { web: { image: 'shop:1', build: { context: '.' } }, worker: { image: 'shop:1' } };
+  const { dir, compose } = await composeWithFakeDocker(
+    `case "$*" in *config*) echo '${JSON.stringify({ services })}' ;; *) exit 1 ;; esac`,
+  );
+  await expect(compose.pull(dir, 'shop')).resolves.toBeUndefined();
+  await expect(compose.pull(dir, 'shop', { force: true })).rejects.toMatchObject({ code: 'failed' });
+});
+
 it("always pulls a tenant's images, even if the pull_policy would use a local one", async () => {
   const db = { image: 'shop:1', pull_policy: 'missing' };
   const { dir, compose } = await composeWithFakeDocker(

@@ -40,7 +40,7 @@ it('replaces pulled and built images with pinned tags, and records the declared 
   expect(declaredImagesOf(pinned, 'shop')).toEqual({
     built: { name: 'shop-built', isNamed: false, isBuilt: true, pinned: 'kept:1' },
     named: { name: 'house/web:1', ...both, pinned: 'kept:2' },
-    pulled: { name: 'redis:7', ...both, isBuilt: false, pinned: 'kept:3' },
+    pulled: { name: 'redis:7', ...both, isBuilt: false, pinned: 'kept:3', pullPolicy: 'always' },
     tool: { name: 'busybox', ...both, isBuilt: false, pinned: undefined },
   });
   expect(unpinModel(pinned)).toEqual({

@@ -69,6 +69,16 @@ describe('a service without data in a release with data', () => {
     swap: { ...swap, kept: ['db'], asked: true },
   };
 
+  it.each([
+    ['sha256:db', true],
+    ['sha256:pulled', false],
+  ])('if the service with data gets the image %s, start-first is %s', (image, isStartFirst) => {
+    const prepared = { ids: { web: 'sha256:new', db: image }, origins: {} };
+    const planned = planDeploy({ ...input(partial), prepared });
+    expect(ids(planned).includes('beside@n1')).toBe(isStartFirst);
+    expect(actionOf(planned, 'build@n1')).toMatchObject({ ids: { db: image } });
+  });
+
   it('does not use start-first in an update, which gives the other services newer images', () => {
     const planned = planDeploy({ ...input(partial), newest: true });
     expect(ids(planned)).not.toContain('beside@n1');

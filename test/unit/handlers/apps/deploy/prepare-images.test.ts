@@ -25,3 +25,28 @@ it.each<[string, { commit: string; master?: string; newest?: boolean }, object |
   const action = imageVolumesAction(deploy);
   expect([action?.kind, action?.reuse]).toEqual(['image-volumes', reuse]);
 });
+
+it.each<[string, object, object | undefined]>([
+  [
+    'applies the policies and keeps the builds',
+    { refresh: true },
+    { refresh: true, unchanged: { db: 'id' } },
+  ],
+  ['keeps all images without a source', {}, undefined],
+  ['keeps all images if the app moves', { refresh: true, master: 'n2' }, undefined],
+  ['applies the policies and builds another commit', { commit: 'other' }, { refresh: true }],
+])('a deploy with the same settings %s', (_, more, policy) => {
+  const spec = { master: 'n1', commit: 'running', ...more };
+  const deploy = {
+    operation: { dryRun: false },
+    course: {},
+    spec,
+    commit: spec.commit,
+    fetch: { folder: '/deploy/shop-second', project: 'shop' },
+    settings: old.settings,
+    old,
+    live: ['n1', 'n2'],
+    releases: [{ record: old, images: { node: 'n1', ids, services: { db: 'id' } } }],
+  } as unknown as PlacedDeploy;
+  expect(imageVolumesAction(deploy)?.policy).toEqual(policy && { running: ids, ...policy });
+});
