@@ -104,8 +104,18 @@ export const recordSchema = z.looseObject({
   protection: z.array(protectionRuleSchema).nullish(),
   /** Set if `covey up` created the app or `covey adopt` converted it. */
   settings: appSettingsSchema.nullish(),
-  /** Set by `covey stop`. Without `services`, the whole app is stopped. `at` is in Unix milliseconds. */
-  stopped: z.looseObject({ services: z.array(text).optional(), by: text, at: z.number() }).nullish(),
+  /**
+   * Set by `covey stop`, or with `until_up` by `covey up --no-start`. Without `services`, the whole app
+   * is stopped. `at` is in Unix milliseconds.
+   */
+  stopped: z
+    .looseObject({
+      services: z.array(text).optional(),
+      by: text,
+      at: z.number(),
+      until_up: z.boolean().optional(),
+    })
+    .nullish(),
   /** Set until `covey import` has copied all data. `source` is `USER@HOST:DIRECTORY`. */
   importing: z.looseObject({ source: text, rehearsal: z.boolean().optional() }).nullish(),
   /** The app's earlier names, oldest first. `until` is the time of the rename in Unix milliseconds. */

@@ -73,9 +73,17 @@ export function stopForRelease({ stopped, ct }: StopFields): RecordedStop | null
   return services.length === 0 ? null : { ...stopped, services };
 }
 
-/** Returns the warning for an operation after which the app, or a part of it, is still stopped. */
-export function staysStoppedWarnings({ name, record }: NamedRecord): Problem[] {
+/**
+ * Returns the warning for an operation after which the app, or a part of it, is stopped.
+ * @param old the record before a deploy, which may stop the app
+ */
+export function staysStoppedWarnings({ name, record }: NamedRecord, old?: StopFields): Problem[] {
   if (!record.stopped) return [];
+  const fix = `To start the whole app, run \`covey start ${name}\`.`;
+  if (old && !isAppStopped(old) && record.stopped.until_up && record.stopped.at !== old.stopped?.at) {
+    const message = `This deploy stops ${name} and does not start it again. Its sites show the maintenance page.`;
+    return [createWarning('app-stops', { message, fix })];
+  }
   if (record.importing) {
     const message = `${name} stays stopped until its import from ${record.importing.source} has finished.`;
     return [createWarning('stays-stopped', { message })];
@@ -88,7 +96,7 @@ export function staysStoppedWarnings({ name, record }: NamedRecord): Problem[] {
   return [
     createWarning('stays-stopped', {
       message: `${isAppStopped(record) ? `${name} stays` : subject} stopped.`,
-      fix: `To start the whole app, run \`covey start ${name}\`.`,
+      fix,
     }),
   ];
 }

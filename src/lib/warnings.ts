@@ -119,7 +119,7 @@ export const WARNING_REASONS = {
     'drill-load',
     'drill-request-failed',
   ],
-  lifecycle: ['stays-stopped', 'already-stopped', 'already-running'],
+  lifecycle: ['stays-stopped', 'app-stops', 'already-stopped', 'already-running'],
   preview: ['preview-key-omitted', 'preview-mount-replaced', 'preview-public'],
   backup: [
     'backup-sent-by-master',

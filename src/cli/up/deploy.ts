@@ -13,6 +13,7 @@ import { operationPlanText } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { dataRisksOf } from './data-risks.ts';
+import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
 import { assertLabelsSupported, reportProtectedSites } from './proxy-labels.ts';
 import { alignedSection, summaryLines } from './summary-text.ts';
@@ -20,6 +21,8 @@ import { alignedSection, summaryLines } from './summary-text.ts';
 export interface UpOperationFlags extends ConfirmationOptions {
   wait?: boolean;
   requestId?: string;
+  /** False with `--no-start`. */
+  start?: boolean;
 }
 
 export interface UpDeployOptions extends UpOperationFlags {
@@ -37,7 +40,7 @@ export interface PlannedUp {
 
 /**
  * Runs `Up`. The first deploy shows the summary and asks for confirmation. A later one asks only if
- * it would drop data or end its protection. Returns true if the app was deployed.
+ * it would drop data, end its protection or stop the app. Returns true if the app was deployed.
  */
 export async function deployWithSettings(
   session: CliSession,
@@ -45,16 +48,25 @@ export async function deployWithSettings(
   options: UpDeployOptions,
 ): Promise<boolean> {
   const { stored, yes = false, wait = false } = options;
-  const request = { ...changes, wait, acceptDefaults: yes, requestId: options.requestId || randomUUID() };
+  const noStart = options.start === false;
+  const requestId = options.requestId || randomUUID();
+  const request = { ...changes, wait, noStart, acceptDefaults: yes, requestId };
   if (request.protect?.length || request.ignoreLabels?.length) await assertLabelsSupported(session);
-  const needsPlan = options.plan || !yes || (stored === undefined && !session.json);
-  const planned = needsPlan ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
-  if (planned && !(await reviewPlan(session, planned, { ...options, isAdoption: request.adopt ?? false })))
-    return false;
+  const needsReview = options.plan || !yes || (stored === undefined && !session.json);
+  const planned =
+    needsReview || noStart ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
+  if (planned && noStart) assertPlanStartsNothing(planned.plan);
+  const review = { ...options, isAdoption: request.adopt ?? false };
+  if (planned && needsReview && !(await reviewPlan(session, planned, review))) return false;
   if (options.plan) return false;
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
   const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
-  const { plan, outcome } = await runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned });
+  const { plan, outcome } = await runOperationOnPeer(session, clusterMethods.Up, {
+    ...request,
+    ...pinned,
+  }).catch((thrown: unknown) => {
+    throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
+  });
   if (outcome) await reportProtectedSites(session, outcome.app, request.protect);
   if (outcome && !session.json)
     await printUrls(session, outcome.app, { plan, isFirst: stored === undefined });
@@ -113,13 +125,17 @@ async function reviewPlan(
 ): Promise<boolean> {
   const { app } = planned.plan;
   const risks = stored ? dataRisksOf(planned.plan, stored) : [];
-  if (stored && risks.length === 0 && !isPlanOnly) return true;
+  const stops = stopsRunningApp(planned.plan);
+  if (stored && risks.length === 0 && !stops && !isPlanOnly) return true;
   // `--plan` is the way to see the accepted warnings again.
   const accepted = isPlanOnly ? readWarnings({ warningDetails: planned.plan.acceptedWarnings }) : [];
   const reviewed = { ...planned, warnings: [...planned.warnings, ...accepted] };
   printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly || (isAdoption && !yes) });
   if (isPlanOnly || yes) return !isPlanOnly;
-  const riskList = formatTitledList('This deploy affects data:', risks);
+  const riskList = [
+    ...(stops ? [`This deploy stops ${app}.`] : []),
+    ...(risks.length > 0 ? [formatTitledList('This deploy affects data:', risks)] : []),
+  ].join('\n');
   const prompt = terminalPrompt(session.signal);
   if (prompt === undefined)
     throw new CoveyError(

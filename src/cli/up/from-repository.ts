@@ -94,6 +94,7 @@ async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFl
   const planned = await requestUpPlan(session, {
     ...request,
     acceptDefaults: yes,
+    noStart: flags.start === false,
     wait: flags.wait ?? false,
   });
   const addDomains =

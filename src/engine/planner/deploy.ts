@@ -90,7 +90,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
     steps: steps.list,
     parallel: steps.parallel,
     warnings: [
-      ...staysStoppedWarnings({ name, record }),
+      ...staysStoppedWarnings({ name, record }, old),
       ...deployPlanWarnings(input),
       ...volumeDriverWarnings(input),
       ...dataPathWarnings(input),

@@ -11,6 +11,7 @@ import type { ActiveRuns } from './active-runs.ts';
 import { admitRun, assertLeaseHeld, type RunAdmissionDeps } from './admission.ts';
 import { readRunStart } from './request.ts';
 import { type OneOffStartDeps, startOneOffContainer } from './start-container.ts';
+import { stoppedDependenciesHint } from './stopped-dependencies.ts';
 
 /** Runs a command in a one-off container on the app's master, and adds it to the app's history. */
 export function runHandler(
@@ -76,6 +77,8 @@ export function containerRunHandler(
         // Report the cause instead of the status of a command that covey has stopped.
         container.signal.throwIfAborted();
         assertLeaseHeld(deps, app);
+        const hint = await stoppedDependenciesHint(deps.deployRoot, existing, service);
+        if (hint) yield { stderr: Buffer.from(`covey: ${hint}${start.tty ? '\r\n' : '\n'}`) };
       }
       yield { exitCode };
     } catch (thrown) {

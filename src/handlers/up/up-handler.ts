@@ -36,6 +36,7 @@ import { checkHostDns, type DomainDnsDeps, domainDnsWarnings, siteAddressesOf } 
 import { changesProtection, requestedGoal } from './requested-goal.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import { requestedRelease } from './requested-settings.ts';
+import { requestedStop } from './requested-stop.ts';
 
 export interface UpDeps extends DeployDeps, DomainDnsDeps {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
@@ -100,6 +101,7 @@ async function changesOnlyProtection(
   if (request.requestId === record.replica_request_id) return true;
   if (request.protect.length > 0) return false;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
+  if (spec.stopped !== undefined) return false;
   const source = record.settings?.source;
   // Only the first upload of a directory contains its data.
   const isSameUpload =
@@ -204,6 +206,7 @@ async function resolveUp(
       images: null,
       refresh: Boolean(request.source),
       data: { from: 'volumes' },
+      stopped: requestedStop(request, existing?.record, caller?.name ?? deps.node),
       ...importFieldsOf(request, { existing, owner: owner?.name ?? '', by: caller?.name ?? deps.node }),
     },
     owner,

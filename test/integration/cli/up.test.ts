@@ -270,3 +270,25 @@ test.each<[string, (dir: string) => Promise<void>, string]>([
   const { stdout } = await covey(['check', dir, '--up', '--json'], env);
   expect(JSON.parse(stdout)).toMatchObject({ problems: [expect.stringContaining(text)], release: {} });
 });
+
+const planWith = (reason: string): Plan => ({
+  ...PLAN,
+  warningDetails: [{ kind: 'lifecycle', reason, message: 'shop is stopped.' }],
+});
+
+test('covey up --no-start deploys only if the peer plans to leave the app stopped', async () => {
+  const args = ['up', await createProject(FILES), '--no-start', '--yes'];
+  const current = await run(args, { plan: planWith('stays-stopped') });
+  expect(current.requests.at(-1)).toMatchObject({ noStart: true, planOnly: false });
+  const older = await run([...args, '--json']);
+  expect(older.stdout + older.stderr).toContain('too old for `--no-start`');
+  expect(older.requests).toMatchObject([{ planOnly: true }]);
+});
+
+test('covey up --no-start does not stop a running app without a confirmation', async () => {
+  const settings = { hasSettings: true, source: { upload: 'a'.repeat(40) } };
+  const cluster = { app: { name: 'shop' }, settings, plan: planWith('app-stops') };
+  const { stderr, requests } = await run(['up', await createProject(FILES), '--no-start'], cluster);
+  expect(stderr).toContain('This deploy stops shop.');
+  expect(requests).toMatchObject([{ planOnly: true }]);
+});

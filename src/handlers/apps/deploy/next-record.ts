@@ -38,7 +38,7 @@ export function nextRecord(input: {
   const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, trial } = input;
   const old = existing?.record;
   const wasLost = Boolean(old?.slave_lost || (input.isTakeover && old?.slave));
-  const stopped = input.stopped ?? old?.stopped;
+  const stopped = input.stopped === undefined ? old?.stopped : input.stopped;
   return {
     ...old,
     repo_url: identity.repoUrl,
@@ -63,7 +63,7 @@ export function nextRecord(input: {
     ...automationFields(release, existing?.record),
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(trial && { trial }),
-    ...(stopped && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
+    ...(stopped !== undefined && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
     ...(input.importing && { importing: input.importing }),
     ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),

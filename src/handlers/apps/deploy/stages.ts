@@ -57,7 +57,7 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   protection?: AppRecord['protection'];
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
-  /** Stops the app as part of this deploy. If absent, the app stays stopped or running as it is. */
+  /** Stops the app in this deploy, or starts it if null. If absent, it stays stopped or running. */
   stopped?: AppRecord['stopped'];
   /** Marks the app as being imported. It must be `stopped` too. If absent, the mark is unchanged. */
   importing?: AppRecord['importing'];

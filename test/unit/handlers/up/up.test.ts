@@ -245,6 +245,30 @@ describe('Up', () => {
     expect(steps?.some(({ title }) => title === 'run update.sh')).toBe(update);
   });
 
+  const stop = { by: 'anna', at: 1 };
+  const awaitsUp = { ...stop, until_up: true };
+  test.each<[string, object | undefined, Partial<UpRequest>, string[]]>([
+    ['`noStart` leaves a new app stopped', undefined, { source: git, noStart: true }, ['stays-stopped']],
+    ['`noStart` stops a running app', shop, { source: git, noStart: true }, ['app-stops']],
+    ['`noStart` is not lost in a change of the slave', shop, { noSlave: true, noStart: true }, ['app-stops']],
+    [
+      '`noStart` stops the rest of an app',
+      { ...shop, ct: { web: 'w', db: 'd' }, stopped: { ...awaitsUp, services: ['web'] } },
+      { source: git, noStart: true },
+      ['app-stops'],
+    ],
+    ['the next source starts the app after `noStart`', { ...shop, stopped: awaitsUp }, { source: git }, []],
+    ['a change of the settings does not start it', { ...shop, stopped: awaitsUp }, {}, ['stays-stopped']],
+    ['a source does not end a `covey stop`', { ...shop, stopped: stop }, { source: git }, ['stays-stopped']],
+  ])('%s', async (_, record, request, reasons) => {
+    const messages = await createCluster(record ? { shop: record } : {}).up(request);
+    const { steps = [], warningDetails = [] } = messages.find((message) => message.plan)?.plan ?? {};
+    expect(warningDetails.flatMap(({ kind, reason }) => (kind === 'lifecycle' ? reason : []))).toEqual(
+      reasons,
+    );
+    expect(steps.some(({ id }) => id?.startsWith('health@'))).toBe(reasons.length === 0);
+  });
+
   test('adopts an app again after a rollback, and keeps its data in the volumes', async () => {
     const paths = [{ path: './data', use: 'data' }];
     const cluster = createCluster({
