@@ -68,9 +68,29 @@ export async function deployWithSettings(
     throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
   });
   if (outcome) await reportProtectedSites(session, outcome.app, request.protect);
-  if (outcome && !session.json)
+  if (outcome && !session.json) {
+    for (const line of imageVolumeLines(plan, stored ? undefined : planned?.plan, stored)) print(line);
     await printUrls(session, outcome.app, { plan, isFirst: stored === undefined });
+  }
   return true;
+}
+
+/**
+ * Returns a line for each new unnamed volume that no summary has shown. Only the pull or the build
+ * reveals the `VOLUME` of an image.
+ */
+function imageVolumeLines(
+  plan: Plan | undefined,
+  shown: Plan | undefined,
+  stored: SettingsReply | undefined,
+): string[] {
+  const { paths = [], slave } = plan?.summary ?? {};
+  const wasShown = (path: string) => shown?.summary?.paths.some((each) => each.path === path);
+  const effect = slave ? `is replicated to ${slave}` : 'has no replica, because the app has no slave';
+  return paths
+    .filter(({ path, mounts, protection }) => protection === 'replicated' && mounts.includes(path))
+    .filter(({ path, volume }) => !stored?.volumes.includes(volume) && !wasShown(path))
+    .map(({ path }) => sanitizeLine(`${path} is stored in a volume that ${effect}.`));
 }
 
 /** Prints the URLs of an app that was just deployed. Only its record has those of a CADDYFILE. */

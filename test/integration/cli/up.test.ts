@@ -56,7 +56,10 @@ const PLAN: Plan = {
 };
 
 /** Runs a command against a peer with at most one app, and returns what the peer has received. */
-async function run(args: string[], cluster: { app?: App; settings?: SettingsReply; plan?: Plan } = {}) {
+async function run(
+  args: string[],
+  cluster: { app?: App; settings?: SettingsReply; plan?: Plan; finalPlan?: Plan } = {},
+) {
   const requests: UpRequest[] = [];
   let pushes = 0;
   const served = await startFakePeer({
@@ -75,7 +78,7 @@ async function run(args: string[], cluster: { app?: App; settings?: SettingsRepl
     },
     async *Up(request) {
       requests.push(request);
-      yield { plan: cluster.plan ?? PLAN };
+      yield { plan: (request.planOnly ? undefined : cluster.finalPlan) ?? cluster.plan ?? PLAN };
       if (!request.planOnly) yield { outcome: { app: 'shop', deployId: 'id-1' } };
     },
   });
@@ -291,4 +294,16 @@ test('covey up --no-start does not stop a running app without a confirmation', a
   const { stderr, requests } = await run(['up', await createProject(FILES), '--no-start'], cluster);
   expect(stderr).toContain('This deploy stops shop.');
   expect(requests).toMatchObject([{ planOnly: true }]);
+});
+
+test("covey up reports once that an image's volume is replicated", async () => {
+  const path = 'web:/var/www/html';
+  const paths = [{ path, mounts: [path], protection: 'replicated', volume: 'shop_html' }];
+  const finalPlan = { ...PLAN, summary: { ...PLAN.summary, paths } };
+  const args = ['up', await createProject(FILES), '--yes'];
+  const first = await run(args, { finalPlan });
+  expect(first.stdout).toContain(`${path} is stored in a volume that is replicated to node3.`);
+  const settings = { hasSettings: true, source: { upload: 'a'.repeat(40) }, volumes: ['shop_html'] };
+  const later = await run(args, { finalPlan, app: { name: 'shop' }, settings });
+  expect([later.stderr, later.stdout.includes(path)]).toEqual(['', false]);
 });
