@@ -88,12 +88,12 @@ export const WARNING_REASONS = {
     'apps-separated',
   ],
   release: [
+    'build-skipped',
+    'image-not-updated',
     'images-rebuilt',
     'images-not-shared',
     'images-up-to-date',
     'images-not-checked',
-    'image-not-updated',
-    'build-skipped',
     'repository-unreachable',
     'releases-unreadable',
     'record-restored',
@@ -119,7 +119,7 @@ export const WARNING_REASONS = {
     'drill-load',
     'drill-request-failed',
   ],
-  lifecycle: ['stays-stopped', 'app-stops', 'already-stopped', 'already-running'],
+  lifecycle: ['app-stops', 'stays-stopped', 'already-stopped', 'already-running'],
   preview: ['preview-key-omitted', 'preview-mount-replaced', 'preview-public'],
   backup: [
     'backup-sent-by-master',

@@ -25,6 +25,6 @@ export function assertPlanStartsNothing(plan: Plan): void {
 /** Mentions `--no-start` in the error of a new app whose containers have failed. */
 export function withSetupHint(thrown: unknown, app: string): unknown {
   if (!(thrown instanceof FailedStartError)) return thrown;
-  const advice = `If ${app} needs a setup step before its first start, add \`--no-start\` to this command. You can then use \`covey run\` and \`covey cp\`, and finish with \`covey start ${shellQuote(app)}\`.`;
+  const advice = `If ${app} needs a setup step before its first start, add \`--no-start\` to this command. Then run \`covey run ${shellQuote(app)} SERVICE -- COMMAND\` for the setup, and \`covey start ${shellQuote(app)}\`.`;
   return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: `${thrown.hint} ${advice}` });
 }

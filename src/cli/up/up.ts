@@ -16,8 +16,9 @@ fills its volume once, and later deploys do not change that volume.
 The cluster stores the settings, so a later \`covey up\` needs no flags. It asks
 for confirmation only if data would be dropped or no longer be protected.
 
-With \`--no-start\`, the app stays stopped until \`covey start\` or the next
-\`covey up\`. If the app is running, covey asks before it stops it.
+With \`--no-start\`, the app stays stopped until \`covey start APP\` or the next
+\`covey up\`. Meanwhile, \`covey run APP SERVICE -- COMMAND\` can set it up. If
+the app is running, covey asks before it stops it.
 
 Examples:
   covey up --domain shop.example.com
@@ -47,7 +48,7 @@ export function upCommand(): Command {
     )
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--update', 'run update.sh in the root of the source before starting the app')
-    .option('--no-start', 'leave the app stopped, or stop it, to set it up with `covey run` and `covey cp`');
+    .option('--no-start', 'leave the app stopped, or stop it, so that setup commands can run first');
   return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))
     .addHelpText('after', help)
     .action(async (source: string | undefined, flags: UpFlags) => {
