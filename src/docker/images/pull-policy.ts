@@ -7,7 +7,7 @@ import type { ImageDetails } from './images.ts';
  * one. An image that covey has built is built again, so that it never lags behind the source.
  */
 
-export type ImageSource = 'running' | 'local' | 'build';
+type ImageSource = 'running' | 'local' | 'build';
 
 /** The facts about one image name of a release. */
 export interface ImageSituation {
