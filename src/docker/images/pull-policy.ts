@@ -15,7 +15,7 @@ export interface ImageSituation {
   policies: readonly (string | undefined)[];
   /** Whether the image has to be built, was built for the running release, or can be built. */
   build: 'required' | 'previous' | 'possible' | undefined;
-  /** The running release has an image of that name. */
+  /** The app has run an image of that name. */
   hasRun: boolean;
   /** That image, if the node has it. */
   running: ImageDetails | undefined;

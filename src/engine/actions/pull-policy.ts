@@ -27,8 +27,8 @@ export const pullPolicySchema = z.object({
   refresh: z.boolean(),
   /** The running images by service, if no input of any build has changed. */
   unchanged: imageIdsSchema.optional(),
-  /** A new preview builds the services that its original builds. */
-  isPreview: z.boolean().optional(),
+  /** The settings have run with images that `running` cannot list, as in a preview or a restored app. */
+  hasRunElsewhere: z.boolean().optional(),
 });
 
 interface PolicyRequest extends z.output<typeof pullPolicySchema> {
@@ -149,10 +149,11 @@ async function situationOf(
   };
   // An image that another node has sent may have another ID here, but always has this tag.
   const runningId = request.running[name];
+  const hasRun = runningId !== undefined || Boolean(request.hasRunElsewhere);
   return {
     policies: services.map((service) => declared[service]?.pullPolicy),
-    build: buildOf(request, group),
-    hasRun: runningId !== undefined,
+    build: buildOf(request, group, hasRun),
+    hasRun,
     running: runningId === undefined ? undefined : await find(retainedImageName(project, runningId)),
     local: await find(name),
     refresh,
@@ -162,12 +163,12 @@ async function situationOf(
 }
 
 function buildOf(
-  { running, isPreview, optionalBuilds, prebuilt }: PolicyRequest,
-  { name, builders }: ImageGroup,
+  { optionalBuilds, prebuilt }: PolicyRequest,
+  { builders }: ImageGroup,
+  hasRun: boolean,
 ): ImageSituation['build'] {
   if (builders.length === 0) return undefined;
   if (builders.some((service) => !optionalBuilds.includes(service))) return 'required';
-  const hasRun = isPreview || Object.hasOwn(running, name);
   return hasRun && !builders.some((service) => prebuilt.includes(service)) ? 'previous' : 'possible';
 }
 

@@ -66,6 +66,14 @@ it('a service with image and build runs the image that the node has, and no long
   });
 });
 
+it('a preview or a restored app builds the service that its original has built', async () => {
+  const { name, existing, prepare } = await createRelease('  web: {image: "IMAGE", build: .}');
+  await engine.tagImage(existing, name);
+  const { ids, prebuilt } = await prepare({ hasRunElsewhere: true });
+  expect(ids.web).not.toBe(existing);
+  expect(prebuilt).toEqual([]);
+});
+
 it('an image that cannot be pulled is built for all of its services, and again after an edit', async () => {
   const { name, prepare } = await createRelease(
     '  web: {image: "IMAGE", build: .}\n  worker: {image: "IMAGE"}',

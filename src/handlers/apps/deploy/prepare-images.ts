@@ -49,7 +49,8 @@ function pullPolicyOf(deploy: PlacedDeploy) {
     running: images?.ids ?? {},
     refresh: Boolean(spec.refresh) || !isSameCommit,
     ...(unchanged && { unchanged }),
-    ...(spec.trial && !old && { isPreview: true }),
+    // Only `Up` with a source creates an app whose settings have never run.
+    ...(!images && (old || !spec.refresh) && { hasRunElsewhere: true }),
   };
 }
 
@@ -68,12 +69,7 @@ export async function prepareImages(
     await operation.prepare(spec.master, `check the limits of tenant ${owner.name}`, admit);
   }
   const result = await operation.prepare(spec.master, IMAGE_VOLUMES_TITLE, action);
-  const {
-    volumes,
-    prebuilt = settings?.prebuilt ?? [],
-    warnings = [],
-    ...prepared
-  } = imageVolumesResult.parse(result);
+  const { volumes, prebuilt = [], warnings = [], ...prepared } = imageVolumesResult.parse(result);
   for (const warning of [...warnings, ...skippedBuildWarnings(deploy, prebuilt)])
     operation.emit(warningProgress(operation.app, warning));
   const next = settings && withImageFindings(settings, { image_volumes: volumes, prebuilt });

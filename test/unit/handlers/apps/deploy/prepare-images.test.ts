@@ -50,3 +50,19 @@ it.each<[string, object, object | undefined]>([
   } as unknown as PlacedDeploy;
   expect(imageVolumesAction(deploy)?.policy).toEqual(policy && { running: ids, ...policy });
 });
+
+it.each([
+  ['`covey up` has never run', true, undefined],
+  ['a preview or a restore has run elsewhere', false, true],
+])('a new app from %s', (_, refresh, hasRunElsewhere) => {
+  const deploy = {
+    operation: { dryRun: false },
+    course: {},
+    spec: { master: 'n1', commit: 'first', refresh },
+    commit: 'first',
+    fetch: { folder: '/deploy/shop-first', project: 'shop' },
+    settings: settingsOf('v1'),
+    releases: [],
+  } as unknown as PlacedDeploy;
+  expect(imageVolumesAction(deploy)?.policy).toEqual({ running: {}, refresh: true, hasRunElsewhere });
+});
