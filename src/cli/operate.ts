@@ -10,6 +10,7 @@ import { sleep } from '../lib/sleep.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import { withFullAppName } from './call-and-print.ts';
 import { isContainerStartStep, withFailedLogsHint } from './containers/failed-start-hint.ts';
+import { discardsWrites, withWritesConsent } from './discard-writes.ts';
 import { print, printJson, sanitizeLine } from './output.ts';
 import { isStepInProgress, progressText } from './progress-text.ts';
 import { type CliSession, withPeer } from './session.ts';
@@ -52,13 +53,28 @@ export async function runOperationCommand<Request extends OperationRequest>(
     const shownPlan = plan || !yes ? (await run({ planOnly: true } as Partial<Request>)).plan : undefined;
     const prompt = typeof question === 'function' ? question(shownPlan) : (question ?? '');
     if (plan || (!yes && !(await askForConfirmation(prompt, session)))) return;
-    const { outcome } = await run({
-      ...(shownPlan && pinToPlan?.(shownPlan)),
-      planOnly: false,
-    } as Partial<Request>);
+    const pinned = { ...(shownPlan && pinToPlan?.(shownPlan)), planOnly: false };
+    const { outcome } = await runConfirmingWrites(
+      session,
+      (fields) => run({ ...pinned, ...fields } as Partial<Request>),
+      {
+        isGiven: options.yes === true || discardsWrites(shownPlan),
+        hasYesFlag: command.options.some(({ long }) => long === '--yes'),
+      },
+    );
     if (outcome && !session.json && method.path === clusterMethods.Deploy.path)
       await printSites(outcome, session);
   });
+}
+
+/** Runs an operation, and asks on the terminal if it would leave unprotected writes behind. */
+export function runConfirmingWrites<Result>(
+  session: CliSession,
+  run: (fields: { discardWrites?: true }) => Promise<Result>,
+  consent: { isGiven: boolean; hasYesFlag: boolean },
+): Promise<Result> {
+  const ask = (question: string) => askForConfirmation(sanitizeLine(question), session);
+  return withWritesConsent(run, { ...consent, ask: process.stdin.isTTY && !session.json ? ask : undefined });
 }
 
 /** Prints the URLs at which the app is now served. */

@@ -34,6 +34,12 @@ export interface MountAccess {
     consume: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
     options: { name: string; image: string; signal: AbortSignal },
   ): Promise<boolean>;
+  /** Passes a tar archive of one path in a container to `consume`. Returns false if it does not exist. */
+  readFromContainer(
+    from: { name: string; path: string },
+    consume: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<boolean>;
   /** Removes the temporary container of an interrupted `read`, if it exists. */
   removeReader(name: string): Promise<void>;
   createPlaceholder(container: PlaceholderContainer, signal: AbortSignal): Promise<void>;
@@ -169,6 +175,19 @@ export function createMountAccess({ socket }: { socket?: string } = {}): MountAc
         throw thrown;
       } finally {
         await removeReader(name);
+      }
+    },
+
+    async readFromContainer({ name, path }, consume, signal) {
+      try {
+        const options = { env, signal, label: `docker cp (${path})` };
+        await consume(streamCommandOutput('docker', ['cp', `${name}:${path}`, '-'], options));
+        return true;
+      } catch (thrown) {
+        if (!isMissingFile(thrown)) throw thrown;
+        // Docker 20.10 reports a missing container in the same words.
+        await runCommand('docker', ['container', 'inspect', '--format', '{{.Id}}', name], { env, signal });
+        return false;
       }
     },
 

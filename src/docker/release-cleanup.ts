@@ -10,12 +10,13 @@ import {
 } from '../lib/release-dirs.ts';
 import { writableMounts } from './compose/pinned.ts';
 import { ENV_FILE, readPinnedModel, removeCoveyFiles } from './compose/release-files.ts';
+import { removeDataFileLinks } from './data-file-links.ts';
 
 /** The directory below the releases root that stores the `.git` of earlier releases. */
 const ARCHIVE_DIRECTORY = '.past';
 
 /** The directory for files that apps wrote into removed releases. covey never deletes them. */
-const WRITTEN_DIRECTORY = '.written';
+export const WRITTEN_DIRECTORY = '.written';
 
 /** The remains of a release directory, kept because they may be the only copy. */
 export interface ReleaseLeftovers {
@@ -75,6 +76,7 @@ async function cleanUpRelease(
   const mounted = await mountPoints(dir);
   if (mounted.length > 0) return { place: dir, mounted };
   const writable = await writableIn(dir);
+  await removeDataFileLinks(dir);
   await removeCoveyFiles(dir);
   if (await removeCommittedFiles(dir, { rewritten: ENV_FILE, writable, signal })) {
     const git = path.join(dir, '.git');

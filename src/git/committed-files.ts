@@ -80,6 +80,32 @@ export async function removeCommittedFiles(
   return true;
 }
 
+/** A file or a submodule of a commit. */
+export interface CommittedEntry {
+  id: string;
+  /** NaN for a submodule. */
+  size: number;
+}
+
+/** Returns the entries of a checkout's commit by their paths. It reads no file of the checkout. */
+export async function listCommittedEntries(
+  dir: string,
+  signal: AbortSignal,
+): Promise<Map<string, CommittedEntry>> {
+  const env = checkoutEnv({ files: dir, gitDir: path.join(dir, '.git') });
+  const { stdout } = await runCommand('git', ['ls-tree', '-r', '--long', '-z', 'HEAD'], {
+    cwd: dir,
+    env,
+    signal,
+  });
+  const entries = new Map<string, CommittedEntry>();
+  for (const line of stdout.split('\0')) {
+    const [, id = '', size, name] = /^\d+ \w+ (\w+) +(\S+)\t(.+)$/s.exec(line) ?? [];
+    if (name !== undefined) entries.set(name, { id, size: Number(size) });
+  }
+  return entries;
+}
+
 /** A trailing slash marks a directory that is removed with its contents. */
 const remove = (file: string) =>
   file.endsWith('/') ? rm(onDisk(file), { recursive: true }) : unlink(onDisk(file));

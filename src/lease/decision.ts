@@ -29,6 +29,8 @@ export interface FailoverSituation {
     | undefined;
   /** An unreachable node on which an operation ran steps that are neither undone nor committed. */
   unfinishedOn: string | undefined;
+  /** The paths in the release directory at which the master has reported unprotected data. */
+  unprotectedWrites?: readonly string[];
   /**
    * The age of each volume's replica on this node. It is null if there is no replica, and `unknown`
    * if it could only be derived from a wrong clock.
@@ -67,6 +69,8 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
     );
   if (unfinishedOn !== undefined)
     return refuse(`an unfinished operation has run steps on ${unfinishedOn}, which is unreachable`);
+  if (situation.unprotectedWrites?.length)
+    return refuse(`only ${master} has the data in ${situation.unprotectedWrites.join(', ')}`);
   const problems = replicaProblems(situation);
   if (problems.length > 0) return refuse(problems.join('; '));
   if (lease.silentFor < after - FAILOVER_HEAD_START_MS)

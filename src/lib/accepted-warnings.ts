@@ -19,6 +19,7 @@ const LASTING_REASONS: ReadonlySet<string> = new Set<WarningReason>([
   'variable-visible',
   'data-not-replicated',
   'directory-shared',
+  'database-file-mounted',
   'volume-driver-unknown',
   'volume-label-ignored',
   'no-replica-node',

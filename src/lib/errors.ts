@@ -18,6 +18,7 @@ export const ERROR_REASONS = [
   'import-unfinished',
   'unknown-consul-token',
   'provider-elsewhere',
+  'unprotected-writes',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

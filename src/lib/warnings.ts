@@ -37,6 +37,8 @@ export const WARNING_REASONS = {
     'data-not-replicated',
     'release-directory-writable',
     'release-directory-kept',
+    'unprotected-writes',
+    'database-file-mounted',
     'volume-removed',
     'volume-not-moved',
     'volume-deleted',

@@ -27,6 +27,9 @@ export const PROXY_TLS_CAPABILITY = 'proxy-tls';
 /** The peer can restart its Consul agent as a server or as a client. */
 export const CONSUL_ROLE_CAPABILITY = 'consul-role';
 
+/** The peer stores single files in volumes, and finds the writes to release directories. */
+export const DATA_FILES_CAPABILITY = 'data-files';
+
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),
@@ -114,6 +117,23 @@ const volumeFact = z.object({
 /** A release that the node needs as the app's slave, and why it is missing. */
 const missingReleaseFact = z.object({ app: z.string(), error: errorText });
 
+const writtenPaths = z.array(truncatedTo(MAX_PATH_CHARS));
+
+/** The paths that an app has written into its running release, on its master. */
+const writesFact = z.object({
+  app: z.string(),
+  deployId: z.string(),
+  paths: writtenPaths,
+  replaced: writtenPaths,
+});
+
+/** The directories in `.written` that have data of an app. `count` includes those that are not listed. */
+const savedFact = z.object({
+  app: z.string(),
+  directories: z.array(z.string()).transform((paths) => paths.slice(0, MAX_PATHS)),
+  count: z.number(),
+});
+
 /** An error or warning of a periodic `covey doctor` check. */
 const findingFact = z.object({
   check: z.string(),
@@ -187,6 +207,8 @@ export const factSchemas = {
   quarantine: quarantineFact,
   volume: volumeFact,
   lacking: missingReleaseFact,
+  writes: writesFact,
+  saved: savedFact,
   finding: findingFact,
   certificate: certificateFact,
   site: siteFact,

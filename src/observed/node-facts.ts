@@ -21,6 +21,8 @@ function parseFacts({ entries }: NodeState) {
     quarantines: all('quarantine'),
     volumes: all('volume'),
     lacking: all('lacking'),
+    writes: all('writes'),
+    saved: all('saved'),
     findings: all('finding'),
     faultyCertificates: all('certificate'),
     failingSites: all('site'),

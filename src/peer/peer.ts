@@ -31,6 +31,7 @@ import { portForwardFeature } from '../handlers/port-forward/feature.ts';
 import { previewsFeature } from '../handlers/previews/feature.ts';
 import { pushFeature } from '../handlers/push/feature.ts';
 import { recordsFeature } from '../handlers/records/feature.ts';
+import { releaseWritesFeature } from '../handlers/release-writes/feature.ts';
 import { releasesFeature } from '../handlers/releases/feature.ts';
 import { renameFeature } from '../handlers/rename/feature.ts';
 import { replicasFeature } from '../handlers/replicas/feature.ts';
@@ -128,6 +129,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     recordsFeature(core),
     nodesFeature(core, volumes, tenants, doctor),
     placementFeature(core),
+    releaseWritesFeature(core),
     doctor,
     status,
     await eventsFeature(core, status),

@@ -51,6 +51,7 @@ export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Pro
     sameCommit: false,
     newestImages: false,
     noSlave: false,
+    discardWrites: false,
     fromReplica: false,
     wait,
     planOnly: false,

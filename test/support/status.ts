@@ -8,6 +8,7 @@ import { failoverProblemSource } from '../../src/handlers/failover/readiness.ts'
 import { followProblemSource } from '../../src/handlers/follow/problems.ts';
 import { maintenanceProblemSource } from '../../src/handlers/maintenance/maintenance.ts';
 import { recordProblemSource } from '../../src/handlers/records/disputes.ts';
+import { releaseWriteProblems } from '../../src/handlers/release-writes/problems.ts';
 import { createProblemTimes } from '../../src/handlers/status/problem-times.ts';
 import { statusHandler } from '../../src/handlers/status/status.ts';
 import { volumeProblemSource } from '../../src/handlers/volumes/volumes.ts';
@@ -30,6 +31,7 @@ export function statusFrom(
     followProblemSource(follows, ({ name }) => ({ name, user: name, role: 'admin' })),
     maintenanceProblemSource,
     recordProblemSource,
+    releaseWriteProblems,
     volumeProblemSource,
   ];
   const verifications = () => verificationRows(backups());

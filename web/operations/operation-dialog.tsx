@@ -46,7 +46,10 @@ export function OperationDialog({ call, onStarted, children, ...dialog }: Props)
     if (!call || needsPlan) return await requestPlan().then(() => 'stay');
     // `from` makes the peer reject the rollback if the release has changed since the plan.
     const from = call.method === 'Rollback' ? { from: plan?.plan?.from } : {};
-    const id = await startOperation(call.method, { ...call.request, ...from });
+    // The user has seen this warning, and confirms it by starting the operation.
+    const discardWrites = warningsIn(plan?.plan).some(({ reason }) => reason === 'unprotected-writes');
+    const consent = discardWrites ? { discardWrites } : {};
+    const id = await startOperation(call.method, { ...call.request, ...from, ...consent });
     return onStarted?.(id);
   };
   return (

@@ -37,6 +37,7 @@ interface PathFields {
   path?: string | undefined;
   use?: string | undefined;
   inferred?: boolean | undefined;
+  file?: string | undefined;
 }
 
 interface ProjectFields {
@@ -104,7 +105,12 @@ export function settingsOfReply(reply: SettingsFields): AppSettings {
     profiles: project?.profiles,
     domains: [...(defaultDomain === '' ? [] : [optionalDomain(defaultDomain)]), ...chosen],
     unpublished: reply.unpublished,
-    paths: reply.paths?.map(({ path, use, inferred }) => ({ path, use, ...(inferred && { inferred }) })),
+    paths: reply.paths?.map(({ path, use, inferred, file }) => ({
+      path,
+      use,
+      ...(inferred && { inferred }),
+      ...(file && { file }),
+    })),
     image_volumes: reply.imageVolumes,
     ...(variablesVersion && { variables: { version: variablesVersion, names: variables } }),
     ...(reply.ignoredLabels?.length && { ignored_labels: reply.ignoredLabels }),
@@ -235,16 +241,24 @@ function changePaths(current: readonly PathSetting[], fields: readonly PathField
   const requested = assertCount('paths', fields).map(parsePath);
   const chosen = requested.filter(({ inferred }) => !inferred);
   assertNoContradiction(chosen.map(({ path, use }) => [path, use]));
-  const paths = new Map([...current, ...chosen].map((each) => [each.path, each]));
+  const paths = new Map(current.map((each) => [each.path, each]));
+  for (const each of chosen) {
+    const file = each.use === 'data' ? paths.get(each.path)?.file : undefined;
+    paths.set(each.path, { ...(file && { file }), ...each });
+  }
   // An inferred use never replaces a choice.
   for (const each of requested) if (!paths.has(each.path)) paths.set(each.path, each);
   // Releases add their data paths, which must never make a request without paths fail.
   return requested.length === 0 ? [...paths.values()] : assertCount('paths', [...paths.values()]);
 }
 
-function parsePath({ path = '', use = '', inferred }: PathFields): PathSetting {
+function parsePath({ path = '', use = '', inferred, file }: PathFields): PathSetting {
   assertPathText('path', path);
-  const { data } = pathSettingSchema.safeParse({ path: normalizeSettingPath(path), use });
+  const { data } = pathSettingSchema.safeParse({
+    path: normalizeSettingPath(path),
+    use,
+    ...(file && { file }),
+  });
   if (data === undefined)
     throw invalid(
       `${quote(use)} is not a valid use for the path ${path}.`,

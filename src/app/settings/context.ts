@@ -1,4 +1,10 @@
-import type { ReleaseSettings } from './settings.ts';
+import type { DataFileFormat, ReleaseSettings } from './settings.ts';
+
+/** A regular file, relative to a mounted directory. `format` is set if its content is a database. */
+export interface SourceFile {
+  path: string;
+  format?: DataFileFormat;
+}
 
 /** The content of the source at a path that a service mounts. */
 export interface MountFacts {
@@ -13,6 +19,10 @@ export interface MountFacts {
   entries: readonly string[];
   /** True for a directory whose entries are unknown, for example because it is not readable. */
   isUnlisted?: boolean;
+  /** Set for a file whose content is a database. */
+  format?: DataFileFormat;
+  /** The files in a directory and its subdirectories. A large directory is listed in part. */
+  files?: readonly SourceFile[];
 }
 
 /** The input of `applySettings`, besides the model. It is the same for the CLI and for a node. */

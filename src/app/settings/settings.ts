@@ -41,6 +41,9 @@ export type DomainSetting = z.output<typeof domainSchema>;
 const pathUseSchema = z.enum(['data', 'cache', 'host', 'release']);
 export type PathUse = z.output<typeof pathUseSchema>;
 
+export const dataFileFormatSchema = z.enum(['sqlite', 'other']);
+export type DataFileFormat = z.output<typeof dataFileFormatSchema>;
+
 export const pathSettingSchema = z.looseObject({
   /**
    * A mount's source as the compose file spells it (`./data`, `../files`, `/srv/media`, or the key
@@ -50,6 +53,8 @@ export const pathSettingSchema = z.looseObject({
   use: pathUseSchema,
   /** True if the user has not chosen the use, but the path was found to contain data. */
   inferred: z.boolean().optional(),
+  /** Set if the path is a single file with data. The source may no longer contain it. */
+  file: dataFileFormatSchema.optional(),
 });
 export type PathSetting = z.output<typeof pathSettingSchema>;
 
@@ -90,6 +95,11 @@ export const appSettingsSchema = z.looseObject({
   image_volumes: z.array(z.looseObject({ service: z.string(), target: z.string() })).default([]),
   /** The services that run their `image` although they have a `build`. Absent if there are none. */
   prebuilt: z.array(z.string()).optional(),
+  /**
+   * True if covey also looks for data in single files and inside mounts of code. Releases of 0.3.0
+   * do not have it, so they keep their volumes when they move, fail over or are restored.
+   */
+  finds_data_files: z.boolean().optional(),
   variables: variablesSchema.optional(),
   /** True if `covey adopt` converted the app. Its volumes then keep the names that they had. */
   adopted: z.boolean().optional(),

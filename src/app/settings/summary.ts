@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
-import { pathSettingSchema } from './settings.ts';
+import { dataFileFormatSchema, pathSettingSchema } from './settings.ts';
 
 /** The key under which `applySettings` stores its summary in the model that it returns. */
 export const SUMMARY_KEY = 'x-covey-summary';
@@ -38,6 +38,13 @@ const portSchema = z.object({
 });
 export type SummaryPort = z.output<typeof portSchema>;
 
+/** `isLinked`: a link replaces the file in the release. `isMounted`: a service mounts the file itself. */
+export const dataFileSchema = z.object({
+  format: dataFileFormatSchema,
+  isLinked: z.boolean(),
+  isMounted: z.boolean(),
+});
+
 const pathSchema = z.object({
   /** The path as `PathSetting` spells it. */
   path: z.string(),
@@ -52,6 +59,8 @@ const pathSchema = z.object({
   seed: z.string().optional(),
   /** True if that directory is missing or has no files. It may still determine the volume's owner. */
   seedIsEmpty: z.boolean().optional(),
+  /** Set if the volume stores a single file. `seed` is then that file. */
+  file: dataFileSchema.optional(),
 });
 export type SummaryPath = z.output<typeof pathSchema>;
 
@@ -92,6 +101,8 @@ export const appSummarySchema = z.object({
   /** Complete sentences about faults that prevent a deploy, including one for each question. */
   problems: listOf(z.string()),
   warnings: warningDetailsSchema,
+  /** The paths that the user has assigned to the release or to a cache. */
+  disposablePaths: listOf(z.string()),
   /** The value of `paths` in the settings from this release on. */
   resolvedPaths: listOf(pathSettingSchema),
 });

@@ -40,7 +40,7 @@ export function deployCommand(): Command {
       '--from-replica',
       "fail over from a lost master: start the app on `--master` from that node's replicas",
     )
-    .option('--yes', 'skip the confirmation prompt of `--from-replica`')
+    .option('--yes', 'skip the confirmation of `--from-replica` and of unprotected writes')
     .addHelpText('after', help)
     .action(
       async (

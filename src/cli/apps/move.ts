@@ -44,7 +44,7 @@ export function moveCommand(): Command {
     .option('--no-slave', 'leave the app without a slave')
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--from-replica', 'fail over from a lost master: start the app from the replicas on the new node')
-    .option('--yes', 'skip the confirmation prompt of `--from-replica`')
+    .option('--yes', 'skip the confirmation of `--from-replica` and of unprotected writes')
     .option('--update', "run the release's update.sh before starting the app")
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)

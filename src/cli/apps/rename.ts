@@ -24,7 +24,7 @@ export function renameCommand(): Command {
     .option('--new-domain', 'replace the default domain OLD-NAME.BASE with NEW-NAME.BASE')
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
-    .option('--yes', 'accepted for scripts; a rename asks for no confirmation')
+    .option('--yes', 'rename the app even if it continues without unprotected writes')
     .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
     .action((app: string, newName: string, options: RenameRequest & ConfirmationOptions, command: Command) =>

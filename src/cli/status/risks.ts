@@ -18,6 +18,7 @@ const capacityText = ({ capacity }: AppRisk): string => CAPACITY_TEXTS[capacity]
 
 function atRiskText({ atRiskSeconds, failover, unreplicated }: AppRisk): string {
   if (atRiskSeconds < 0) return failover === 'none' ? 'all' : 'unknown';
+  if (atRiskSeconds === 0 && unreplicated.length > 0) return 'unreplicated data';
   return `${atRiskSeconds} s${unreplicated.length > 0 ? ' + unreplicated data' : ''}`;
 }
 

@@ -55,7 +55,8 @@ export async function analyzeDirectory(
 
   const analyze = async (changes: DirectoryAnalysis['changes']): Promise<DirectoryAnalysis> => {
     const { name, driver, owner, limits, baseDomain } = app;
-    const changed = changeSettings(current, changes);
+    // An import copies directories only. The first `covey up` afterwards protects the data files.
+    const changed = { ...changeSettings(current, changes), finds_data_files: !app.isImport };
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
     const protectedSites = [
       ...(app.stored?.protectedSites ?? []),

@@ -1,5 +1,6 @@
 import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import { problemText } from '../../lib/problem.ts';
 import { hasReason, readWarnings, type WarningReason } from '../../lib/warnings.ts';
 
 /** The warnings about data that a deploy drops or no longer replicates. */
@@ -8,6 +9,7 @@ const DATA_LOSS_REASONS: readonly WarningReason[] = [
   'volume-not-moved',
   'anonymous-volume-reset',
   'slave-removed',
+  'unprotected-writes',
 ];
 
 /** Returns a sentence for each way in which a plan drops an app's data or ends its protection. */
@@ -29,6 +31,8 @@ export function dataRisksOf(
   return [
     ...replaced.map(({ path }) => `${path} is replaced by the copy in the source.`),
     ...exposed.map(({ path }) => `${path} is no longer replicated or backed up.`),
-    ...warnings.map(({ message }) => message),
+    ...warnings.map((warning) =>
+      hasReason(warning, 'unprotected-writes') ? problemText(warning) : warning.message,
+    ),
   ];
 }

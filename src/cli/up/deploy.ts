@@ -7,7 +7,8 @@ import type { Problem } from '../../lib/problem.ts';
 import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { failoverLines } from '../apps/failover-text.ts';
-import { type ConfirmationOptions, runOperationOnPeer } from '../operate.ts';
+import { discardsWrites } from '../discard-writes.ts';
+import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } from '../operate.ts';
 import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
 import { operationPlanText } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
@@ -61,10 +62,11 @@ export async function deployWithSettings(
   if (options.plan) return false;
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
   const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
-  const { plan, outcome } = await runOperationOnPeer(session, clusterMethods.Up, {
-    ...request,
-    ...pinned,
-  }).catch((thrown: unknown) => {
+  const { plan, outcome } = await runConfirmingWrites(
+    session,
+    (fields) => runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned, ...fields }),
+    { isGiven: yes || discardsWrites(planned?.plan), hasYesFlag: true },
+  ).catch((thrown: unknown) => {
     throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
   });
   if (outcome) await reportProtectedSites(session, outcome.app, request.protect);

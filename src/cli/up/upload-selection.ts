@@ -82,7 +82,10 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
   const stored = [
     ...paths.filter(({ protection }) => VOLUME_PROTECTIONS.includes(protection)),
     ...settings.paths.filter(({ use }) => use === 'data' || use === 'cache'),
-  ].flatMap(directoryOf);
+  ]
+    // A Dockerfile often names a data file, so it stays in the upload.
+    .filter(({ file }) => file === undefined)
+    .flatMap(directoryOf);
   const referenced = referencedPathsOf(config);
   const mounted = referenced.filter(({ kind }) => kind === 'mounted path');
   return {

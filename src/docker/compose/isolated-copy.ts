@@ -1,5 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
+import { subpathOf } from '../../app/settings/data/mount-paths.ts';
 import { retainedImageId, retainedImageName } from '../images/image-name.ts';
 import { isConfinedSecurityOption } from '../preview/service-rules.ts';
 import { IMAGE_LABEL, LOWEST_PRIORITY } from './pinned.ts';
@@ -129,7 +131,14 @@ export function createIsolatedCopy(pinned: unknown, paths: CopyPaths, dockerVers
     const id = image && retainedImageId(image);
     if (id) images.set(retainedImageName(COPY_PROJECT, id), image);
   }
-  const mapPath = createPathMapper(paths);
+  const mapReleasePath = createPathMapper(paths);
+  // The release's own link to the volume of a data file leads to the live data.
+  const mapPath: MapPath = (path) => {
+    const inLinks = subpathOf(posix.join(paths.release.original, VOLUME_LINKS_DIRECTORY), path);
+    if (inLinks === undefined) return mapReleasePath(path);
+    const directory = paths.volumes.get(volumes?.[posix.dirname(inLinks)]?.name ?? '');
+    return directory && posix.join(directory, posix.basename(inLinks));
+  };
   const mapFileSources = (declared: z.output<typeof config>['secrets']) =>
     Object.fromEntries(
       Object.entries(declared ?? {}).map(([key, { file: path, name: __, ...rest }]) => {

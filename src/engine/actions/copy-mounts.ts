@@ -5,6 +5,7 @@ import { feedCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { createFilledVolume, filledVolumeSchema, removeFilledVolumes } from './filled-volumes.ts';
 import { defineNodeStep } from './kind.ts';
+import { copyDataFile } from './seed-data-file.ts';
 import { copySeed } from './seed-files.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
@@ -20,6 +21,8 @@ const schema = z.object({
     filledVolumeSchema.extend({
       /** The mount of the previous release that has the data, and the directory in it. */
       from: z.object({ type: z.enum(['volume', 'bind']), source: z.string(), subpath: z.string() }),
+      /** For a data file: a stopped container that has it, and its path there. */
+      inContainer: z.object({ name: z.string(), path: z.string() }).optional(),
       /** An image on the node, for the container through which the mount is read. */
       image: z.string(),
     }),
@@ -51,13 +54,24 @@ export const copyStep = defineNodeStep({
   schema,
   run: async ({ store, mountAccess }: CopyDeps, { folder, volumes, isTenant }, { signal, report }) => {
     for (const volume of volumes) {
-      const { name, from, image, seed } = volume;
+      const { name, from, image, seed, file, inContainer } = volume;
       report(-1, name);
       const fill = async (into: string) => {
-        const extract = (archive: AsyncIterable<Uint8Array>) => extractArchive(archive, into, name, signal);
-        const exists = await mountAccess.read(from, extract, { name: readerNameOf(name), image, signal });
+        const extract = (directory: string) => (archive: AsyncIterable<Uint8Array>) =>
+          extractArchive(archive, directory, name, signal);
+        // The journals of a mounted file are in the container's own layer.
+        const exists =
+          file && inContainer && seed !== undefined
+            ? await copyDataFile({ folder, seed, file }, into, (suffix, directory) =>
+                mountAccess.readFromContainer(
+                  { ...inContainer, path: inContainer.path + suffix },
+                  extract(directory),
+                  signal,
+                ),
+              )
+            : await mountAccess.read(from, extract(into), { name: readerNameOf(name), image, signal });
         if (!exists && seed !== undefined)
-          await copySeed({ folder, seed, volume: name, isTenant, mountAccess }, into, signal);
+          await copySeed({ folder, seed, file, volume: name, isTenant, mountAccess }, into, signal);
       };
       await createFilledVolume(store, volume, fill, signal);
     }

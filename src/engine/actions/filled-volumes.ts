@@ -1,6 +1,7 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { dataFileSchema } from '../../app/settings/summary.ts';
 import { ifExists } from '../../lib/files.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
@@ -13,6 +14,8 @@ export const filledVolumeSchema = z.object({
   seed: z.string().optional(),
   /** The directories in it that have volumes of their own. They are only mount points here. */
   nested: z.array(z.string()),
+  /** Set if the volume stores a single file. `seed` is then that file. */
+  file: dataFileSchema.optional(),
 });
 export type FilledVolume = z.output<typeof filledVolumeSchema>;
 

@@ -4,6 +4,7 @@ import type { Compose } from '../../docker/compose/compose.ts';
 import type { MemberPlacement } from '../../docker/compose/members.ts';
 import { type ContainerLogLimits, tenantOfPinnedModel } from '../../docker/compose/pinned.ts';
 import { isPinnedRelease, readPinnedModel, unpinRelease } from '../../docker/compose/release-files.ts';
+import { linkDataFiles } from '../../docker/data-file-links.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import {
@@ -15,6 +16,7 @@ import {
 import { isOtherArchitecture, NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
 import { imageIdsSchema } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
 import type { NodeTenants } from './admit.ts';
@@ -46,6 +48,7 @@ export interface BuildDeps {
   address(node: string): Promise<string | undefined>;
   compose: Compose;
   engine: Engine;
+  store: Pick<VolumeStore, 'volumePath'>;
   tenants: Pick<NodeTenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
   /** Undefined if the peers have no certificates, which image transfers require. */
   copyImagesFromNode: CopyImagesFromNode | undefined;
@@ -203,6 +206,7 @@ export const buildStep = defineNodeStep({
     const members = action.members && (await locateMembers(deps, action.members));
     await compose.pin(folder, project, { images: named, logLimits, tenant, members });
     await createMountPoints(folder);
+    await linkDataFiles(folder, (volume) => deps.store.volumePath(volume));
     for (const service of action.origins ? Object.keys(declared) : others)
       await engine.untagImage(aliasOf(project, service), { signal });
     const redundant = await findRedundantTags(engine, { project, declared, ids, signal });

@@ -17,7 +17,8 @@ import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { ifExists } from '../../lib/files.ts';
 import { assertCopyable } from '../../volumes/copy.ts';
-import { createDirectoryInside } from './filled-volumes.ts';
+import { createDirectoryInside, type FilledVolume } from './filled-volumes.ts';
+import { completeDataFile, copySourceFile } from './seed-data-file.ts';
 
 type ManifestEntry = UploadManifest['entries'][number];
 
@@ -26,6 +27,8 @@ export interface SeedRequest {
   folder: string;
   /** The directory to copy, relative to `folder`. */
   seed: string;
+  /** Set if `seed` is a single file. */
+  file?: FilledVolume['file'];
   volume: string;
   /** A tenant's files lose their setuid and setgid bits. */
   isTenant: boolean;
@@ -42,8 +45,9 @@ const MAX_MANIFEST_BYTES = 128 * 1024 ** 2;
  */
 export async function copySeed(request: SeedRequest, into: string, signal: AbortSignal): Promise<void> {
   const { folder, seed, isTenant } = request;
-  const source = await resolveSeed(folder, seed);
+  const source = request.file ? undefined : await resolveSeed(folder, seed);
   const options = { signal, timeoutMs: 0 };
+  if (request.file) await copySourceFile({ ...request, file: request.file }, into, signal);
   if (source !== undefined) {
     await assertCopyable(join(folder, source), into, { signal });
     await runCommand('cp', ['--archive', '--reflink=auto', `${join(folder, source)}/.`, into], options);
@@ -68,6 +72,7 @@ export async function copySeed(request: SeedRequest, into: string, signal: Abort
     fileMask: isTenant ? 0o1777 : 0o7777,
     signal,
   });
+  if (request.file) await completeDataFile({ ...request, file: request.file }, into);
 }
 
 /** Returns the real path of the directory relative to the release, or undefined if it is missing. */
@@ -117,7 +122,10 @@ function writableByAll(entry: ManifestEntry): ManifestEntry {
   return isPublicData ? { ...entry, mode: entry.mode | (entry.kind === 'directory' ? 0o777 : 0o666) } : entry;
 }
 
-/** Returns the entries of a directory with paths relative to it, parents first. Its own path is `.`. */
+/**
+ * Returns the entries of a directory with paths relative to it, parents first. Its own path is `.`.
+ * For a single file, the only entry has the file's name.
+ */
 async function manifestEntriesIn(folder: string, directory: string): Promise<ManifestEntry[]> {
   // Only the checkout of an upload moves the manifest. A git repository may have one too.
   const text =
@@ -129,7 +137,8 @@ async function manifestEntriesIn(folder: string, directory: string): Promise<Man
       // The checkout has already applied the entries whose names are not UTF-8.
       if (entry.bytes !== undefined) return [];
       const normal = posix.normalize(entry.path).replace(/\/$/, '');
-      const path = normal === directory ? '.' : subpathOf(directory, normal);
+      const itself = entry.kind === 'file' ? posix.basename(normal) : '.';
+      const path = normal === directory ? itself : subpathOf(directory, normal);
       return path === undefined ? [] : [{ ...entry, path }];
     })
     .sort((one, other) => one.path.length - other.path.length);

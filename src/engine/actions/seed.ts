@@ -6,7 +6,7 @@ import { copySeed } from './seed-files.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
 /**
- * Creates new volumes from directories of the release. An existing volume is never changed. Undo:
+ * Creates new volumes from directories and files of the release. An existing volume is never changed. Undo:
  * removes the volumes, so that the next attempt fills them again.
  */
 export const seedStep = defineNodeStep({
@@ -23,7 +23,14 @@ export const seedStep = defineNodeStep({
   ) => {
     for (const volume of volumes) {
       report(-1, volume.name);
-      const request = { folder, seed: volume.seed, volume: volume.name, isTenant, mountAccess };
+      const request = {
+        folder,
+        seed: volume.seed,
+        file: volume.file,
+        volume: volume.name,
+        isTenant,
+        mountAccess,
+      };
       await createFilledVolume(store, volume, (into) => copySeed(request, into, signal), signal);
     }
   },

@@ -39,9 +39,10 @@ import { dropStep, expectStep, sendStep } from './send.ts';
 import { keepStep, promoteStep, snapshotStep } from './snapshots.ts';
 import { retireStep, standInStep, startFirstStep } from './start-first.ts';
 import { surveyStep } from './survey.ts';
+import { writesStep } from './writes.ts';
 
 export const checkoutSteps = stepGroup(fetchStep, inspectStep);
-export const surveySteps = stepGroup(surveyStep);
+export const surveySteps = stepGroup(surveyStep, writesStep);
 export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep);
 export const containerSteps = stepGroup(
   stopStep,

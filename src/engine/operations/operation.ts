@@ -33,6 +33,8 @@ export interface AppOperation {
   emit: EmitProgress;
   /** True if only the plan was requested. */
   dryRun: boolean;
+  /** See `OperationRequest`. */
+  discardsWrites?: boolean | undefined;
   /** The requester, as stored in the record. Absent if no user requested the operation. */
   caller?: OperationRequest['caller'] | undefined;
   /** Set if the requester is a tenant. */
@@ -125,6 +127,7 @@ export async function runOperation(
       signal,
       emit,
       dryRun,
+      discardsWrites: request.discardsWrites,
       caller: request.caller,
       tenant,
       prepare: async (node, title, action, sourceApp) => {

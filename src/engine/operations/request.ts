@@ -28,6 +28,8 @@ export interface OperationRequest {
   wait?: boolean;
   /** Changes and records nothing. An interrupted earlier operation is not recovered either. */
   dryRun?: boolean;
+  /** The app may continue without the data that it has written into its release directory. */
+  discardsWrites?: boolean;
   /** Pending undos on the master do not block this operation. See `recoverOperation`. */
   isMasterLost?: boolean;
   /** The slave's replicas replace the master's data. */
@@ -55,10 +57,27 @@ export function requestIdOf(requestId: string): string {
  */
 export function commonRequestFields(
   { caller, signal }: CallContext,
-  { requestId = '', wait, planOnly }: { requestId?: string; wait: boolean; planOnly: boolean },
+  {
+    requestId = '',
+    wait,
+    planOnly,
+    discardWrites,
+  }: { requestId?: string; wait: boolean; planOnly: boolean; discardWrites?: boolean },
   emit: EmitProgress,
-): Pick<OperationRequest, 'requestId' | 'by' | 'caller' | 'tenant' | 'wait' | 'dryRun' | 'signal' | 'emit'> {
+): Pick<
+  OperationRequest,
+  'requestId' | 'by' | 'caller' | 'tenant' | 'wait' | 'dryRun' | 'discardsWrites' | 'signal' | 'emit'
+> {
   const { name: by, tenant } = caller;
   const requester = { by, caller: delegatorOf(caller) };
-  return { requestId: requestIdOf(requestId), ...requester, tenant, wait, dryRun: planOnly, signal, emit };
+  return {
+    requestId: requestIdOf(requestId),
+    ...requester,
+    tenant,
+    wait,
+    dryRun: planOnly,
+    ...(discardWrites && { discardsWrites: true }),
+    signal,
+    emit,
+  };
 }

@@ -17,7 +17,7 @@ import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
-type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image'>;
+type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image' | 'inContainer'>;
 
 /** A replicated volume of an app with settings that this deploy creates. */
 export interface NewDataVolume {
@@ -28,6 +28,7 @@ export interface NewDataVolume {
 }
 
 type RunningMount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number] & {
+  container: string;
   service: string;
   imageId: string;
 };
@@ -48,8 +49,11 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
     const volume = {
       name,
       copyOnWrite: !release.volumes.find(({ full }) => full === name)?.noCopyOnWrite,
-      nested: paths.flatMap((other) => (other.volume && subpathOf(path.path, other.path)) || []),
+      nested: paths.flatMap(
+        (other) => (other.volume && !other.file && subpathOf(path.path, other.path)) || [],
+      ),
       ...(seed !== undefined && { seed }),
+      ...(path.file && { file: path.file }),
     };
     return [{ path, volume, copy: record.importing ? undefined : findCopySource(input, path) }];
   });
@@ -58,7 +62,8 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
 /** Returns the mount in which the running release has the data of a path, if it has any. */
 function findCopySource(input: DeployInput, path: SummaryPath): CopySource | undefined {
   const mounts = ((input.oldSurvey ?? input.survey).mounted ?? []).flatMap(
-    ({ service, imageId, mounts: all }) => all.map((mount): RunningMount => ({ ...mount, service, imageId })),
+    ({ name: container, service, imageId, mounts: all }) =>
+      all.map((mount): RunningMount => ({ ...mount, container, service, imageId })),
   );
   // A tenant can write to no bind mount. One with data belongs to a container that someone else has
   // started with the same project name.
@@ -66,10 +71,11 @@ function findCopySource(input: DeployInput, path: SummaryPath): CopySource | und
   const candidates = [...directorySources(input, path, readable), ...replacedVolumes(input, path, readable)];
   const [closest] = candidates.sort((one, other) => one.subpath.length - other.subpath.length);
   if (closest === undefined) return undefined;
-  const { type, source, imageId } = closest.mount;
+  const { type, source, imageId, container, target } = closest.mount;
   return {
     from: { type, source, subpath: closest.subpath },
     image: retainedImageName(input.identity.project, imageId),
+    ...(path.file && { inContainer: { name: container, path: posix.join(target, closest.subpath) } }),
   };
 }
 

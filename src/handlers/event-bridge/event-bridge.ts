@@ -187,6 +187,7 @@ function startOperation(
       sameCommit: false,
       newestImages: false,
       noSlave: false,
+      discardWrites: false,
       trial: null,
     },
     call,

@@ -3,6 +3,7 @@ import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '..
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { memberStateOf, nodeReportOf, nodesReaching, volumeOn } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -38,6 +39,9 @@ export function failoverSituationOf(
       seenAfter: lease.seenAfter,
     },
     unfinishedOn: undefined,
+    unprotectedWrites: areWritesGuarded(record)
+      ? reportedWritesOf(memory.nodes(), { name, record }).paths
+      : [],
     volumes: record.volumes.map((volume) => ({
       volume,
       age: replicaAgeOf(memory, { master, slave }, volume, now),

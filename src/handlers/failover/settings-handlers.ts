@@ -5,6 +5,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
+import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -33,6 +34,8 @@ export function failoverHandler({
       const situation = failoverSituationOf(memory, existing, Date.now());
       return situation && failoverObstacle(situation);
     });
+    const written = ifAvailable(() => reportedWritesOf(memory.nodes(), existing).paths) ?? [];
+    settings.unreplicated.push(...written);
     return { app, master, slave: slave ?? '', settings, obstacle: obstacle ?? '' };
   };
 }

@@ -220,6 +220,7 @@ export function branchPollJobs(deps: {
       fromReplica: false,
       newestImages: false,
       noSlave: false,
+      discardWrites: false,
     };
     const request = { ...source, ...placement, update: false, wait: false, planOnly: false, trial: null };
     let disrupted = false;

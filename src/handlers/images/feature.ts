@@ -25,7 +25,7 @@ export interface ImagesFeature extends Feature {
 
 /** Builds images, copies them between nodes, and finds newer ones in their registries. */
 export function imagesFeature(
-  { config, signal, consul, docker, peers, watched, cluster, assembled }: Core,
+  { config, signal, consul, docker, store, peers, watched, cluster, assembled }: Core,
   { authenticateDelegator }: AccessFeature,
   { tenants }: TenantsFeature,
   { pace }: VolumesFeature,
@@ -80,6 +80,7 @@ export function imagesFeature(
         compose,
         engine: { ...docker, tagImage: (...args) => withoutRemovals(() => docker.tagImage(...args)) },
         trackPull,
+        store,
         tenants,
         copyImagesFromNode,
         logLimits: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,

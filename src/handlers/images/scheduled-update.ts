@@ -101,6 +101,7 @@ export function createScheduledUpdate(deps: {
         master: '',
         slave: '',
         noSlave: false,
+        discardWrites: false,
         fromReplica: false,
         update: false,
         wait: false,

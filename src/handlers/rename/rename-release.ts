@@ -18,6 +18,7 @@ import { admitRelease } from '../apps/deploy/admit.ts';
 import { resolveDeployRequest } from '../apps/deploy/deploy-release.ts';
 import { fetchRelease, inspectRelease } from '../apps/deploy/gather.ts';
 import type { DeployDeps, RequestedDeploy } from '../apps/deploy/stages.ts';
+import { guardReleaseWrites } from '../apps/deploy/writes-guard.ts';
 import { surveyNode } from '../operations/survey.ts';
 import { assertVolumesRenamable } from './refusals.ts';
 
@@ -120,7 +121,8 @@ export async function planRenamedRelease(
   });
   // The release replaces its own entry, so a rollback still returns to the release before it.
   const releases = [...stored.filter((each) => !isCurrent(each)), { record, images, ended: null }];
-  return { plan, record, releases };
+  const guarded = await guardReleaseWrites(deps, plan, { operation, existing, members: requested.members });
+  return { plan: guarded, record, releases };
 }
 
 /** Returns the state of the new compose project once the volumes have been copied. */

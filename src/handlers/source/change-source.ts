@@ -23,7 +23,11 @@ import { sourceChangeWarnings } from './source-warnings.ts';
 export function changeSourceHandler(deps: DeployDeps): StreamHandler<ChangeSourceRequest, Progress> {
   return (request, call) =>
     streamMessages(async (emit) => {
-      const baseRequest = commonRequestFields(call, request, emit);
+      const baseRequest = commonRequestFields(
+        call,
+        { ...request, discardWrites: request.acceptDefaults },
+        emit,
+      );
       // This is repeated under the lock. A request that fails here leaves no lock and no history.
       const records = await loadRecords(deps.kv, call.signal);
       const alongside = rivalNamesOf(await resolveChange(deps, request, records, baseRequest), records);

@@ -2,6 +2,7 @@ import { protectionGoalOf } from '../../app/protection-goal.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { currentReportOf, memberStateOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
+import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { NodeCandidate } from '../../placement/candidates.ts';
@@ -65,12 +66,19 @@ function noSlaveProblems(
 
 function blockedFailoverProblems(
   { record, risk }: AssessedApp,
-  { members, hasLeader }: ClusterHealth,
+  { members, nodes, hasLeader }: ClusterHealth,
   isSettling: boolean,
 ): Problem[] {
   const { app, master, slave, failover, reason } = risk;
   if (failover === 'automatic' || protectionGoalOf(record).failover !== 'automatic') return [];
   const isMasterAlive = memberStateOf(members, master) === 'alive';
+  // Unprotected writes have their own problem, which does not hold up a rolling upgrade.
+  if (
+    isMasterAlive &&
+    areWritesGuarded(record) &&
+    reportedWritesOf(nodes, { name: app, record }).paths.length > 0
+  )
+    return [];
   const isPending = isSettling && isMasterAlive && hasLeader !== false;
   return [
     statusProblem(isPending ? 'failover-pending' : 'failover-blocked', {

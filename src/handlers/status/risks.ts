@@ -5,6 +5,7 @@ import { appContainersIn, currentReportOf, nodeReportOf, volumeOn } from '../../
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import type { Member } from '../../consul/members.ts';
 import type { AppRisk__Output as AppRisk } from '../../generated/covey/v1/AppRisk.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -95,7 +96,7 @@ export function assessApps(
           atRiskSeconds: slave ? secondsAtRisk(memory, app, slave, now) : -1,
           capacity: target ? capacityOf(target, size, demandBytes) : '',
           size,
-          unreplicated: unreplicatedDataOf(record),
+          unreplicated: [...unreplicatedDataOf(record), ...reportedWritesOf(nodes, app).paths],
         },
       };
     });

@@ -56,6 +56,7 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
       path: each.path,
       use: each.use,
       inferred: each.inferred ?? false,
+      ...(each.file && { file: each.file }),
     })),
     unpublished: settings.unpublished,
     variables: variables?.names.map(({ name, file }) => ({ name, file })) ?? [],

@@ -24,6 +24,7 @@ import type { StreamHandler } from '../../rpc/handler.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
 import { withRecordFields } from '../apps/deploy/record-fields.ts';
 import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
+import { withDataFiles } from '../apps/deploy/writes-guard.ts';
 import { changeReplica } from '../apps/replica/change.ts';
 import { assertMaster, liveMember } from '../operations/placement.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
@@ -57,7 +58,9 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
     streamMessages(async (emit) => {
       const request = await withDefaultBranch(deps, received, call.signal);
       const { app } = request;
-      const baseRequest = commonRequestFields(call, request, emit);
+      // The CLI of 0.3.0 sends `--yes` only as `accept_defaults`.
+      const discardWrites = request.discardWrites || request.acceptDefaults;
+      const baseRequest = commonRequestFields(call, { ...request, discardWrites }, emit);
       const records = await loadRecords(deps.kv, call.signal);
       const record = records.readable.find(({ name }) => name === app)?.record;
       // A repeated request may no longer be valid, for example because it has removed its domain.
@@ -141,9 +144,13 @@ async function deployWithSettings(
     }));
     await accepting.execute({ ...plan, ...summary, warnings: allWarnings }, existing, change, deployId);
   };
-  await deployRelease(deps, { ...operation, execute }, async ({ records }) => {
+  await deployRelease(deps, { ...operation, execute }, async ({ records, existing }) => {
     resolved = await resolveUp(deps, request, records, operation);
-    const { spec, owner } = resolved;
+    const { owner, members } = resolved;
+    const spec = { ...resolved.spec };
+    // An import copies directories only.
+    if (!request.import && !existing?.record.importing)
+      spec.settings = await withDataFiles(deps, spec.settings, { operation, existing, members });
     if (!request.variables) return spec;
     const { variables: current, ...settings } = spec.settings;
     const scope = { app: request.app, owner: owner?.name };

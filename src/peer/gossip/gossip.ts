@@ -23,6 +23,7 @@ import { createWatched, type Watched } from '../../lib/watched.ts';
 import {
   APP_SETTINGS_CAPABILITY,
   CONSUL_ROLE_CAPABILITY,
+  DATA_FILES_CAPABILITY,
   PROXY_TLS_CAPABILITY,
 } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
@@ -80,7 +81,12 @@ export function createNodeGossip(deps: {
   const peerFact = {
     version,
     commit: programCommit(),
-    capabilities: [APP_SETTINGS_CAPABILITY, CONSUL_ROLE_CAPABILITY, PROXY_TLS_CAPABILITY],
+    capabilities: [
+      APP_SETTINGS_CAPABILITY,
+      CONSUL_ROLE_CAPABILITY,
+      PROXY_TLS_CAPABILITY,
+      DATA_FILES_CAPABILITY,
+    ],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),
     ...(deps.zone && { zone: deps.zone }),

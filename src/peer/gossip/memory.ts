@@ -104,6 +104,8 @@ export function createClusterMemory(deps: {
       tenants: (facts?.tenants ?? []).map((disk) => ({ node: name, ...disk })),
       load: facts?.load ?? null,
       reach: facts?.reach ?? [],
+      ...(facts?.writes.length && { writes: facts.writes }),
+      ...(facts?.saved.length && { saved: facts.saved }),
       ...(witness && { witness }),
       ...(zone && { zone }),
       ...(architecture && { architecture }),

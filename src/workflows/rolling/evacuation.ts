@@ -95,7 +95,12 @@ export async function moveObstacle(
   }
 }
 
-const DATA_WARNINGS = ['data-not-replicated', 'volume-not-moved', 'release-directory-writable'];
+const DATA_WARNINGS = [
+  'data-not-replicated',
+  'volume-not-moved',
+  'release-directory-writable',
+  'unprotected-writes',
+];
 /** Peers of 0.2.0 send these warnings without a reason. */
 const OLD_DATA_WARNING = /not replicated|the next release begins without/;
 

@@ -244,6 +244,7 @@ describe('covey move', () => {
         sameCommit: true,
         newestImages: false,
         noSlave: false,
+        discardWrites: false,
         trial: null,
       },
     ]);

@@ -10,6 +10,8 @@ export const appParameters: Readonly<Record<string, string>> = {
   'certificates app': 'certificates APP',
   'clone app': 'clone APP --volume data --to copy',
   'destroy app': 'destroy APP --yes',
+  'data add app': 'data add APP ./uploads --yes',
+  'data ignore app': 'data ignore APP ./uploads --yes',
   'domain add app': 'domain add APP a.example.com --yes',
   'domain list app': 'domain list APP',
   'domain protect app': 'domain protect APP',

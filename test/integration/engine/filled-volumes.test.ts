@@ -80,6 +80,18 @@ describe('the seed step', () => {
     expect(await ownerAndMode(inVolume('tool'))).toBe('999:998 755');
   });
 
+  it('fills a volume from a single database, which keeps its log and lets its owner create journals', async () => {
+    await write('db/app.db', 'pages');
+    await write('db/app.db-wal', 'frames');
+    await writeManifest([{ path: 'db/app.db', kind: 'file', mode: 0o660, ...owner }]);
+    const file = { format: 'sqlite', isLinked: false, isMounted: true } as const;
+    const volumes = [{ ...volume(), seed: 'db/app.db', file }];
+    await actions().run({ kind: 'seed', folder: dir, volumes, isTenant: false }, options);
+    const modes = await Promise.all(['', 'app.db', 'app.db-shm'].map((name) => ownerAndMode(inVolume(name))));
+    expect(modes).toEqual(['999:998 775', '999:998 660', '999:998 660']);
+    expect(await readFile(inVolume('app.db-wal'), 'utf8')).toBe('frames');
+  });
+
   it('leaves no volume if the directory is a link that leaves the source', async () => {
     await symlink(store.root, path.join(dir, 'data'));
     await expect(actions().run(seed(), options)).rejects.toMatchObject({ code: 'invalid' });

@@ -56,6 +56,7 @@ describe('deploy', () => {
         sameCommit: false,
         newestImages: false,
         noSlave: false,
+        discardWrites: false,
         trial: null,
       },
     ]);

@@ -48,6 +48,8 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     findings: [],
     faultyCertificates: [],
     sizes: [],
+    writes: [],
+    saved: [],
     unchanged: [],
     uses: [],
     failingSites: [],

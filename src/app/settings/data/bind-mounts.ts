@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { createWarning } from '../../../lib/warnings.ts';
 import { escapeText } from '../../definition/model-text.ts';
 import type { ProjectService } from '../model.ts';
+import type { DataFileFormat } from '../settings.ts';
 import type { SummaryPath } from '../summary.ts';
 import { type BindUse, decideBindUse } from './bind-use.ts';
 import { type BoundPath, findBoundPaths, isActiveService } from './bound-paths.ts';
@@ -14,9 +15,12 @@ import {
   mountTargetOf,
   mountVolume,
   protectionOfUse,
+  runsOnSeveralNodes,
   type ServiceMount,
 } from './draft.ts';
-import { isHostPath, subpathOf } from './mount-paths.ts';
+import { databaseOfCompanion, storeFileInVolume } from './file-volumes.ts';
+import { findInnerData } from './inner-data.ts';
+import { arePathsNested, isHostPath, subpathOf } from './mount-paths.ts';
 
 type DecidedPath = BoundPath & BindUse;
 
@@ -27,6 +31,7 @@ const volumeUseOf = ({ use }: BindUse) => (use === 'data' || use === 'cache' ? u
  * that stay mounted from the release.
  */
 export function protectBindMounts(draft: DataDraft): BoundPath[] {
+  if (draft.context.settings.finds_data_files && !draft.context.owner) inferInnerData(draft);
   const decided: DecidedPath[] = [];
   for (const bound of findBoundPaths(draft)) {
     if (draft.context.owner && isTimeZoneFile(bound.path)) {
@@ -35,15 +40,68 @@ export function protectBindMounts(draft: DataDraft): BoundPath[] {
         service.volumes = service.volumes?.filter((each) => each !== mount);
       continue;
     }
+    // The mounts of a database include those of its companion files.
+    if (decided.some(({ path, file }) => file === 'sqlite' && path === databaseOfCompanion(bound.path)))
+      continue;
     const parent = parentsOf(bound, decided).findLast(({ isActive }) => isActive || !bound.isActive);
-    decided.push({ ...bound, ...decideBindUse(draft, bound, parent && volumeUseOf(parent)) });
+    const use = decideBindUse(draft, bound, parent && volumeUseOf(parent));
+    const isNewInnerFile = use.file && bound.mounts.length === 0 && !draft.choices.fileFormatOf(bound.path);
+    if (!isNewInnerFile || parent?.use !== 'data') decided.push({ ...bound, ...use });
   }
-  for (const each of decided) {
+  // A data file comes last, because its mounts depend on the volumes around it.
+  for (const each of decided.toSorted(
+    (one, other) => Number(Boolean(one.file)) - Number(Boolean(other.file)),
+  )) {
     const use = volumeUseOf(each);
     const parents = parentsOf(each, decided);
-    draft.paths.push(use ? storeInVolume(draft, each, use, parents) : keepBindMount(draft, each, parents));
+    if (each.file) draft.paths.push(storeFile(draft, { ...each, format: each.file }, parents));
+    else
+      draft.paths.push(use ? storeInVolume(draft, each, use, parents) : keepBindMount(draft, each, parents));
   }
   return decided.filter(({ use }) => use === 'release');
+}
+
+/** Finds the databases and uploads inside the writable directories that stay part of the release. */
+function inferInnerData(draft: DataDraft): void {
+  const { choices } = draft;
+  const all = findBoundPaths(draft);
+  const inVolumes: string[] = [];
+  for (const bound of all) {
+    if (bound.kind !== 'directory' || inVolumes.some((path) => arePathsNested(path, bound.path))) continue;
+    // This only previews the decision, so its questions and problems are dropped.
+    const { use } = decideBindUse({ ...draft, questions: [], problems: [] }, bound, undefined);
+    if (use === 'data' || use === 'cache') inVolumes.push(bound.path);
+    const isShared = bound.deciding.some(({ service }) => runsOnSeveralNodes(service));
+    if (use !== 'release' || !isWrittenBy(bound.deciding) || isShared) continue;
+    // A path that has a mount or a setting of its own is decided there, with everything inside it.
+    const taken = [
+      ...all.flatMap(({ path }) => (subpathOf(bound.path, path) === undefined ? [] : [path])),
+      ...choices.pathsWithUse('release'),
+    ];
+    for (const inner of findInnerData(bound, (path) =>
+      taken.some((each) => arePathsNested(each, `${bound.path}/${path}`)),
+    ))
+      choices.infer(`${bound.path}/${inner}`);
+  }
+}
+
+function storeFile(
+  draft: DataDraft,
+  bound: DecidedPath & { format: DataFileFormat },
+  parents: readonly DecidedPath[],
+): SummaryPath {
+  const isLinked = bound.mounts.length === 0 || parents.some(({ use }) => use === 'release');
+  if (!isLinked) warnAboutSeparateCopy(draft, bound, parents);
+  const stored = storeFileInVolume(draft, bound, { parents, isLinked });
+  if (stored.file?.isMounted && bound.format === 'sqlite' && bound.kind === 'file')
+    draft.warnings.push(
+      createWarning('database-file-mounted', {
+        subject: bound.path,
+        message: `${bound.path} is mounted as a single file. covey replicates it with its write-ahead log, but SQLite's rollback journal stays in the container. Unless the database is in WAL mode, a snapshot in the middle of a commit can be inconsistent.`,
+        fix: 'Set `PRAGMA journal_mode=WAL`, or mount a directory that contains the database.',
+      }),
+    );
+  return stored;
 }
 
 /** Returns the mounted directories that contain a path, the outermost first. */
@@ -123,7 +181,13 @@ function keepBindMount(draft: DataDraft, bound: DecidedPath, parents: readonly D
         fix: "Move it into the project's directory, or deploy a directory that contains both and select the project with `--path`.",
       }),
     );
-  const parent = parents.findLast(({ use: parentUse }) => parentUse === 'data');
+  warnAboutSeparateCopy(draft, bound, parents);
+  const protection = use === 'data' || use === 'cache' ? protectionOfUse(use) : use;
+  return { path, mounts: mountNamesOf(mounts), protection, unprotected };
+}
+
+function warnAboutSeparateCopy(draft: DataDraft, { path }: BoundPath, parents: readonly DecidedPath[]): void {
+  const parent = parents.findLast(({ use }) => use === 'data');
   if (parent)
     draft.warnings.push(
       createWarning('release-directory-writable', {
@@ -132,6 +196,4 @@ function keepBindMount(draft: DataDraft, bound: DecidedPath, parents: readonly D
         fix: `If the app changes it, mount only ${parent.path}.`,
       }),
     );
-  const protection = use === 'data' || use === 'cache' ? protectionOfUse(use) : use;
-  return { path, mounts: mountNamesOf(mounts), protection, unprotected };
 }

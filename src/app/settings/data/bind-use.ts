@@ -1,6 +1,16 @@
-import type { PathUse } from '../settings.ts';
+import { posix } from 'node:path';
+import type { DataFileFormat, PathSetting, PathUse } from '../settings.ts';
 import type { BoundPath } from './bound-paths.ts';
-import { hasEvidentData, isDataDirectory, isDataFile, isSingleFile, isSystemPath } from './classify.ts';
+import {
+  hasEvidentData,
+  isDatabaseName,
+  isDataDespiteItsFiles,
+  isDataDirectory,
+  isDataFile,
+  isSingleFile,
+  isSqliteName,
+  isSystemPath,
+} from './classify.ts';
 import { type DataDraft, isWrittenBy, runsOnSeveralNodes } from './draft.ts';
 import { decideHostPath } from './host-paths.ts';
 import { isHostPath } from './mount-paths.ts';
@@ -8,6 +18,8 @@ import { isHostPath } from './mount-paths.ts';
 export interface BindUse {
   use: PathUse | 'undecided' | 'per-node';
   unprotected: boolean;
+  /** Set if the path is a single file that is stored as data. */
+  file?: DataFileFormat;
 }
 
 /** Whether the path is the project's directory or one above it. */
@@ -24,6 +36,8 @@ export function decideBindUse(
 ): BindUse {
   const { path, deciding, inSource } = bound;
   const setting = draft.choices.take(path);
+  const file = dataFileFormatOf(draft, bound, setting);
+  if (file) return { use: 'data', unprotected: false, file };
   const fault = setting && choiceFault(bound, setting.use);
   if (fault && !setting.inferred) draft.problems.push(fault);
   const chosen = fault ? undefined : setting?.use;
@@ -40,7 +54,9 @@ export function decideBindUse(
     return { use: stays, unprotected: hasEvidentData(withoutReleasedEntries(draft, bound)) };
   const isOnSeveralNodes = deciding.some(({ service }) => runsOnSeveralNodes(service));
   if (inSource !== undefined) {
-    const isData = isDataDirectory(bound);
+    const isData =
+      isDataDirectory(bound) ||
+      (draft.context.settings.finds_data_files === true && isDataDespiteItsFiles(bound));
     if (isData && !isOnSeveralNodes) return { use: 'data', unprotected: false };
     const content = { ...withoutReleasedEntries(draft, bound), targets: [] };
     return { use: 'release', unprotected: isData || hasEvidentData(content) };
@@ -51,10 +67,37 @@ export function decideBindUse(
   return { use, unprotected: use === 'host' || use === 'undecided' };
 }
 
-/** Leaves out the entries of a directory that the user has assigned to the release. */
+/** Returns the format of a single file that is stored as data, or undefined for any other path. */
+function dataFileFormatOf(
+  { choices, context }: DataDraft,
+  bound: BoundPath,
+  setting: PathSetting | undefined,
+): DataFileFormat | undefined {
+  const { path, kind, format, targets, deciding, mounts, inSource } = bound;
+  // A tenant may mount the release only read-only, and nothing outside it.
+  if (inSource === undefined || context.owner || (setting && setting.use !== 'data')) return undefined;
+  const stored = kind === 'directory' ? undefined : choices.fileFormatOf(path);
+  if (stored) return format ?? stored;
+  if (!context.settings.finds_data_files) return undefined;
+  const names = [path, ...targets].map((each) => posix.basename(each));
+  const result = format ?? (names.some(isSqliteName) ? 'sqlite' : 'other');
+  const isOutdated = setting?.inferred && mounts.length > 0 && kind === 'file';
+  // A directory is missing from the upload once its volume exists, and Docker mounts a missing path as one.
+  if (setting && !isOutdated)
+    return kind === 'file' || (kind === 'missing' && mounts.length === 0) ? result : undefined;
+  const isDatabase = kind !== 'directory' && (format !== undefined || names.some(isDatabaseName));
+  const isOnOneNode = !deciding.some(({ service }) => runsOnSeveralNodes(service));
+  return isDatabase && (mounts.length === 0 || isWrittenBy(deciding)) && isOnOneNode ? result : undefined;
+}
+
+/** Leaves out the entries of a directory that are in a volume, or are assigned to the release. */
 const withoutReleasedEntries = ({ choices }: DataDraft, bound: BoundPath): BoundPath => ({
   ...bound,
-  entries: bound.entries.filter((name) => !choices.takeIfReleased(`${bound.path}/${name}`)),
+  entries: bound.entries.filter(
+    (name) =>
+      !choices.takeIfReleased(`${bound.path}/${name}`) &&
+      !choices.volumePaths().includes(`${bound.path}/${name}`),
+  ),
 });
 
 /** Returns why a path cannot have a use, or undefined if it can. */
@@ -68,7 +111,7 @@ function choiceFault({ path, kind, inSource }: BoundPath, use: PathUse): string 
       ? undefined
       : `${path} cannot stay on the node, because each release has a new copy of the source. Mount an absolute path instead, or use \`--data ${path}\`.`;
   if (kind === 'file')
-    return `${path} cannot be stored in a volume, because it is a single file. Mount the directory that contains it instead.`;
+    return `${path} cannot be stored in a volume, because it is a single file. Mount the directory that contains it instead. \`--data\` accepts a file once all nodes run covey 0.4.0, unless the app belongs to a tenant.`;
   return containsProject(path) && inSource !== undefined
     ? `${path} cannot be stored in a volume, because it contains the compose file. Name the subdirectory that has the data, as in \`--${use} ./uploads\`.`
     : undefined;

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { unescapeText } from '../../definition/model-text.ts';
 import type { MountFacts } from '../context.ts';
 import type { ProjectService } from '../model.ts';
-import { isDataFile, type MountedContent } from './classify.ts';
+import { isDataFile, isNamedLikeFile, type MountedContent } from './classify.ts';
 import { type DataDraft, mountsOfType, type ServiceMount } from './draft.ts';
 import { isFilesystemPath, isHostPath, normalizeMountPath, subpathOf } from './mount-paths.ts';
 
@@ -37,11 +37,25 @@ export function findBoundPaths(draft: DataDraft): BoundPath[] {
     .volumePaths()
     .filter((path) => isFilesystemPath(path) && !mounted.some((each) => each.path === path))
     .filter((path) => mounted.some((each) => subpathOf(each.path, path) !== undefined))
-    .map((path) => {
-      const kind = isDataFile({ path, targets: [] }) ? 'file' : 'directory';
-      return describePath(draft, { path, kind, entries: [], isUnlisted: true }, []);
-    });
+    .map((path) => describeInnerPath(draft, path, mounted));
   return [...mounted, ...inner].sort((one, other) => (one.path < other.path ? -1 : 1));
+}
+
+/** Describes a path that is mounted only as a part of some of these directories. */
+function describeInnerPath(draft: DataDraft, path: string, mounted: readonly BoundPath[]): BoundPath {
+  const files = mounted.flatMap((parent) => {
+    const subpath = subpathOf(parent.path, path);
+    return (parent.files ?? []).flatMap((file) =>
+      `${file.path}/`.startsWith(`${subpath}/`) ? [{ ...file, isItself: file.path === subpath }] : [],
+    );
+  });
+  const found = files.find(({ isItself }) => isItself);
+  if (found) return describePath(draft, { ...found, path, kind: 'file', entries: [] }, []);
+  const isNamedAsFile = draft.context.settings.finds_data_files && isNamedLikeFile(posix.basename(path));
+  if (files.length === 0 && (isNamedAsFile || draft.choices.fileFormatOf(path)))
+    return describePath(draft, { path, kind: 'missing', entries: [] }, []);
+  const kind = files.length === 0 && isDataFile({ path, targets: [] }) ? 'file' : 'directory';
+  return describePath(draft, { path, kind, entries: [], isUnlisted: true }, []);
 }
 
 function factsOf({ context }: DataDraft, { mount }: ServiceMount): MountFacts {

@@ -1,6 +1,6 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import type { PathSetting, PathUse } from '../settings.ts';
+import type { DataFileFormat, PathSetting, PathUse } from '../settings.ts';
 import { normalizeMountPath, parseServiceMount, serviceMountName } from './mount-paths.ts';
 
 /** The uses that the settings and `x-covey` give to paths. It records which of them are applied. */
@@ -13,6 +13,14 @@ export interface PathChoices {
   volumePaths(): string[];
   /** Keeps a path as data in later releases. `use` is an answer that is stored as the user's. */
   remember(path: string, use?: PathUse): void;
+  /** Treats a path that has no setting as data. */
+  infer(path: string): void;
+  /** Keeps a path as a data file in later releases, even if the source no longer contains it. */
+  rememberFile(path: string, format: DataFileFormat): void;
+  /** Returns the format of a path that an earlier release has stored as a data file. */
+  fileFormatOf(path: string): DataFileFormat | undefined;
+  /** Returns the paths that have one of these uses, without marking them. */
+  pathsWithUse(...uses: PathUse[]): string[];
   /** Returns the value of `paths` for the settings of this release. */
   resolved(): PathSetting[];
   unusedWarnings(): Problem[];
@@ -41,6 +49,8 @@ export function createPathChoices(
   const effective = byPath([...inferred, ...declared, ...chosen]);
   const stored = byPath([...inferred, ...chosen]);
   const applied = new Set<string>();
+  const pathsWithUse = (...uses: PathUse[]) =>
+    [...effective].flatMap(([path, { use }]) => (uses.includes(use) ? [path] : []));
 
   return {
     take(path) {
@@ -52,8 +62,15 @@ export function createPathChoices(
       if (isReleased) applied.add(path);
       return isReleased;
     },
-    volumePaths: () =>
-      [...effective].flatMap(([path, { use }]) => (use === 'data' || use === 'cache' ? [path] : [])),
+    volumePaths: () => pathsWithUse('data', 'cache'),
+    pathsWithUse,
+    infer(path) {
+      if (!effective.has(path)) effective.set(path, { path, use: 'data', inferred: true });
+    },
+    rememberFile(path, file) {
+      stored.set(path, { ...(stored.get(path) ?? { path, use: 'data', inferred: true }), file });
+    },
+    fileFormatOf: (path) => settings.find((each) => each.file && canonical(each).path === path)?.file,
     remember(path, use) {
       if (!stored.has(path)) stored.set(path, use ? { path, use } : { path, use: 'data', inferred: true });
     },

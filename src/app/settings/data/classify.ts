@@ -21,6 +21,9 @@ const CONFIG_NAMES = anyOf('Caddyfile Corefile Dockerfile [.]?htpasswd [.]htacce
 const SOURCE_FILE = new RegExp(`[.]${SOURCE_EXTENSIONS}$`, 'i');
 const CONFIG_FILE = new RegExp(`[.]${CONFIG_EXTENSIONS}$|^${CONFIG_NAMES}$`, 'i');
 const DATA_FILE = /.[.](sqlite3?|db|rdb|aof|mdb|duckdb|kdbx)$|^acme[.]json$/i;
+const DATABASE_FILE = /.[.](db3|s3db|sl3|bolt|nedb)$|(^|[._-])db[.]json$/i;
+const SQLITE_FILE = /.[.](sqlite3?|db3?|s3db|sl3)$/i;
+const DOCUMENT_FILE = /.[.](pdf|docx?|xlsx?|pptx?|od[tsp]|rtf|txt|md|csv|epub|zip|jpe?g|png|mp[34])$/i;
 const OTHER_FILE = /.[.](txt|md|log|csv|lock|jar|png|jpe?g|svg|ico|sock|socket|pid)$/i;
 
 /** Files that only keep an empty directory in git, or that a file manager leaves behind. */
@@ -78,6 +81,37 @@ export function isSingleFile(content: Pick<MountedContent, 'path' | 'kind' | 'ta
 /** Whether a single file is one that its program changes, such as an SQLite database. */
 export const isDataFile = (content: Pick<MountedContent, 'path' | 'targets'>): boolean =>
   namesOf(content).some((name) => DATA_FILE.test(name));
+
+/** Whether a file's name is that of a database, even if the file is still empty. */
+export const isDatabaseName = (name: string): boolean => DATA_FILE.test(name) || DATABASE_FILE.test(name);
+
+export const isSqliteName = (name: string): boolean => SQLITE_FILE.test(name);
+
+export const isCodeFile = (path: string): boolean =>
+  SOURCE_FILE.test(path) || PROJECT_MANIFEST.test(posix.basename(path));
+
+/** Whether a file's name leaves open that it is a database, so that its content has to be read. */
+export const mayBeDatabase = (path: string): boolean =>
+  ![SOURCE_FILE, DOCUMENT_FILE, OTHER_FILE].some((kind) => kind.test(path));
+
+/** Whether a path that does not exist is named like a file that an app writes. */
+export const isNamedLikeFile = (name: string): boolean =>
+  isDatabaseName(name) || /.[.](json|ya?ml|toml|xml|ini|txt|csv)$/i.test(name);
+
+/** Configuration that its program rewrites whenever a user changes a setting. */
+const REWRITTEN_CONFIG = /^AdGuardHome[.]ya?ml$/;
+
+/** Whether a directory that looks like code or configuration at first sight has data. */
+export function isDataDespiteItsFiles({ path, entries, targets, build }: MountedContent): boolean {
+  if (build === 'is' || SOURCE_NAME.test(posix.basename(path))) return false;
+  if (entries.some((name) => REWRITTEN_CONFIG.test(name))) return true;
+  if (targets.some((target) => READ_ONLY_TARGET.test(target) || CONFIG_TARGET.test(target))) return false;
+  // Users' documents may include a saved page. A site has an index, styles or scripts.
+  const code = entries.filter(isCodeFile);
+  const documents = entries.filter((name) => DOCUMENT_FILE.test(name));
+  const isOnlyPages = code.every((name) => /[.]html?$/i.test(name) && !/^index[.]/i.test(name));
+  return isOnlyPages && documents.length >= Math.max(1, code.length);
+}
 
 /** Unlike `data` or `media`, these names are rarely code at the top of a project. */
 const RUNTIME_DIRECTORY = /^(uploads|storage|wp-content|pgdata|pb_data)$/;

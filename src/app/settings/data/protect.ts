@@ -4,7 +4,7 @@ import type { ProjectModel, SettingsStageResult } from '../model.ts';
 import { protectAnonymousVolumes } from './anonymous-volumes.ts';
 import { protectBindMounts } from './bind-mounts.ts';
 import { createDataDraft, type DataDraft, mountsOfType } from './draft.ts';
-import { subpathOf } from './mount-paths.ts';
+import { isFilesystemPath, subpathOf } from './mount-paths.ts';
 import { protectNamedVolumes } from './named-volumes.ts';
 import { reportDataInRelease } from './release-data.ts';
 
@@ -29,6 +29,7 @@ export function withProtectedData(model: ProjectModel, context: SettingsContext)
       questions,
       problems,
       warnings: [...warnings, ...choices.unusedWarnings()],
+      disposablePaths: choices.pathsWithUse('release', 'cache').filter(isFilesystemPath),
       resolvedPaths: choices.resolved(),
     },
   };

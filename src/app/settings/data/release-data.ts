@@ -11,6 +11,9 @@ import { subpathOf } from './mount-paths.ts';
  * `.:/app`. Each deploy discards it. All volumes must already be mounted.
  */
 export function reportDataInRelease(draft: DataDraft, bound: BoundPath): void {
+  // Such a setting marks the app's writes to the path as disposable.
+  for (const path of draft.choices.pathsWithUse('release'))
+    if (subpathOf(bound.path, path) !== undefined) draft.choices.take(path);
   if (draft.choices.takeIfReleased(bound.path)) return;
   for (const name of runtimeDataEntries(bound)) {
     const path = `${bound.path}/${name}`;
@@ -26,12 +29,11 @@ export function reportDataInRelease(draft: DataDraft, bound: BoundPath): void {
     const isFile = isDataFile({ path, targets: [] });
     // A data file already makes the mounted directory itself unprotected.
     if (!isFile) draft.paths.push({ path, mounts, protection: 'release', unprotected: true });
-    const keep = isFile ? 'move it to a subdirectory and pass that to `--data`' : `use \`--data ${path}\``;
     draft.warnings.push(
       createWarning('release-directory-writable', {
         subject: path,
         message: `${path} seems to be data, but is part of the release (${mounts.join(', ')}). Each deploy discards the app's changes to it.`,
-        fix: `To keep the changes, ${keep}. If it is not data, use \`--release-path ${path}\`.`,
+        fix: `To keep the changes, use \`--data ${path}\`. If it is not data, use \`--release-path ${path}\`.`,
       }),
     );
   }

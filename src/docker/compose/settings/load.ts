@@ -102,6 +102,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
         root,
         source.project,
         settings.path,
+        settings.finds_data_files && settings.paths,
         scan.composeFiles,
         profiles,
         variables,
@@ -169,7 +170,7 @@ async function loadThroughView(
     return {
       buildWarnings,
       declared: withoutReservedKeys(projectModelSchema.parse(mapModelStrings(viewed, view.toSource))),
-      mounts: await collectMountFacts(viewed, viewedSource),
+      mounts: await collectMountFacts(viewed, viewedSource, release.settings),
       fileProblems: await missingFileProblems(viewed, viewedSource),
     };
   });

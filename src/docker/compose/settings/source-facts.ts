@@ -3,10 +3,14 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { unescapeText } from '../../../app/definition/model-text.ts';
 import type { MountFacts } from '../../../app/settings/context.ts';
+import { normalizeMountPath, subpathOf } from '../../../app/settings/data/mount-paths.ts';
+import { declaredSettings } from '../../../app/settings/extension.ts';
+import type { AppSettings } from '../../../app/settings/settings.ts';
 import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
 import { hasCode, ignoreMissing } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { ENV_FILE } from '../release-files.ts';
+import { listSourceFiles, readDatabaseFormat } from './source-files.ts';
 import type { SourceView } from './view.ts';
 
 /** A source, and the view through which compose has loaded its model. */
@@ -57,17 +61,35 @@ const pathsSchema = z.object({
 export async function collectMountFacts(
   model: unknown,
   source: ViewedSource,
+  settings: Pick<AppSettings, 'paths' | 'finds_data_files'>,
 ): Promise<Map<string, MountFacts>> {
   const { services, volumes } = pathsSchema.parse(model);
   const binds = Object.values(services).flatMap((service) =>
     (service.volumes ?? []).flatMap((mount) => (mount.type === 'bind' ? [mount.source] : [])),
   );
   const devices = Object.values(volumes ?? {}).map((volume) => volume?.driver_opts?.device);
+  const named = [...settings.paths, ...declaredSettings(Object(model)['x-covey']).paths];
   const facts = new Map<string, MountFacts>();
-  for (const path of new Set([...binds, ...devices]))
-    if (typeof path === 'string' && path.startsWith('/'))
-      facts.set(source.view.toSource(path), await factsOf(unescapeText(path), source));
+  for (const path of new Set([...binds, ...devices])) {
+    if (typeof path !== 'string' || !path.startsWith('/')) continue;
+    const found = await factsOf(unescapeText(path), source);
+    const file = settings.finds_data_files ? source.view.inSource(unescapeText(path)) : undefined;
+    const content = file === undefined ? {} : await contentOf(posix.join(source.root, file), found, named);
+    facts.set(source.view.toSource(path), { ...found, ...content });
+  }
   return facts;
+}
+
+/** Returns the facts that reveal databases. `named` are the paths that have a setting. */
+async function contentOf(
+  onDisk: string,
+  { path, kind }: MountFacts,
+  named: readonly { path: string }[],
+): Promise<Pick<MountFacts, 'files' | 'format'>> {
+  const inner = named.flatMap((each) => subpathOf(path, normalizeMountPath(each.path)) ?? []);
+  if (kind === 'directory') return { files: await listSourceFiles(onDisk, inner) };
+  const format = kind === 'file' ? await readDatabaseFormat(onDisk) : undefined;
+  return format ? { format } : {};
 }
 
 async function factsOf(viewPath: string, { root, view, storedFiles }: ViewedSource): Promise<MountFacts> {

@@ -77,7 +77,8 @@ export function rollbackSettings(
   releases: readonly PastRelease[],
 ): { settings: AppSettings | null; volumes: string[] } {
   const { settings, volumes } = target.record;
-  if (settings || !current.settings) return { settings: settings ?? null, volumes };
+  if (!current.settings) return { settings: settings ?? null, volumes };
+  if (settings) return { settings: withLaterDataPaths(settings, current.settings), volumes };
   const later = releases.slice(releases.indexOf(target) + 1).map(({ record }) => record);
   const adoption = later.find((record) => record.settings) ?? current;
   const { paths, image_volumes: imageVolumes } = adoption.settings ?? current.settings;
@@ -92,4 +93,14 @@ export function rollbackSettings(
     }),
     volumes: [...new Set([...volumes, ...adoption.volumes])],
   };
+}
+
+/** A path of the source that has become data stays data. The target's copy of it is outdated. */
+function withLaterDataPaths(target: AppSettings, current: AppSettings): AppSettings {
+  if (target.path !== current.path) return target;
+  const later = current.paths.filter(
+    ({ path, use }) =>
+      use === 'data' && path.startsWith('./') && !target.paths.some((each) => each.path === path),
+  );
+  return { ...target, paths: [...target.paths, ...later] };
 }

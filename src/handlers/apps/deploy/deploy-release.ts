@@ -29,6 +29,7 @@ import type {
   RequestedDeploy,
 } from './stages.ts';
 import { admitWitnesses } from './witnesses.ts';
+import { guardReleaseWrites } from './writes-guard.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
 type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
@@ -88,7 +89,8 @@ export async function deployRelease(
     const placed = imagesAction ? await prepareImages(admitted, imagesAction, admit) : admitted;
 
     const planned = await planRelease(deps, placed);
-    plan = tenantView ? redactWarnings(planned.plan, tenantView) : planned.plan;
+    const guarded = await guardReleaseWrites(deps, planned.plan, { ...placed, input: planned.input });
+    plan = tenantView ? redactWarnings(guarded, tenantView) : guarded;
     update = recordUpdateFor(placed, planned);
   } catch (error) {
     if (imagesAction) await operation.forget(master, IMAGE_VOLUMES_TITLE, imagesAction);

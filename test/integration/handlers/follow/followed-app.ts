@@ -135,6 +135,7 @@ export async function followedApp() {
         sameCommit: false,
         newestImages: false,
         noSlave: false,
+        discardWrites: false,
         trial: null,
       };
       return Array.fromAsync(Cluster.Deploy({ ...request, ...flags }, { ...call, caller }));

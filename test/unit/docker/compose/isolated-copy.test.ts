@@ -159,3 +159,12 @@ it.each([
   const { config } = createIsolatedCopy({ services: {} }, paths, version);
   expect(JSON.stringify(config).includes('DefaultGatewayIPv4')).toBe(expected);
 });
+
+it('mounts a data file from the restored volume, and not through the link to the live one', () => {
+  const mount = { type: 'bind', source: '/deploy/shop-1/.git/covey-volumes/data/app.db', target: '/app.db' };
+  const { web, missing } = copied({ volumes: [mount] }, { volumes: { data: { name: 'shopmaster_data' } } });
+  expect([web.volumes, missing]).toEqual([
+    [{ ...mount, source: '/store/proof/volumes/shopmaster_data/app.db' }],
+    [],
+  ]);
+});

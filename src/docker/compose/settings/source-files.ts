@@ -1,0 +1,76 @@
+import { constants, lstat, open, readdir } from 'node:fs/promises';
+import { posix } from 'node:path';
+import type { SourceFile } from '../../../app/settings/context.ts';
+import { mayBeDatabase } from '../../../app/settings/data/classify.ts';
+import { isDisposableDirectory, isDisposableFile } from '../../../app/settings/data/disposable.ts';
+import type { DataFileFormat } from '../../../app/settings/settings.ts';
+import { hasCode } from '../../../lib/files.ts';
+
+/** The master reports the writes to a database that lies beyond these limits. */
+const MAX_DEPTH = 5;
+const MAX_FILES = 10_000;
+
+/** The signatures of SQLite, Redis, DuckDB, bbolt, LMDB and H2, with their offsets. */
+const SIGNATURES: readonly { format: DataFileFormat; offset: number; bytes: string }[] = [
+  { format: 'sqlite', offset: 0, bytes: 'SQLite format 3\0' },
+  { format: 'other', offset: 0, bytes: 'REDIS00' },
+  { format: 'other', offset: 8, bytes: 'DUCK' },
+  { format: 'other', offset: 16, bytes: '\xed\xda\x0c\xed' },
+  { format: 'other', offset: 16, bytes: '\xde\xc0\xef\xbe' },
+  { format: 'other', offset: 0, bytes: 'H:2,block' },
+];
+const HEADER_BYTES = 20;
+
+/** The upload reports a path that it cannot read. */
+function ignoreUnreadable(thrown: unknown): undefined {
+  if (['EACCES', 'ENXIO', 'ENOENT', 'ENOTDIR', 'ELOOP'].some((code) => hasCode(thrown, code)))
+    return undefined;
+  throw thrown;
+}
+
+/** Returns the format of a database by its first bytes, or undefined for any other file. */
+export async function readDatabaseFormat(file: string): Promise<DataFileFormat | undefined> {
+  const handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK).catch(ignoreUnreadable);
+  if (handle === undefined) return undefined;
+  try {
+    if (!(await handle.stat()).isFile()) return undefined;
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
+    const header = buffer.toString('latin1', 0, bytesRead);
+    return SIGNATURES.find(({ offset, bytes }) => header.startsWith(bytes, offset))?.format;
+  } finally {
+    await handle.close();
+  }
+}
+
+/**
+ * Lists the regular files in a directory, level by level, without dependencies and caches. No link
+ * is followed.
+ * @param named relative paths that are listed in any case, if they are regular files
+ */
+export async function listSourceFiles(directory: string, named: readonly string[]): Promise<SourceFile[]> {
+  const paths = new Set<string>();
+  let level = [''];
+  for (let depth = 0; depth < MAX_DEPTH; depth++) {
+    const next: string[] = [];
+    for (const parent of level) {
+      if (paths.size >= MAX_FILES) break;
+      const entries = await readdir(posix.join(directory, parent), { withFileTypes: true }).catch(
+        ignoreUnreadable,
+      );
+      for (const entry of (entries ?? []).sort((one, other) => (one.name < other.name ? -1 : 1))) {
+        const path = posix.join(parent, entry.name);
+        if (entry.isDirectory() && !isDisposableDirectory(entry.name)) next.push(path);
+        if (entry.isFile() && !isDisposableFile(entry.name) && paths.size < MAX_FILES) paths.add(path);
+      }
+    }
+    level = next;
+  }
+  for (const path of named)
+    if ((await lstat(posix.join(directory, path)).catch(ignoreUnreadable))?.isFile()) paths.add(path);
+  const files: SourceFile[] = [];
+  for (const path of paths) {
+    const format = mayBeDatabase(path) ? await readDatabaseFormat(posix.join(directory, path)) : undefined;
+    files.push({ path, ...(format && { format }) });
+  }
+  return files;
+}

@@ -1,0 +1,118 @@
+import { deployDirectory, type NamedRecord } from '../../../app/record.ts';
+import type { ReleaseWrites } from '../../../app/release-writes.ts';
+import { isFilesystemPath, isHostPath } from '../../../app/settings/data/mount-paths.ts';
+import type { AppSettings } from '../../../app/settings/settings.ts';
+import { reportedPeers } from '../../../cluster/node-support.ts';
+import {
+  adoptionFix,
+  areWritesGuarded,
+  reportedWritesOf,
+  unprotectedWritesError,
+  unprotectedWritesFix,
+  unprotectedWritesMessage,
+} from '../../../cluster/release-writes.ts';
+import type { Member } from '../../../consul/members.ts';
+import { writesResult } from '../../../engine/actions/writes.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
+import type { Plan, Step } from '../../../engine/plan.ts';
+import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import { DATA_FILES_CAPABILITY } from '../../../observed/facts.ts';
+import type { DeployDeps } from './stages.ts';
+
+type GuardDeps = Pick<DeployDeps, 'gossip' | 'memory' | 'deployRoot'>;
+
+const TITLE = 'check the release directory for unprotected data';
+
+interface Replacement {
+  operation: AppOperation;
+  /** The app with its running release. */
+  existing: NamedRecord | undefined;
+  members: readonly Member[];
+  /** Absent for a rename, which copies nothing out of the release directory. */
+  input?: DeployInput;
+}
+
+/** Returns the nodes that have reported a version that cannot store or watch data in releases. */
+const olderNodes = ({ gossip }: GuardDeps, members: readonly Member[]): string[] =>
+  reportedPeers(gossip, members)
+    .filter(({ peer, isDown }) => (peer ? !peer.capabilities?.includes(DATA_FILES_CAPABILITY) : !isDown))
+    .map(({ member }) => member.name);
+
+/**
+ * Checks that a plan leaves no data behind in the running release. If the request accepts that, or
+ * only asks for the plan, the returned plan has a warning instead.
+ * @throws CoveyError `refused`, with the reason `unprotected-writes`
+ */
+export async function guardReleaseWrites(
+  deps: GuardDeps,
+  plan: Plan,
+  { operation, existing, members, input }: Replacement,
+): Promise<Plan> {
+  if (existing === undefined || existing.record.importing) return plan;
+  const { name, record } = existing;
+  const isAdoption = !areWritesGuarded(record);
+  if (isAdoption && !(input && areWritesGuarded(input.record))) return plan;
+  // An adoption always shows its plan and asks.
+  const isAccepted = operation.discardsWrites || isAdoption;
+  const accept = (writes: ReleaseWrites): Plan => {
+    if (writes.paths.length === 0) return plan;
+    if (!operation.dryRun && !isAccepted) throw unprotectedWritesError(name, writes);
+    const warning = createWarning('unprotected-writes', {
+      node: record.master,
+      message: `${unprotectedWritesMessage(name, writes)} The files stay on ${record.master}, in ${deps.deployRoot}/.written.`,
+      fix: (isAdoption ? adoptionFix : unprotectedWritesFix)(name, writes),
+    });
+    return { ...plan, warnings: [warning, ...plan.warnings] };
+  };
+  if (input?.data.from === 'replicas') return accept(reportedWritesOf(deps.memory.nodes(), existing));
+  const older = olderNodes(deps, members);
+  if (older.includes(record.master)) return plan;
+
+  const copied = input ? newDataVolumes(input).flatMap(({ path, copy }) => (copy ? [path.path] : [])) : [];
+  const except = [...copied, ...(input?.release.summary?.disposablePaths ?? [])].filter(isSourcePath);
+  const action = { kind: 'writes', folder: deployDirectory(deps.deployRoot, name, record), except } as const;
+  const { writes } = writesResult.parse(await operation.prepare(record.master, TITLE, action));
+  if (writes === undefined) return plan;
+  // An older peer could not recover a journal that has this step.
+  if (writes.paths.length > 0 || isAccepted || older.length > 0) return accept(writes);
+  // The app may write during the build, or only when it is stopped.
+  const recheck: Step = {
+    id: `writes-again@${record.master}`,
+    node: record.master,
+    title: 'check that the previous release has left no data behind',
+    afterCommit: false,
+    action: { ...action, rejectsFor: name },
+  };
+  const commit = plan.steps.findIndex(({ action: { kind } }) => kind === 'commit');
+  return { ...plan, steps: plan.steps.toSpliced(commit, 0, recheck) };
+}
+
+const isSourcePath = (path: string): boolean => isFilesystemPath(path) && !isHostPath(path);
+
+/**
+ * Returns the settings of an `Up` with the search for data files turned on, if all nodes support it.
+ * A new data path that is a file in the running release is marked as one, because the source may not
+ * contain it.
+ */
+export async function withDataFiles(
+  deps: GuardDeps,
+  settings: AppSettings,
+  { operation, existing, members }: Replacement,
+): Promise<AppSettings> {
+  const before = existing?.record.settings?.paths ?? [];
+  const isNew = ({ path, use }: AppSettings['paths'][number]) =>
+    use === 'data' && isSourcePath(path) && !before.some((each) => each.path === path && each.use === use);
+  if (olderNodes(deps, members).length > 0)
+    return { ...settings, paths: settings.paths.filter((each) => !(each.file && isNew(each))) };
+  const except = settings.paths.flatMap((each) => (isNew(each) && !each.file ? [each.path] : []));
+  if (existing === undefined || except.length === 0) return { ...settings, finds_data_files: true };
+  const { name, record } = existing;
+  const action = { kind: 'writes', folder: deployDirectory(deps.deployRoot, name, record), except } as const;
+  const { files } = writesResult.parse(
+    await operation.prepare(record.master, 'inspect the new data paths', action),
+  );
+  const paths = settings.paths.map((each) => (files[each.path] ? { ...each, file: files[each.path] } : each));
+  return { ...settings, paths, finds_data_files: true };
+}

@@ -1,0 +1,200 @@
+import { chown, mkdir, mkdtemp, readdir, readlink, rm, symlink, utimes, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { generatedVolumeKey } from '../../../src/app/settings/data/mount-paths.ts';
+import { appSettingsSchema } from '../../../src/app/settings/settings.ts';
+import { readApp } from '../../../src/cluster/view.ts';
+import { writePinnedModel } from '../../../src/docker/compose/release-files.ts';
+import { writeReleaseSettings } from '../../../src/docker/compose/release-settings.ts';
+import { listSourceFiles } from '../../../src/docker/compose/settings/source-files.ts';
+import { linkDataFiles, prepareMountedFiles } from '../../../src/docker/data-file-links.ts';
+import { removeAbandonedRelease } from '../../../src/docker/release-cleanup.ts';
+import { findReleaseWrites } from '../../../src/docker/release-writes.ts';
+import { createWritesWatcher } from '../../../src/handlers/release-writes/watcher.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
+import { createFactPublisher } from '../../../src/observed/node-facts.ts';
+
+const { signal } = new AbortController();
+const SOURCE = [
+  'main.py',
+  'db/schema.rb',
+  'db/app.sqlite',
+  'conf/app.yml',
+  'public/site.css',
+  'media/.gitkeep',
+];
+let root = '';
+let dir = '';
+
+async function write(file: string, text = 'written by the app'): Promise<void> {
+  await mkdir(dirname(join(dir, file)), { recursive: true });
+  await writeFile(join(dir, file), text);
+}
+
+/** Creates a pinned release that mounts these paths. */
+async function pinRelease(
+  mounts: readonly string[],
+  settings: object = {},
+  paths: object[] = [],
+): Promise<void> {
+  const past = new Date(Date.now() - 60_000);
+  for (const file of SOURCE) {
+    await write(file, file);
+    await utimes(join(dir, file), past, past);
+  }
+  const git = (...args: string[]) =>
+    runCommand('git', ['-c', 'user.name=a', '-c', 'user.email=a@b', ...args], { cwd: dir });
+  for (const args of [['init'], ['add', '.'], ['commit', '-m', 'a'], ['tag', 'fetched']]) await git(...args);
+  await writeReleaseSettings(dir, { app: 'shop', settings: appSettingsSchema.parse(settings) });
+  await utimes(join(dir, '.git/covey-settings.json'), past, new Date(past.getTime() + 1_000));
+  const volumes = mounts.map((mount) => ({
+    type: 'bind',
+    source: join(dir, mount.replace(':ro', '')),
+    read_only: mount.endsWith(':ro'),
+  }));
+  const model = {
+    services: { web: { volumes } },
+    'x-covey-source': { images: {} },
+    'x-covey-summary': { paths },
+  };
+  await writePinnedModel(dir, 'shop', model);
+}
+
+const writtenPaths = async (...except: string[]) => (await findReleaseWrites(dir, except, signal))?.paths;
+
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), 'covey-writes-'));
+  dir = join(root, 'shop-1');
+});
+afterEach(() => rm(root, { recursive: true }));
+
+describe('the search for writes to a release', () => {
+  it.each<[file: string, path: string]>([
+    ['orders.txt', './orders.txt'],
+    ['db/app.sqlite', './db/app.sqlite'],
+    ['db/app.sqlite-wal', './db/app.sqlite'],
+    ['conf/app.yml', './conf'],
+    ['public/photos/2024/a b.png', './public/photos'],
+    ['media/a.png', './media'],
+    ['dist/shop.db', './dist/shop.db'],
+    ['dist/uploads/a.png', './dist/uploads'],
+  ])('reports a write to %s as %s', async (file, path) => {
+    await pinRelease(['.', 'db']);
+    await write(file);
+    expect(await writtenPaths()).toEqual([path]);
+    expect(await writtenPaths(path)).toEqual([]);
+  });
+
+  it('ignores caches, empty files, new owners and unchanged content', async () => {
+    await pinRelease(['.']);
+    for (const file of [
+      'db/__pycache__/a.pyc',
+      'tmp/pids/server.pid',
+      'node_modules/a/b.js',
+      'app.log',
+      'dist/main.js',
+    ])
+      await write(file);
+    await write('ready', '');
+    await write('conf/app.yml', 'conf/app.yml');
+    await chown(join(dir, 'main.py'), 1000, 1000);
+    expect(await writtenPaths()).toEqual([]);
+  });
+
+  it('searches only writable mounts, and names a mounted file itself', async () => {
+    await pinRelease(['conf/app.yml', 'public:ro']);
+    for (const file of ['conf/app.yml', 'public/a', 'b']) await write(file);
+    expect(await writtenPaths()).toEqual(['./conf/app.yml']);
+  });
+
+  it("spells paths from the project's directory, and skips those that are assigned to the release", async () => {
+    await pinRelease(['.'], { path: 'conf', paths: [{ path: '../media', use: 'release' }] });
+    for (const file of ['media/a', 'exports/a', 'conf/state']) await write(file);
+    expect(await writtenPaths()).toEqual(['../conf/state', '../exports']);
+  });
+
+  it('has no result for a release without a writable mount', async () => {
+    await pinRelease(['.:ro']);
+    expect(await writtenPaths()).toBeUndefined();
+  });
+});
+
+describe('a linked data file', () => {
+  const path = './db/app.sqlite';
+  const file = { format: 'sqlite', isLinked: true, isMounted: true };
+
+  beforeEach(async () => {
+    const stored = {
+      path,
+      protection: 'replicated',
+      unprotected: false,
+      volume: 'shop_db',
+      seed: 'db/app.sqlite',
+      file,
+    };
+    await pinRelease(['.'], {}, [stored]);
+    await linkDataFiles(dir, (volume) => join(root, volume));
+  });
+
+  it('is no write, and leaves nothing behind when the release is removed', async () => {
+    expect(await readlink(join(dir, path))).toBe(`/.covey/${generatedVolumeKey(path)}/app.sqlite`);
+    expect(await writtenPaths()).toEqual([]);
+    expect(await removeAbandonedRelease(root, dir, signal)).toBeUndefined();
+    expect(await readdir(root)).toEqual([]);
+  });
+
+  it('gets its missing companions before it is mounted, but no link in their place is accepted', async () => {
+    const volume = join(root, 'shop_db');
+    await write('../shop_db/app.sqlite');
+    await prepareMountedFiles(dir, () => volume);
+    expect((await readdir(volume)).sort()).toEqual(['app.sqlite', 'app.sqlite-shm', 'app.sqlite-wal']);
+    await rm(join(volume, 'app.sqlite-wal'));
+    await symlink(join(dir, 'main.py'), join(volume, 'app.sqlite-wal'));
+    await expect(prepareMountedFiles(dir, () => volume)).rejects.toMatchObject({ code: 'refused' });
+  });
+
+  it('is reported if the app replaces the link, even after the release is pinned again', async () => {
+    await rm(join(dir, path));
+    await write(path);
+    await linkDataFiles(dir, (volume) => join(root, volume));
+    expect(await findReleaseWrites(dir, [], signal)).toEqual({ paths: [path], replaced: [path] });
+  });
+});
+
+it('the master publishes the writes to a running release, and then the files saved from it', async () => {
+  await pinRelease(['.']);
+  await write('orders.txt');
+  await write('../.written/shop-0/__pycache__/a.pyc');
+  const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', deploy_id: '1' });
+  const view = { apps: [readApp('shop', record, 1)], maintenance: new Set<string>(), members: [] };
+  const facts = new Map<string, unknown>();
+  const { publish } = createFactPublisher((key, value) =>
+    value ? facts.set(key, JSON.parse(value)) : facts.delete(key),
+  );
+  const logger = createLogger({ level: 'silent' });
+  const scan = createWritesWatcher({ node: 'n1', deployRoot: root, view: () => view, publish, logger });
+  await scan(signal);
+  expect([...facts.values()]).toEqual([
+    { app: 'shop', deployId: '1', paths: ['./orders.txt'], replaced: [] },
+  ]);
+  view.apps = [];
+  await removeAbandonedRelease(root, dir, signal);
+  await scan(signal);
+  expect([...facts.values()]).toEqual([
+    { app: 'shop', directories: [join(root, '.written/shop-1')], count: 1 },
+  ]);
+});
+
+it('recognizes a database of the source by its content, and skips dependencies', async () => {
+  for (const file of ['var/notes.bin', 'node_modules/a/b.db']) await write(file);
+  const database = new DatabaseSync(join(dir, 'var/state'));
+  database.exec('CREATE TABLE a (b)');
+  database.close();
+  expect(await listSourceFiles(dir, [])).toEqual([
+    { path: 'var/notes.bin' },
+    { path: 'var/state', format: 'sqlite' },
+  ]);
+});

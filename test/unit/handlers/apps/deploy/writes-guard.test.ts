@@ -1,0 +1,146 @@
+import { describe, expect, it } from 'vitest';
+import { recordSchema } from '../../../../../src/app/record.ts';
+import type { PastRelease } from '../../../../../src/app/releases.ts';
+import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
+import { withWritesConsent } from '../../../../../src/cli/discard-writes.ts';
+import { unprotectedWritesError } from '../../../../../src/cluster/release-writes.ts';
+import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
+import type { Action, Plan } from '../../../../../src/engine/plan.ts';
+import type { DeployInput } from '../../../../../src/engine/planner/deploy-input.ts';
+import { rollbackSettings } from '../../../../../src/handlers/apps/deploy/adoption.ts';
+import { guardReleaseWrites, withDataFiles } from '../../../../../src/handlers/apps/deploy/writes-guard.ts';
+import { fakeContext } from '../../../../support/context.ts';
+import { fakeMemory } from '../../../../support/memory.ts';
+
+const WRITES = { paths: ['./last order'], replaced: [] };
+const commit = {
+  id: 'commit@n1',
+  node: 'n1',
+  title: '',
+  afterCommit: false,
+  action: { kind: 'commit' },
+} as const;
+const PLAN: Plan = { app: 'shop', operation: 'deploy', steps: [commit], warnings: [] };
+const recordWith = (fields: object) =>
+  recordSchema.parse({ repo_url: 'r', branch: 'b', master: 'n1', deploy_id: '1', settings: {}, ...fields });
+
+interface Scenario {
+  found?: object;
+  record?: object;
+  request?: Partial<AppOperation>;
+  olderNode?: string;
+}
+
+function cluster({ found = { writes: WRITES }, record = {}, request, olderNode }: Scenario = {}) {
+  const members = ['n1', 'n2'].map(
+    (name) => ({ name, address: '127.0.0.1', state: 'alive', server: true }) as const,
+  );
+  const reportOf = (name: string) => {
+    const value = JSON.stringify({
+      version: '1',
+      address: '',
+      capabilities: name === olderNode ? [] : ['data-files'],
+    });
+    return [name, { entries: [{ key: 'peer', value }] }] as const;
+  };
+  const deps = fakeContext({
+    deployRoot: '/deploy',
+    gossip: { states: () => new Map(members.map(({ name }) => reportOf(name))), contacts: () => new Map() },
+    memory: fakeMemory({ nodes: [{ name: 'n1', writes: [{ app: 'shop', deployId: '1', ...WRITES }] }] }),
+  });
+  const prepared: Action[] = [];
+  const prepare: AppOperation['prepare'] = async (_node, _title, action) => {
+    prepared.push(action);
+    return { files: {}, ...found };
+  };
+  const operation = { prepare, dryRun: false, ...request } as AppOperation;
+  const app = { operation, members, existing: { name: 'shop', record: recordWith(record) } };
+  return {
+    prepared,
+    guard: (input?: object) =>
+      guardReleaseWrites(deps, PLAN, { ...app, ...(input && { input: input as DeployInput }) }),
+    settingsWith: (paths: object[]) => withDataFiles(deps, appSettingsSchema.parse({ paths }), app),
+  };
+}
+
+describe('an operation that replaces a release with unprotected writes', () => {
+  it('is refused, with commands that a shell accepts', async () => {
+    await expect(cluster().guard()).rejects.toMatchObject({
+      code: 'refused',
+      reason: 'unprotected-writes',
+      hint: expect.stringMatching(
+        /`covey data add shop '.\/last order'`.*`covey data ignore shop '.\/last order'`/,
+      ),
+    });
+  });
+
+  it.each([{ dryRun: true }, { discardsWrites: true }])('gets a warning with %j', async (request) => {
+    expect((await cluster({ request }).guard()).warnings).toMatchObject([
+      { reason: 'unprotected-writes', node: 'n1' },
+    ]);
+  });
+
+  it("uses the lost master's last report in a failover, unless that is about another release", async () => {
+    const failover = { data: { from: 'replicas' } };
+    const { guard, prepared } = cluster();
+    await expect(guard(failover)).rejects.toMatchObject({ reason: 'unprotected-writes' });
+    expect(prepared).toEqual([]);
+    expect(await cluster({ record: { deploy_id: '2' } }).guard(failover)).toBe(PLAN);
+  });
+
+  it.each<Scenario>([{ record: { settings: null } }, { olderNode: 'n1' }])(
+    'is not checked with %j',
+    async (scenario) => {
+      const { guard, prepared } = cluster(scenario);
+      expect([await guard(), prepared]).toEqual([PLAN, []]);
+    },
+  );
+});
+
+it('a release that has no writes yet is checked again before the commit, if it has a writable mount', async () => {
+  const { steps } = await cluster({ found: { writes: { paths: [], replaced: [] } } }).guard();
+  expect(steps).toMatchObject([
+    { action: { kind: 'writes', folder: '/deploy/shop-1', rejectsFor: 'shop' } },
+    commit,
+  ]);
+  expect(await cluster({ found: {} }).guard()).toBe(PLAN);
+});
+
+describe('the settings of an Up', () => {
+  it('mark a new data path that is a file only in the running release', async () => {
+    const settings = await cluster({ found: { files: { './state': 'other' } } }).settingsWith([
+      { path: './state', use: 'data' },
+    ]);
+    expect(settings).toMatchObject({ finds_data_files: true, paths: [{ path: './state', file: 'other' }] });
+  });
+
+  it('have no data files while a node cannot store them', async () => {
+    const paths = [{ path: './app.db', use: 'data', inferred: true, file: 'sqlite' }];
+    expect(await cluster({ olderNode: 'n2' }).settingsWith(paths)).toEqual(appSettingsSchema.parse({}));
+  });
+});
+
+it('a rollback to a release from before a file became data keeps its volume', () => {
+  const paths = [{ path: './app.db', use: 'data', file: 'sqlite' }];
+  const target = { record: recordWith({}) } as PastRelease;
+  expect(rollbackSettings(recordWith({ settings: { paths } }), target, [target]).settings?.paths).toEqual(
+    paths,
+  );
+});
+
+describe('the CLI', () => {
+  const run = async ({ discardWrites }: { discardWrites?: true }) => {
+    if (!discardWrites) throw unprotectedWritesError('shop', WRITES);
+    return 'done';
+  };
+
+  it('repeats a refused operation only if the user agrees', async () => {
+    const consent = { isGiven: false, hasYesFlag: true };
+    expect(await withWritesConsent(run, { ...consent, ask: async () => true })).toBe('done');
+    for (const ask of [undefined, async () => false])
+      await expect(withWritesConsent(run, { ...consent, ask })).rejects.toMatchObject({
+        code: 'refused',
+        hint: expect.stringContaining('`--yes`'),
+      });
+  });
+});
