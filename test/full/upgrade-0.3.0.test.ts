@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { root } from '../../lab/settings.ts';
-import { must, record, runOn } from '../e2e/support.ts';
+import { covey, must, record, runOn } from '../e2e/support.ts';
 import { fetchPage, postForm } from '../e2e/up/laptop.ts';
 import { DATA_DIRECTORIES, NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../e2e/up/notes-project.ts';
 import { testUpgradeFrom } from './upgrade.ts';
@@ -30,6 +30,8 @@ async function writeProject(files: Record<string, string>): Promise<void> {
 async function createAppWithSettings(): Promise<void> {
   await writeProject({
     'compose.yaml': notesCompose(),
+    'compose.override.yaml': 'services: { web: { volumes: ["./app.sqlite:/srv/app.sqlite"] } }',
+    'app.sqlite': 'uploaded\n',
     Dockerfile: NOTES_DOCKERFILE,
     'server.pl': await readFile(join(root, NOTES_TEMPLATE, 'server.pl'), 'utf8'),
     release: 'one\n',
@@ -40,7 +42,7 @@ async function createAppWithSettings(): Promise<void> {
   await inContainer(`echo kept | tee ${MARKERS}`);
   await postForm(HOST, '/notes', 'first');
   await writeProject({ release: 'two\n' });
-  await up();
+  await up('--yes');
   await postForm(HOST, '/notes', 'second');
   settingsBefore = (await record(APP))?.settings;
 }
@@ -72,9 +74,19 @@ describe('an upgrade from 0.3.0', () => {
     await expectApp('one\n', 'seeded\ntext=first\n');
   });
 
-  it('`covey up` in the same directory deploys a change without a question', async () => {
+  it('a move is refused once the app has written to a file that the old version left unprotected', async () => {
+    await inContainer('echo written >>/srv/app.sqlite');
+    const { exitCode, stderr } = await covey('node1', 'move', APP, '--to', 'node2');
+    expect(stderr).toContain('app.sqlite');
+    expect(exitCode).not.toBe(0);
+    expect(await record(APP)).toMatchObject({ master: 'node1' });
+  });
+
+  it('`covey up` in the same directory deploys without a question, and protects that file', async () => {
     await writeProject({ release: 'three\n' });
     await up();
+    await must('node1', 'covey', 'move', APP, '--to', 'node2');
     await expectApp('three\n', 'seeded\ntext=first\n');
+    expect(await inContainer('cat /srv/app.sqlite')).toBe('uploaded\nwritten\n');
   });
 });
