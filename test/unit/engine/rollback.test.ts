@@ -182,6 +182,7 @@ describe('a rollback', () => {
       'check@n1',
       'stop@n1',
       'snapshot@n1',
+      'snapshot-safety@n1',
       'restore@n1',
       'start@n1',
       'health@n1',
@@ -202,7 +203,7 @@ describe('a rollback', () => {
     });
     expect(actionOf(all, 'restore@n1')).toMatchObject({
       snapshots: { db: oldSnapshot('db') },
-      from: 'snapshot@n1',
+      from: 'snapshot-safety@n1',
     });
     expect(actionOf(all, 'send@n1')).toMatchObject({ volumes: ['db'], to: 'n2', from: 'promote@n1' });
     expect(actionOf(all, 'prune@n1')?.keep).toEqual(['sha256:old', 'sha256:new']);
@@ -239,7 +240,7 @@ describe('a rollback', () => {
       ),
     ).toEqual([
       'shop is rolled back from new56789ab (deployed 2026-03-01T10:00:00Z) to old56789ab (deployed 2026-02-01T10:00:00Z).',
-      `Volume db is restored from snapshot ${oldSnapshot('db')}, which is 2 h old. The app loses the writes since 2026-03-01T10:00:00.000Z. The current data is saved as a snapshot first. To get it back, run \`covey rollback shop\` again.`,
+      `Volume db is restored from snapshot ${oldSnapshot('db')}, which is 2 h old. The app loses the writes since 2026-03-01T10:00:00.000Z. The current data is saved in safety snapshots named VOLUME@TIME@+before-rollback. To get it back, run \`covey rollback shop\` again.`,
       'Volume odd is not rolled back with the release: it keeps its current data.',
       'Volume new is not declared by the target release, so it is removed. A snapshot of it stays.',
     ]);
@@ -295,7 +296,10 @@ it('every rollback snapshots each volume before it replaces or removes it', () =
           expect(kept).toBeGreaterThan(steps.findIndex(({ action: other }) => other.kind === 'stop'));
           expect(at).toBeGreaterThan(kept);
           for (const volume of Object.keys(action.snapshots)) expect(volumes).toContain(volume);
-          expect(action.from).toBe('snapshot@n1');
+          const discarded = Object.keys(action.snapshots).filter((volume) => each.held.includes(volume));
+          expect(action.from).toBe(discarded.length > 0 ? 'snapshot-safety@n1' : 'snapshot@n1');
+          const saved = actionOf({ steps: steps.slice(0, at) } as Plan, action.from)?.volumes;
+          expect(saved).toEqual(expect.arrayContaining(discarded));
         }
         if (action.kind === 'clear') {
           expect(afterCommit).toBe(true);
