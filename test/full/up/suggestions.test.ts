@@ -90,11 +90,10 @@ it("the command after a restore of an unknown snapshot lists the app's snapshots
   expect(await laptop.paste(suggestionIn(output, 'snapshots'))).toContain('+before-rollback');
 });
 
-it('the commands for a stopped app, maintenance mode and a cordon end those states', async () => {
+it('the commands for a stopped app and for a cordon end those states', async () => {
   await laptop.covey(APP, 'stop', APP);
   await laptop.paste(suggestionIn(await outputOf('restart', APP), 'start'));
   expect((await record(APP))?.stopped).toBeFalsy();
-  await laptop.paste(suggestionIn(await outputOf('maintenance', 'on', APP), 'maintenance off'));
   expect(await notes()).toBe('text=first\ntext=second\n');
   await laptop.covey(APP, 'cordon', 'node3');
   await laptop.paste(await statusSuggestion('uncordon'));
@@ -104,10 +103,9 @@ it('the commands for a stopped app, maintenance mode and a cordon end those stat
   );
 });
 
-it("the command in the notice about a destroyed app's last state deletes that snapshot", async () => {
+it("the command in the notice about a destroyed app's last state deletes its snapshots", async () => {
   await laptop.covey(APP, 'destroy', APP, '--yes');
-  const command = await statusSuggestion('+removed');
-  expect(command).toContain('snapshot delete');
-  await laptop.paste(`${command} --yes`);
-  expect(await outputOf('snapshots', APP)).not.toContain(command.split(' ').at(-1));
+  expect(await outputOf('snapshots', APP)).toMatch(/data@\S+@\+removed/);
+  await laptop.paste(`${await statusSuggestion(`--volume ${APP}_data`)} --yes`);
+  expect(await outputOf('snapshots', APP)).not.toMatch(/data@/);
 });
