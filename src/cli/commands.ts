@@ -14,7 +14,6 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     apps: async () => (await import('./status/apps.ts')).appsCommand(),
     logs: async () => (await import('./containers/logs.ts')).logsCommand(),
     exec: async () => (await import('./containers/exec.ts')).execCommand(),
-    data: async () => (await import('./up/data.ts')).dataCommand(),
     domain: async () => (await import('./up/domain.ts')).domainCommand(),
     env: async () => (await import('./up/env.ts')).envCommand(),
     rollback: async () => (await import('./apps/rollback.ts')).rollbackCommand(),
@@ -50,6 +49,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   },
   'Volumes and snapshots:': {
     volumes: async () => (await import('./volumes/volumes.ts')).volumesCommand(),
+    data: async () => (await import('./up/data.ts')).dataCommand(),
     files: async () => (await import('./volumes/files.ts')).filesCommand(),
     cp: async () => (await import('./copy/cp.ts')).cpCommand(),
     snapshot: async () => (await import('./volumes/snapshot.ts')).snapshotCommand(),

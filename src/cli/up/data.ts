@@ -7,8 +7,8 @@ import { addUpOperationFlags, runSettingsChange } from './change.ts';
 const help = `
 \`covey status\` reports the files that an app writes into its release directory.
 These commands deploy the running commit with a decision about such a path. They
-have the effect of \`covey up --data\` and \`covey up --release-path\`, and work from
-any directory.
+have the effect of \`covey up --data\` and \`covey up --release-path\`, and work
+from any directory.
 
 Examples:
   covey data add shop ./db.sqlite3 ./public/uploads
@@ -22,8 +22,8 @@ Example:
   covey data add shop ./db.sqlite3 ./public/uploads`;
 
 const ignoreHelp = `
-Each deploy, move and failover then replaces the paths with the source's version,
-without a question. This command does so too.
+Each deploy, move and failover then replaces the paths with the source's
+version, without a question. This command does so too.
 
 Example:
   covey data ignore shop ./public/thumbnails`;
