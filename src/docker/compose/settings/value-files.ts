@@ -61,10 +61,18 @@ export interface ValueFileContext {
 
 const fileSources = z.record(
   z.string(),
-  z.looseObject({ file: z.string().nullish(), [SECRET_VALUE_KEY]: z.string().optional() }),
+  z.looseObject({
+    file: z.string().nullish(),
+    content: z.string().nullish(),
+    [SECRET_VALUE_KEY]: z.string().optional(),
+  }),
 );
 
 const READABLE = { uid: 0, gid: 0, mode: 0o644 };
+
+/** Returns the owner and the mode with which Compose copies a secret or a config into a container. */
+const copiedOwnership = (reference: z.output<typeof secretReference>) =>
+  secretOwnership({ ...reference, mode: reference.mode ?? 0o444 });
 
 /**
  * Mounts files from memory in place of stored env files and of secrets that have `environment`.
@@ -78,8 +86,9 @@ export function withValueFiles(
   const declared = projectModelSchema.parse(model);
   const files = new Map<string, ValueFile>();
   const mountPoints = new Set<string>();
-  const pathFor = (content: string, { uid, gid, mode } = READABLE): string => {
-    const name = createHmac('sha256', key).update(`${uid} ${gid} ${mode} ${content}`).digest('hex');
+  /** @param user distinguishes a file that must not be shared with one of the same content */
+  const pathFor = (content: string, { uid, gid, mode } = READABLE, user = ''): string => {
+    const name = createHmac('sha256', key).update(`${user}${uid} ${gid} ${mode} ${content}`).digest('hex');
     const path = `${directory}/${name.slice(0, 32)}`;
     files.set(path, { path, content, uid, gid, mode });
     return path;
@@ -93,9 +102,11 @@ export function withValueFiles(
   });
   const inRoot = (path: string) => posix.relative(root, unescapeText(path));
   const secrets = fileSources.parse(declared.secrets ?? {});
+  const configs = fileSources.parse(declared.configs ?? {});
 
   const services = Object.entries(declared.services).map(([name, service]) => {
     const mounts = service.volumes ?? [];
+    const nestedReadOnly: string[] = [];
     const volumes = mounts.flatMap((mount) => {
       const { type, source, target } = mount;
       if (type !== 'bind' || !source || !target) return [mount];
@@ -113,6 +124,7 @@ export function withValueFiles(
         );
         if (inRoot(source).startsWith('..') || relative.startsWith('../') || isCovered) return [];
         mountPoints.add(file);
+        if (readOnly) nestedReadOnly.push(to);
         return [bind(pathFor(envTexts.get(file) ?? ''), to, readOnly)];
       });
       return [mount, ...inside];
@@ -122,10 +134,23 @@ export function withValueFiles(
       const value = secrets[reference.source]?.[SECRET_VALUE_KEY];
       if (value === undefined) return true;
       volumes.push(
-        bind(pathFor(unescapeText(value), secretOwnership(reference)), secretTargetOf(reference), true),
+        bind(pathFor(unescapeText(value), copiedOwnership(reference)), secretTargetOf(reference), true),
       );
       return false;
     });
+    // Compose copies an inline config into the container. Some Docker versions, such as 29.5.1 to
+    // 29.8.1, cannot copy into a container that has a file mounted inside a read-only mount.
+    const copied = z
+      .array(secretReference)
+      .parse(service.configs ?? [])
+      .filter((reference) => {
+        const content = configs[reference.source]?.content;
+        if (nestedReadOnly.length === 0 || typeof content !== 'string') return true;
+        const target = posix.resolve('/', reference.target || reference.source);
+        const path = pathFor(unescapeText(content), copiedOwnership(reference), `${name}:${target} `);
+        volumes.push(bind(path, target, isReadOnly));
+        return false;
+      });
     const { secrets: _, ...rest } = service;
     return [
       name,
@@ -133,6 +158,7 @@ export function withValueFiles(
         ...rest,
         ...(volumes.length > 0 && { volumes }),
         ...(remaining.length > 0 && { secrets: remaining }),
+        ...(nestedReadOnly.length > 0 && service.configs !== undefined && { configs: copied }),
       },
     ];
   });
