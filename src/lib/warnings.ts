@@ -23,6 +23,8 @@ export const WARNING_REASONS = {
     'port-forwarded',
     'database-port-open',
     'setting-unused',
+    'differs-from-compose',
+    'shell-variable-ignored',
   ],
   secret: [
     'secret-unset',

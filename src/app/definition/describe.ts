@@ -16,6 +16,7 @@ import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import { type HaproxyDefinition, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
+import { newDifferenceWarnings } from '../settings/differences.ts';
 import { parseCoveyExtension } from '../settings/extension.ts';
 import { summaryOf } from '../settings/summary.ts';
 import { parseBackupSettings } from './backup.ts';
@@ -143,6 +144,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     }),
     ...swarmKeyWarnings(source.config),
     ...(summary && !isOld ? changedCredentialWarnings(config, before) : []),
+    ...(summary && !isOld ? newDifferenceWarnings(summary, summaryOf(before)) : []),
   ];
   if (problems.length > 0) return { problems, warnings };
   const balancing = parseBalanceSpec(config, { project, sites, ports, volumes });

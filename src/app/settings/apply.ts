@@ -4,6 +4,7 @@ import { ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
 import { projectModelSchema } from './model.ts';
+import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
 import { withForwardedPorts } from './routes/forwarded-ports.ts';
 import { withRoutes } from './routes/routes.ts';
@@ -25,7 +26,13 @@ export function applySettings(model: unknown, context: SettingsContext): unknown
   const data = withProtectedData(routes.model, context);
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapModelStrings(routes.summary, unescapeText));
-  const summary = mergeSummaries([routesSummary, data.summary]);
+  const differences = findModelDifferences({
+    source,
+    model: data.model,
+    sites: routesSummary.sites,
+    context,
+  });
+  const summary = mergeSummaries([routesSummary, data.summary, { differences }]);
   const final = withPrebuiltImages({ model: data.model, summary }, source, context);
   return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };
 }

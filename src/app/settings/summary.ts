@@ -77,6 +77,17 @@ const questionSchema = z.discriminatedUnion('kind', [
 ]);
 export type SettingsQuestion = z.output<typeof questionSchema>;
 
+/** A way in which the app differs from its project under `docker compose up`. */
+const differenceSchema = z.object({
+  /** A key of `COMPOSE_DIFFERENCES`, possibly of a newer version. */
+  id: z.string(),
+  /** The affected services, networks, volumes or variables. Empty if it affects the whole project. */
+  subjects: listOf(z.string()),
+  message: z.string(),
+  fix: z.string(),
+});
+export type SummaryDifference = z.output<typeof differenceSchema>;
+
 /** The effects of an app's settings on its compose project. */
 export const appSummarySchema = z.object({
   services: listOf(
@@ -95,6 +106,9 @@ export const appSummarySchema = z.object({
   siteLabels: listOf(siteLabelSchema),
   /** Everything that a node must provide, such as `the network front`. */
   needs: listOf(z.string()),
+  differences: listOf(differenceSchema),
+  /** The variables for which Compose would consult the shell. */
+  usedVariables: listOf(z.string()),
   questions: listOf(questionSchema),
   /** The variables that have no value and no default. */
   missingVariables: listOf(z.string()),

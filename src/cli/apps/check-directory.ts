@@ -5,11 +5,12 @@ import { declaredSettingKeys } from '../../app/settings/extension.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isDirectory } from '../../lib/files.ts';
-import { hasReason } from '../../lib/warnings.ts';
+import { hasReason, warningFields } from '../../lib/warnings.ts';
 import { analyzeDirectory } from '../up/analyze.ts';
 import { hasSettingsFlag, type SettingsFlags } from '../up/flags.ts';
+import { ignoredShellWarnings } from '../up/shell-variables.ts';
 import { defaultAppName, openSource, readCoveyExtension } from '../up/source.ts';
-import { findUploadProblem } from '../up/upload/check-upload.ts';
+import { checkUpload } from '../up/upload/check-upload.ts';
 import { uploadPathsOf } from '../up/upload-selection.ts';
 import { type CheckAsOptions, limitsFromCheckOptions } from './check-as-options.ts';
 import { checkProject, collectProblem, type ProjectCheckResult } from './check-project.ts';
@@ -62,13 +63,15 @@ async function checkForUp(
   const analysis = await analyzeDirectory(source, app, signal);
   const { result, config } = analysis;
   problems.push(...result.problems, ...caddyModuleProblems(config, options));
+  const warnings = [...result.warningDetails, ...ignoredShellWarnings(result.summary, analysis.variables)];
   // The model determines which paths are uploaded.
   if (config !== undefined) {
     const paths = await uploadPathsOf(source.root, analysis, []);
-    const problem = await findUploadProblem(source.root, paths, signal);
-    if (problem !== undefined) problems.push(problem);
+    const upload = await checkUpload(source.root, paths, signal);
+    problems.push(...upload.problems);
+    warnings.push(...upload.warnings);
   }
-  return { ...result, problems };
+  return { ...result, problems, ...warningFields(warnings) };
 }
 
 async function checkForDeploy(

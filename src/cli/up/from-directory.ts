@@ -21,6 +21,7 @@ import { terminalPrompt } from './prompt.ts';
 import { assertLabelsSupported } from './proxy-labels.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
 import { askAboutSharedStorage } from './shared-storage.ts';
+import { ignoredShellWarnings } from './shell-variables.ts';
 import { defaultAppName, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
 import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
@@ -58,6 +59,11 @@ export async function upFromDirectory(
     );
     assertDeployable(analysis);
     if (analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
+    printLocalWarnings(
+      session,
+      target.name,
+      ignoredShellWarnings(analysis.result.summary, analysis.variables),
+    );
     if (stored === undefined) assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
     const { root } = source;
     const volumes = stored?.volumes ?? [];

@@ -7,6 +7,7 @@ export interface PrintableSummary {
   ports: readonly { service: string; published: string; target: string; protocol: string; reach: string }[];
   paths: readonly PrintablePath[];
   needs: readonly string[];
+  differences: readonly { message: string; fix: string }[];
 }
 
 interface PrintablePath {
@@ -44,9 +45,9 @@ export interface SummaryTextOptions {
   isNewVolume?: (volume: string) => boolean;
 }
 
-/** Returns the sections of a summary: services, sites, ports, data and needs. */
+/** Returns the sections of a summary: services, sites, ports, data, needs and differences. */
 export function summaryLines(summary: PrintableSummary, options: SummaryTextOptions = {}): string[] {
-  const { services, sites, ports, paths, needs } = summary;
+  const { services, sites, ports, paths, needs, differences } = summary;
   return [
     ...alignedSection(
       'services',
@@ -62,6 +63,10 @@ export function summaryLines(summary: PrintableSummary, options: SummaryTextOpti
       paths.flatMap((path) => pathRows(path, options)),
     ),
     ...needLines(needs),
+    ...alignedSection(
+      'differences from docker compose',
+      differences.map(({ message, fix }) => [`${message} ${fix}`]),
+    ),
   ];
 }
 

@@ -29,6 +29,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
           ports: plan.summary.ports,
           paths: plan.summary.paths,
           needs: plan.summary.needs,
+          differences: plan.summary.differences,
           suggestedDomains: plan.summary.suggestedDomains,
           master: plan.summary.master,
           slave: plan.summary.slave ?? '',

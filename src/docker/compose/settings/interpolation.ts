@@ -52,6 +52,10 @@ export function interpolateText(
   return { text: text + template.slice(position), uses };
 }
 
+/** Returns every variable that a text refers to, even if a default replaces it. */
+export const referencedNames = (template: string): string[] =>
+  [...template.matchAll(REFERENCE)].flatMap(([, , bare, braced]) => bare ?? braced ?? []);
+
 /** Returns the index of the brace that closes a reference, or -1. */
 function closingBrace(template: string, from: number): number {
   let open = 1;

@@ -32,6 +32,7 @@ import { parseEnvText, readEnvText } from './parse-env.ts';
 import { createValueRedactor } from './redact.ts';
 import { type ProjectScan, scanProject } from './scan.ts';
 import { withScratchDirectory } from './scratch.ts';
+import { findSourceDifferences } from './source-differences.ts';
 import { collectMountFacts, missingFileProblems } from './source-facts.ts';
 import {
   findExampleEnvFile,
@@ -112,9 +113,13 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
     );
     const model = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
     const findings = [
-      variableFindings(model, { exampleFile, uses: scan.uses, variables }),
+      variableFindings(model, { exampleFile, uses: scan.uses, references: scan.references, variables }),
       envFileFindings(model, source, { scan, envFiles, absent }),
-      { problems: fileProblems, warnings: buildWarnings },
+      {
+        problems: fileProblems,
+        warnings: buildWarnings,
+        differences: await findSourceDifferences(model, scan, source),
+      },
     ];
     const { project, driver } = source;
     const context = {
@@ -263,6 +268,10 @@ function withFindings(model: ProjectModel, findings: readonly LoadFindings[]): P
     findings.flatMap((each): unknown[] => each[key] ?? []).map((each) => mapModelStrings(each, escapeText));
   const problems = [...escaped('problems'), ...summary.problems];
   const warnings = [...escaped('warnings'), ...(summary.warnings ?? [])];
-  const missingVariables = escaped('missingVariables');
-  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, missingVariables } };
+  const differences = [...escaped('differences'), ...summary.differences];
+  const variables = {
+    missingVariables: escaped('missingVariables'),
+    usedVariables: escaped('usedVariables'),
+  };
+  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, differences, ...variables } };
 }

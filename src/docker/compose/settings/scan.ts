@@ -7,7 +7,7 @@ import { loadComposeModel } from '../load-model.ts';
 import { ENV_FILE } from '../release-files.ts';
 import { readComposeText } from './compose-text.ts';
 import { type DockerCall, runComposeConfig } from './config-command.ts';
-import { interpolateText, type VariableUse } from './interpolation.ts';
+import { interpolateText, referencedNames, type VariableUse } from './interpolation.ts';
 import { selectComposeFiles } from './project-files.ts';
 
 /** In this module, the path of a file is relative to the root of the source. */
@@ -42,6 +42,8 @@ interface EnvFileUse {
 export interface ProjectScan {
   /** The directory that relative paths start from. */
   directory: string;
+  /** The project's name in `.env` or in a compose file, which covey does not use. */
+  declaredName: string | undefined;
   /** The files to pass to compose. */
   composeFiles: string[];
   /** The active profiles, and all that services name. */
@@ -54,6 +56,8 @@ export interface ProjectScan {
   /** The project's `.env` comes first. The files of a service are in their declared order. */
   envFiles: EnvFileUse[];
   uses: LocatedVariableUse[];
+  /** The variables that the files refer to, including those that a default replaces. */
+  references: Pick<LocatedVariableUse, 'name' | 'keys'>[];
   /** The values in the compose files that no variable contributes to. */
   literals: Set<string>;
 }
@@ -84,10 +88,12 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
   await assertInSource(root, settings.path, 'The project directory');
   const values = new Map([...(await valuesOf(dotEnv)), ...overrides]);
   // covey chooses the project's name.
+  const nameInDotEnv = values.get('COMPOSE_PROJECT_NAME') || undefined;
   values.delete('COMPOSE_PROJECT_NAME');
   const { directory, composeFiles } = await selectComposeFiles(input, values);
   const scan: ProjectScan = {
     directory,
+    declaredName: nameInDotEnv,
     composeFiles,
     profiles: [],
     declaredProfiles: new Set(),
@@ -95,6 +101,7 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
     texts: new Map(),
     envFiles: [{ file: dotEnv, isRequired: false }],
     uses: [],
+    references: [],
     literals: new Set(),
   };
   const parsed = new Map<string, YamlNode[]>();
@@ -117,6 +124,7 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
     const [, name, assigned = text] = /^([^=\s]+)=(.*)$/s.exec(text) ?? [];
     const located = name === undefined || keys.length !== 3 ? keys : [...keys, name];
     for (const use of uses) scan.uses.push({ ...use, file: scope.file, keys: located });
+    for (const each of referencedNames(node.text)) scan.references.push({ name: each, keys: located });
     if (uses.length === 0) for (const each of [text, assigned, ...text.split(/\s+/)]) scan.literals.add(each);
   }
 
@@ -193,6 +201,8 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
           for (const [name, resource] of entriesOf(node)) collect(resource, scope, [key, name]);
         else collect(node, scope, [key]);
         if (key === 'include') for (const item of itemsOf(node)) await scanIncluded(item, scope);
+        if (key === 'name' && composeFiles.includes(scope.file))
+          scan.declaredName = nameInDotEnv ?? textsOf(node, scope)[0];
         if (key === 'x-covey' && composeFiles.includes(scope.file))
           scan.profiles.push(...textsOf(entriesOf(node).get('profiles'), scope));
       }

@@ -1,16 +1,19 @@
 import { posix } from 'node:path';
 import type { ProjectModel } from '../../../app/settings/model.ts';
+import type { SummaryDifference } from '../../../app/settings/summary.ts';
 import type { AppVariable } from '../../../app/settings/variables.ts';
 import { pathExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import type { LocatedVariableUse } from './scan.ts';
+import type { LocatedVariableUse, ProjectScan } from './scan.ts';
 
-/** The faults that the loader adds to the summary. */
+/** The findings that the loader adds to the summary. */
 export interface LoadFindings {
   problems: string[];
   warnings: Problem[];
   missingVariables?: string[];
+  usedVariables?: string[];
+  differences?: SummaryDifference[];
 }
 
 /** Values with which compose loads a setting that must not be empty, by the keys that lead to it. */
@@ -76,6 +79,9 @@ function missingVariableProblems(names: readonly string[], exampleFile: string |
   );
 }
 
+/** The variables that have the node's value, unless the app sets them. */
+export const NODE_VARIABLES: readonly string[] = ['PWD', 'HOME', 'PATH', 'LANG'];
+
 /** The variables of a service that the app's record contains. */
 const RECORDED_VARIABLES = ['CADDYFILE', 'HAPROXY', 'CONSUL_CHECK_URLS'];
 
@@ -85,6 +91,7 @@ export function variableFindings(
   input: {
     exampleFile: string | undefined;
     uses: readonly LocatedVariableUse[];
+    references: ProjectScan['references'];
     variables: readonly AppVariable[];
   },
 ): LoadFindings {
@@ -98,7 +105,13 @@ export function variableFindings(
     ...stored.filter(({ keys }) => keys[2] === 'environment' && RECORDED_VARIABLES.includes(keys[3] ?? '')),
     ...variables.filter(({ name }) => RECORDED_VARIABLES.includes(name)),
   ];
+  const valueless = Object.values(model.services).flatMap(({ environment }) =>
+    Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [{ name }] : [])),
+  );
+  const references = input.references.filter((each) => takesEffect(model, each));
+  const builtIn = [...NODE_VARIABLES, 'COMPOSE_PROJECT_NAME'];
   return {
+    usedVariables: namesOf([...references, ...valueless]).filter((name) => !builtIn.includes(name)),
     missingVariables: namesOf(missing),
     problems: [
       ...missingVariableProblems(namesOf(missing), exampleFile),
@@ -119,7 +132,7 @@ export function variableFindings(
 }
 
 /** Whether the model has the part of the file that uses a variable. Inactive profiles are absent. */
-function takesEffect(model: ProjectModel, { keys }: LocatedVariableUse): boolean {
+export function takesEffect(model: ProjectModel, { keys }: Pick<LocatedVariableUse, 'keys'>): boolean {
   const [section = '', name = ''] = keys;
   if (section === 'x-covey' || section === 'include') return true;
   // An anchor in an extension counts where an alias uses it. covey replaces the project's name.

@@ -15,6 +15,7 @@ const summary: PrintableSummary = {
     { path: '/srv/media', mounts: ['web:/media', 'db:/media'], protection: 'host', unprotected: true },
   ],
   needs: ['the path /srv/media'],
+  differences: [{ message: 'Logs are rotated.', fix: 'To retain more, set `logging`.' }],
 };
 
 it('the summary aligns its columns and marks unprotected data', () => {
@@ -30,7 +31,9 @@ data:
   /srv/media  web:/media      NOT PROTECTED, stays on the node
               db:/media
 the nodes must provide:
-  the path /srv/media`);
+  the path /srv/media
+differences from docker compose:
+  Logs are rotated. To retain more, set \`logging\`.`);
 });
 
 it.each([

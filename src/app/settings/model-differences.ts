@@ -1,0 +1,219 @@
+import { z } from 'zod';
+import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { isDockerSocket } from '../definition/advice.ts';
+import { unescapeText } from '../definition/model-text.ts';
+import type { SettingsContext } from './context.ts';
+import { subpathOf } from './data/mount-paths.ts';
+import { differenceFor } from './differences.ts';
+import type { ProjectModel, ProjectService } from './model.ts';
+import { isOnClusterNetwork } from './routes/networks.ts';
+import { startedServices } from './routes/services.ts';
+import type { AppSummary, SummaryDifference } from './summary.ts';
+
+/** A project before and after its settings were applied. */
+interface ChangedProject {
+  source: ProjectModel;
+  model: ProjectModel;
+  sites: AppSummary['sites'];
+  context: SettingsContext;
+}
+
+/**
+ * Returns the differences from `docker compose up` that follow from the model: the changes that the
+ * settings have made, and those that pinning and the deploy will make.
+ */
+export function findModelDifferences(project: ChangedProject): SummaryDifference[] {
+  return [nameDifferences, networkDifferences, fileDifferences, runtimeDifferences].flatMap((find) =>
+    find(project),
+  );
+}
+
+/** Returns the started services that satisfy a condition on their final and their declared form. */
+const servicesWhere = (
+  { source, model }: ChangedProject,
+  applies: (service: ProjectService, declared: ProjectService) => unknown,
+): string[] =>
+  startedServices(model).flatMap(([name, service]) =>
+    applies(service, source.services[name] ?? {}) ? [name] : [],
+  );
+
+/** Returns the keys of the networks or volumes that have lost their declared name. */
+const renamedKeys = ({ source, model }: ChangedProject, section: 'networks' | 'volumes'): string[] =>
+  Object.entries(source[section] ?? {}).flatMap(([key, declared]) =>
+    declared?.name && model[section]?.[key]?.name !== declared.name ? [key] : [],
+  );
+
+function nameDifferences(project: ChangedProject): SummaryDifference[] {
+  const { source, context } = project;
+  const networks = renamedKeys(project, 'networks');
+  const isExternal = (key: string) => source.networks?.[key]?.external;
+  return [
+    ...differenceFor(
+      'container-name',
+      servicesWhere(project, (now, { container_name: name }) => name && now.container_name !== name),
+      (list) => `The \`container_name\` of ${list} is only a host name.`,
+      `For \`docker\` commands, get the real name from \`covey app ${context.app}\`.`,
+    ),
+    ...differenceFor(
+      'volume-name',
+      // Only a setting replaces an external volume.
+      renamedKeys(project, 'volumes').filter((key) => !source.volumes?.[key]?.external),
+      (list) => `The \`name\` of volume ${list} is ignored.`,
+      'To use an existing or shared volume, mark it `external`.',
+    ),
+    ...differenceFor(
+      'network-name',
+      networks.filter((key) => !isExternal(key)),
+      (list) => `The \`name\` of network ${list} is ignored, so other apps cannot join it.`,
+      'To share it, create it on the nodes and mark it `external`.',
+    ),
+    ...differenceFor(
+      'proxy-network',
+      networks.filter(isExternal),
+      (list) => `Network ${list} seems to be for a reverse proxy, and becomes private to the app.`,
+      'To share it with other apps, give it another name.',
+    ),
+  ];
+}
+
+function networkDifferences(project: ChangedProject): SummaryDifference[] {
+  const { source, model, sites } = project;
+  const hasJoined = (now: ProjectService, declared: ProjectService) =>
+    isOnClusterNetwork(model, now) && !isOnClusterNetwork(source, declared);
+  const isInternal = ({ networks }: ProjectService) =>
+    networks && Object.keys(networks).every((key) => source.networks?.[key]?.internal);
+  const isOnBridge = ({ network_mode: mode }: ProjectService) => mode === 'bridge' || mode === 'default';
+  return [
+    ...differenceFor(
+      'bridge-mode',
+      servicesWhere(project, (now, declared) => isOnBridge(declared) && !isOnBridge(now)),
+      (list) => `The app's default network replaces Docker's bridge for ${list}.`,
+      'To reach containers of other apps, share an `external` network.',
+    ),
+    ...differenceFor(
+      'shared-network',
+      servicesWhere(project, hasJoined),
+      (list) => `Other apps on the node can reach all ports of ${list}, through ${CLUSTER_NETWORK}.`,
+      'Require a password on private ports.',
+    ),
+    ...differenceFor(
+      'internal-network',
+      servicesWhere(project, (now, declared) => hasJoined(now, declared) && isInternal(declared)),
+      (list) => `Despite \`internal\`, ${list} can reach the internet through ${CLUSTER_NETWORK}.`,
+      'To prevent that, put a proxy service in front.',
+    ),
+    ...differenceFor(
+      'proxied-requests',
+      sites.map(({ service }) => service),
+      (list) => `Requests reach ${list} through covey's proxy.`,
+      'Read the client from X-Forwarded-For and X-Forwarded-Proto.',
+    ),
+  ];
+}
+
+const fileSourcesSchema = z
+  .record(z.string(), z.object({ file: z.string().nullish(), environment: z.string().nullish() }))
+  .catch({});
+const referencesSchema = z.array(z.object({ source: z.string() })).catch([]);
+
+/** Returns the declarations of the secrets or configs that a service uses. */
+function usedFileSources(model: ProjectModel, service: ProjectService, section: 'secrets' | 'configs') {
+  const declared = fileSourcesSchema.parse(model[section]);
+  return referencesSchema.parse(service[section]).flatMap(({ source }) => declared[source] ?? []);
+}
+
+/** Returns the paths on the node that a service mounts, including its secrets and configs. */
+export const mountedPathsOf = (model: ProjectModel, service: ProjectService): string[] =>
+  [
+    ...(service.volumes ?? []).map(({ type, source }) => (type === 'bind' ? source : undefined)),
+    ...usedFileSources(model, service, 'secrets').map(({ file }) => file),
+    ...usedFileSources(model, service, 'configs').map(({ file }) => file),
+  ].flatMap((path) => (path ? [unescapeText(path)] : []));
+
+/** Directories that contain a system's programs, or the file systems of other containers. */
+const SYSTEM_TARGET =
+  /^\/(usr(\/local)?\/?$|(usr\/(local\/)?)?s?bin\b|nix\b|var\/lib\/(docker|container|lxc))/;
+
+/** Whether a service is likely to need setuid programs or device files in a replicated volume. */
+function needsSpecialFiles({ model, context }: ChangedProject, service: ProjectService): boolean {
+  const isPrivileged = service.privileged || /\b(ALL|(CAP_)?(SYS_ADMIN|MKNOD))\b/i.test(`${service.cap_add}`);
+  return (service.volumes ?? []).some(
+    ({ source, target }) =>
+      model.volumes?.[source ?? '']?.driver === context.driver &&
+      (isPrivileged || SYSTEM_TARGET.test(`${target}`)),
+  );
+}
+
+function fileDifferences(project: ChangedProject): SummaryDifference[] {
+  const { source, model, context } = project;
+  // The others are in volumes, which the summary lists under the data.
+  const mountedPaths = (now: ProjectService, declared: ProjectService) =>
+    mountedPathsOf(source, declared).filter((path) => mountedPathsOf(model, now).includes(path));
+  const isInSource = (path: string) => path === context.root || subpathOf(context.root, path) !== undefined;
+  return [
+    ...differenceFor(
+      'release-files',
+      servicesWhere(project, (now, declared) => mountedPaths(now, declared).some(isInSource)),
+      (list) => `The project files in ${list} are copies: their times, owners and modes may differ.`,
+      'Deploy again after you edit them.',
+    ),
+    ...differenceFor(
+      'covey-files',
+      servicesWhere(project, (now, declared) => mountedPaths(now, declared).includes(context.root)),
+      (list) => `The project directory in ${list} also has covey.compose.yml, and not your \`.git\`.`,
+      'If it is served, mount a subdirectory instead.',
+    ),
+    ...differenceFor(
+      'volume-options',
+      servicesWhere(project, (service) => needsSpecialFiles(project, service)),
+      (list) => `Setuid programs and device files do not work in the replicated volumes of ${list}.`,
+      'Put them in the image.',
+    ),
+    ...differenceFor(
+      'secret-file',
+      servicesWhere(project, (service) =>
+        usedFileSources(model, service, 'secrets').some(({ environment }) => environment),
+      ),
+      (list) => `Secrets from variables are read-only in ${list}.`,
+      'Set their `uid` and `mode` in the compose file instead of changing them.',
+    ),
+  ];
+}
+
+function runtimeDifferences(project: ChangedProject): SummaryDifference[] {
+  const { model, context } = project;
+  const started = startedServices(model).map(([, service]) => service);
+  const forProject = (applies: boolean, difference: Omit<SummaryDifference, 'subjects'>) =>
+    applies ? [{ ...difference, subjects: [] }] : [];
+  const isStartFirst = ({ labels }: ProjectService) => labels?.['covey.beside']?.toLowerCase() === 'true';
+  return [
+    ...forProject(started.length > 1 && !started.some(isStartFirst), {
+      id: 'full-restart',
+      message: 'A deploy also restarts unchanged services.',
+      fix: 'To replace a stateless service alone, label it `covey.beside: "true"`.',
+    }),
+    ...differenceFor(
+      'stop-hook',
+      servicesWhere(project, ({ pre_stop: hooks }) => Array.isArray(hooks) && hooks.length > 0),
+      (list) => `covey stops ${list} even if \`pre_stop\` fails or takes over 5 minutes.`,
+      'For more time, raise `stop_grace_period`.',
+    ),
+    ...forProject(context.owner === undefined && started.some(({ logging }) => !logging), {
+      id: 'log-rotation',
+      message: 'Logs are rotated, by default at 30 MB per container.',
+      fix: 'To retain more, set `logging`.',
+    }),
+    ...differenceFor(
+      'docker-api',
+      servicesWhere(project, ({ volumes }) => volumes?.some(({ source }) => isDockerSocket(source))),
+      (list) => `Docker's API shows ${list} pinned image names, and covey's labels and links.`,
+      `Update images with \`covey update ${context.app}\`.`,
+    ),
+    ...forProject(context.owner !== undefined, {
+      id: 'tenant-limits',
+      message:
+        "A tenant's services have limits, rotated logs, fewer capabilities and read-only project files.",
+      fix: 'Set `cpus` and `mem_limit`, and write only to volumes.',
+    }),
+  ];
+}
