@@ -6,9 +6,16 @@ import { SlowestFirst } from './test/slowest-first.ts';
  * The end-to-end tests that `npm test` runs. The others would make it too slow and run in `npm run
  * test:full`.
  */
-const CHOSEN = ['up/up', 'deploy', 'move', 'backup-contents', 'automatic-takeover', 'inherited', 'drill'].map(
-  (name) => `test/e2e/${name}.test.ts`,
-);
+const CHOSEN = [
+  'up/up',
+  'up/differential',
+  'deploy',
+  'move',
+  'backup-contents',
+  'automatic-takeover',
+  'inherited',
+  'drill',
+].map((name) => `test/e2e/${name}.test.ts`);
 
 /**
  * The slowest integration tests, for code that other tests also cover. `npm test` skips them with

@@ -48,6 +48,8 @@ const ACCEPTED: Record<string, string> = {
   'configs.*': FILE,
 };
 
+export const SERVICE_KEYS: readonly string[] = ACCEPTED['services.*']?.split(/\s+/) ?? [];
+
 const USE_FILE = 'use `file` with a file in the repository';
 
 /** Keys that compose accepts and covey refuses, with the alternative. */
