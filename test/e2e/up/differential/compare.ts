@@ -139,6 +139,17 @@ const CAUSES: [DifferenceId, (each: Case) => string[] | undefined][] = [
         `${each.service}:${each.name}`,
       ),
   ],
+  // A database file is a copy in a volume at /.covey, and its companion files are mounted next to it.
+  [
+    'data-volume',
+    ({ key: changed, name, compose, service, facts }) => {
+      const file = Object.keys(facts)
+        .find((key) => /^storage .*\.sqlite$/.test(key))
+        ?.slice('storage '.length);
+      const isAdded = compose === undefined && /^\/\.covey\/|\.sqlite-(wal|shm)$/.test(name);
+      return subjectIf(file && (isAdded || changed === `time ${file}`), `${service}:${file}`);
+    },
+  ],
   // Docker creates a missing directory for root, and covey for the service's user.
   [
     'data-volume',

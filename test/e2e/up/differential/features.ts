@@ -179,6 +179,13 @@ const VARIABLES: Record<string, Feature> = {
     },
     files: { [`${id}.env`]: `# A comment\n${id}_a="quoted value"\n${id}_b='$literal'\n${id}_c=\n` },
   }),
+  'mounted-env-file': ({ id }) => ({
+    service: { volumes: [`./.env:/m/${id}.env:ro`] },
+    variables: [`${id}=mounted`],
+  }),
+  caddyfile: ({ id }) => ({
+    service: { environment: { CADDYFILE: `http://${id}.differ.lab {\n redir http://other.differ.lab\n}\n` } },
+  }),
   labels: ({ id, pick }) => ({ service: { labels: { [`example.${id}`]: pick(...AWKWARD_TEXTS) } } }),
   'label-file': ({ id }) => ({
     service: { label_file: [`${id}.labels`] },
@@ -257,6 +264,15 @@ const NETWORKS: Record<string, Feature> = {
     published: nodePort,
     isSite: true,
   }),
+  'proxy-labels': ({ id, port }) => ({
+    service: {
+      labels: {
+        [`traefik.http.routers.${id}.rule`]: `Host(\`${id}.differ.lab\`)`,
+        [`traefik.http.services.${id}.loadbalancer.server.port`]: `${port}`,
+      },
+      networks: { default: {} },
+    },
+  }),
   'internal-site': ({ id }) => ({
     service: { networks: { [id]: {} } },
     top: { networks: { [id]: { internal: true } } },
@@ -306,6 +322,14 @@ const STORAGE: Record<string, Feature> = {
   'data-directory': ({ id }) => ({
     service: { volumes: [`./${id}-data:/m/${id}`] },
     files: { ...filesIn(`${id}-data`, 'bin'), [`${id}-data/foreign.bin`]: { text: 'other\n', uid: 999 } },
+  }),
+  'data-file': ({ id }) => ({
+    service: { volumes: [`./${id}.sqlite:/m/${id}.sqlite`] },
+    files: { [`${id}.sqlite`]: 'SQLite format 3\0' },
+  }),
+  'code-directory': ({ id }) => ({
+    service: { user: '1000:1000', volumes: [`./${id}:/m/${id}`] },
+    files: { ...filesIn(id, 'js'), [`${id}/package.json`]: '{}\n' },
   }),
   'missing-directory': ({ id }) => ({ service: { volumes: [`./${id}-new:/m/${id}`] } }),
   'config-directory': ({ id }) => ({
@@ -366,6 +390,11 @@ const STORAGE: Record<string, Feature> = {
 
 const IMAGES: Record<string, Feature> = {
   'pull-policy': () => ({ service: { pull_policy: 'missing', pull_refresh_after: '1d' } }),
+  'existing-image': ({ id, globalId }) => ({
+    service: { image: `${globalId}:1`, pull_policy: undefined, build: id },
+    files: { [`${id}/Dockerfile`]: `FROM ${BASE_IMAGE}\nCOPY Dockerfile /built\n` },
+    outside: { kind: 'image', name: `${globalId}:1` },
+  }),
   build: ({ id, pick }) => {
     const dockerfile = `FROM ${BASE_IMAGE}
 ARG WORD
@@ -380,8 +409,14 @@ VOLUME /m/${id}
         image: undefined,
         pull_policy: undefined,
         build: { context: id, args: { WORD: pick('one', 'two $$words') }, labels: { example: id } },
+        env_file: [`${id}/.env`],
       },
-      files: { ...files, [`${id}/Dockerfile`]: dockerfile, [`${id}/.dockerignore`]: 'private.txt\n' },
+      files: {
+        ...files,
+        [`${id}/.env`]: `${id}=copied\n`,
+        [`${id}/Dockerfile`]: dockerfile,
+        [`${id}/.dockerignore`]: 'private.txt\n',
+      },
     };
   },
 };
