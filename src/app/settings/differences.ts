@@ -17,6 +17,7 @@ export const COMPOSE_DIFFERENCES = {
   'internal-network': 'differences',
   'proxied-requests': 'differences',
   'release-files': 'differences',
+  'git-owner': 'differences',
   'covey-files': 'differences',
   'env-file': 'differences',
   'volume-options': 'differences',

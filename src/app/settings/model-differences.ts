@@ -150,12 +150,23 @@ function fileDifferences(project: ChangedProject): SummaryDifference[] {
   const mountedPaths = (now: ProjectService, declared: ProjectService) =>
     mountedPathsOf(source, declared).filter((path) => mountedPathsOf(model, now).includes(path));
   const isInSource = (path: string) => path === context.root || subpathOf(context.root, path) !== undefined;
+  const isFromGit = context.settings.source?.kind === 'git';
+  const writesToSource = ({ volumes }: ProjectService) =>
+    volumes?.some(
+      (mount) => mount.type === 'bind' && !mount.read_only && isInSource(unescapeText(mount.source ?? '')),
+    );
   return [
     ...differenceFor(
       'release-files',
       servicesWhere(project, (now, declared) => mountedPaths(now, declared).some(isInSource)),
       (list) => `The project files in ${list} are copies: their times, owners and modes may differ.`,
       'Deploy again after you edit them.',
+    ),
+    ...differenceFor(
+      'git-owner',
+      servicesWhere(project, (service) => isFromGit && writesToSource(service)),
+      (list) => `Files from git belong to root, so only root can write to the mounted ones in ${list}.`,
+      'Pass each path that another user writes to `--data`.',
     ),
     ...differenceFor(
       'covey-files',

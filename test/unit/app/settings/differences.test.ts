@@ -15,6 +15,7 @@ const bind = (source: string) => ({ volumes: [{ type: 'bind', source, target: '/
 const inVolume = { volumes: [{ type: 'volume', source: 'db', target: '/db' }] };
 const onFront = { networks: { front: null } };
 const front = (network: object) => ({ top: { networks: { front: network } } });
+const git = { kind: 'git', repo: 'https://git.example.com/shop', branch: 'main' } as const;
 const domains = ['shop.example.com'];
 
 /** Returns the differences of a project with one service, as `ID SUBJECTS`. */
@@ -39,6 +40,18 @@ describe('the differences from Compose in the summary', () => {
       ['shared-network web', 'internal-network web', 'proxied-requests web'],
     ],
     ['a mounted file', bind(`${APP_ROOT}/nginx.conf`), {}, ['release-files web']],
+    [
+      'a writable mount from git',
+      { volumes: [{ type: 'bind', source: `${APP_ROOT}/nginx.conf`, target: '/m' }] },
+      { settings: { source: git, paths: [{ path: './nginx.conf', use: 'release' }] } },
+      ['release-files web', 'git-owner web'],
+    ],
+    [
+      'a read-only mount from git',
+      bind(`${APP_ROOT}/nginx.conf`),
+      { settings: { source: git } },
+      ['release-files web'],
+    ],
     ['the mounted project', bind(APP_ROOT), {}, ['release-files web', 'covey-files web']],
     [
       'a secret from a variable',
