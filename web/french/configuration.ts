@@ -98,6 +98,9 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'Analyze again': 'Relancer l’analyse',
   Analyze: 'Analyser',
   'Built from the source': 'Construit à partir de la source',
+  'if it is available, otherwise built from the source':
+    'si elle est disponible, sinon construit à partir de la source',
+  'Differences from Docker Compose: {}': 'Différences avec Docker Compose : {}',
   'The nodes must provide {}.': 'Les nœuds doivent fournir : {}.',
   'Value of {}': 'Valeur de {}',
   'Values are stored encrypted and are never shown.':

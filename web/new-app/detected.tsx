@@ -9,6 +9,7 @@ import { t } from '../i18n.ts';
 import { Collapsible } from '../ui/collapsible.tsx';
 import { Checkbox, Segmented, TextField } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
+import { InlineCode } from '../ui/inline-code.tsx';
 import { Facts } from '../ui/layout.tsx';
 import { Loading } from '../ui/states.tsx';
 import { parseDotenv } from '../variables/dotenv.ts';
@@ -58,13 +59,17 @@ const Group = ({ icon, title, children }: { icon: IconNode; title: string; child
   </div>
 );
 
-const Services = ({ summary: { services, ports, needs }, ...form }: DraftProps & { summary: Summary }) => (
+const Services = ({
+  summary: { services, ports, needs, differences },
+  ...form
+}: DraftProps & { summary: Summary }) => (
   <>
     <Facts
-      facts={services.map(({ name, image, built }) => [
+      facts={services.map(({ name, image, built, prefersImage }) => [
         name,
         <>
-          {built ? t('Built from the source') : <code>{image}</code>}
+          {built && !prefersImage ? t('Built from the source') : <code>{image}</code>}
+          {built && prefersImage && ` ${t('if it is available, otherwise built from the source')}`}
           {ports
             .filter(({ service }) => service === name)
             .map((port) => (
@@ -74,6 +79,19 @@ const Services = ({ summary: { services, ports, needs }, ...form }: DraftProps &
       ])}
     />
     {needs.length > 0 && <small>{t('The nodes must provide {}.', needs.join(', '))}</small>}
+    {differences.length > 0 && (
+      <Collapsible title={t('Differences from Docker Compose: {}', String(differences.length))}>
+        {() => (
+          <ul>
+            {differences.map(({ id, message, fix }) => (
+              <li key={id}>
+                <InlineCode text={`${message} ${fix}`} />
+              </li>
+            ))}
+          </ul>
+        )}
+      </Collapsible>
+    )}
   </>
 );
 

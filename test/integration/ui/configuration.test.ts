@@ -81,6 +81,14 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
   expect(errors).toEqual([]);
 });
 
+test("lists a new app's differences from Docker Compose", async () => {
+  const { page, fill, shows } = await openPage('#/new');
+  await fill('Compose file', COMPOSE);
+  await page.locator('summary::-p-text(Differences from Docker Compose: 1)').click();
+  await shows('Logs are rotated. Set logging.');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+});
+
 test('does not deploy a pasted file that mounts another file', async () => {
   const { page, fill, shows, responses } = await openPage('#/new');
   responses.Plan = () => ({ plan: { warningDetails: [{ reason: 'path-missing', subject: './Caddyfile' }] } });

@@ -31,6 +31,7 @@ function summaryOf({ source, variables, addDomains = [] }: UpRequest) {
     paths: [{ path: './uploads', mounts: ['web:/uploads'], protection: 'replicated', unprotected: false }],
     ports,
     needs: [],
+    differences: [{ id: 'log-rotation', subjects: [], message: 'Logs are rotated.', fix: 'Set `logging`.' }],
     suggestedDomains: [],
     upstreamChoices: [],
     missingVariables,
