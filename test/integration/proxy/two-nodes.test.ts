@@ -217,11 +217,12 @@ describe.each(both)('a WebSocket through %s', (node) => {
 });
 
 describe.each(both)('a host requested through %s', (node) => {
-  it('matches regardless of case and port', async () => {
+  it('matches regardless of case, port and a final dot', async () => {
     records.set('bar', modern());
     await apply();
     for (const host of ['b.example.com', 'B.Example.COM', 'b.example.com:80', 'b.example.com:8080'])
       expect((await upstreamRequest(node, 'http', host)).headers.host).toBe(host);
+    expect((await upstreamRequest(node, 'http', 'b.example.com.')).by).toBe('web');
     for (const host of ['b.example.com', 'b.example.com:443', 'c.example.com', 'c.example.com:8443'])
       expect((await upstreamRequest(node, 'https', host)).headers.host).toBe(host);
     expect((await upstreamRequest(node, 'https', 'B.EXAMPLE.com', { servername: 'B.EXAMPLE.COM' })).by).toBe(
@@ -229,11 +230,15 @@ describe.each(both)('a host requested through %s', (node) => {
     );
   });
 
-  it.each(['nobody.example.com', 'b.example.com.', 'sub.b.example.com', 'example.com', '.', '203.0.113.9'])(
-    'gets 503 over HTTP and a closed connection over HTTPS if no app declares it: %s',
-    async (host) => {
-      expect((await visit(node, 'http', host)).status).toBe(503);
-      await expect(visit(node, 'https', host, { servername: 'nobody.example.com' })).rejects.toThrow();
-    },
-  );
+  it.each([
+    'nobody.example.com',
+    'nobody.example.com.',
+    'sub.b.example.com',
+    'example.com',
+    '.',
+    '203.0.113.9',
+  ])('gets 503 over HTTP and a closed connection over HTTPS if no app declares it: %s', async (host) => {
+    expect((await visit(node, 'http', host)).status).toBe(503);
+    await expect(visit(node, 'https', host, { servername: 'nobody.example.com' })).rejects.toThrow();
+  });
 });
