@@ -23,5 +23,10 @@ test('a rehearsal gets an empty volume in place of storage that Docker mounts on
   });
   expect(stderr).toBe('');
   expect(stdout).toContain('The copy gets an empty volume for media');
-  expect(cluster.requests[0]?.paths).toContainEqual({ path: 'media', use: 'data', inferred: false });
+  expect(cluster.requests[0]?.paths).toContainEqual({
+    path: 'media',
+    use: 'data',
+    inferred: false,
+    file: '',
+  });
 }, 120_000);

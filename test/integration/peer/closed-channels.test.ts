@@ -45,7 +45,7 @@ describe('closing a connection that is in use', () => {
     const response = connection.call(peerMethods.Leave, {});
     await started.promise;
     channels.retainOnly([]);
-    expect(await response).toEqual({ node: 'node1' });
+    expect(await response).toEqual({ node: 'node1', remainingSnapshots: [] });
     await waitUntilClosed();
   });
 

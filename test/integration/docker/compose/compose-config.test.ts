@@ -95,7 +95,7 @@ describe('compose.pull', () => {
     try {
       await write(
         'docker-compose.yml',
-        `services:\n  a: {image: "${localImage}"}\n  b: {image: "${localImage}", build: .}\n`,
+        `services:\n  a: {image: "${localImage}"}\n  b: {image: "localhost:1/built:1", build: .}\n`,
       );
       await compose.pull(dir, project, { onLine });
       expect(lines).toContain(`Cannot pull ${localImage}, using the local image instead`);
