@@ -28,6 +28,11 @@ export const commandCases: Record<string, Case> = {
     handlers: { Apps: async () => ({ apps: [{ name: 'shop' }] }), Settings: async () => ({}), Up: operation },
     lastLine: deployOutcome,
   },
+  data: {
+    args: ['add', 'shop', './exports', '--yes'],
+    handlers: { Settings: async () => ({ hasSettings: true }), Up: operation },
+    lastLine: deployOutcome,
+  },
   domain: {
     args: ['add', 'shop', 'shop.example.com', '--yes'],
     handlers: { Settings: async () => ({ hasSettings: true }), Up: operation },
