@@ -47,14 +47,19 @@ async function prepare(checkout: string): Promise<{ one: Node; two: Node; direct
 }
 
 describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit) => {
+  /** Since 0.3.0, the benchmark's sides are a program of their own, without a rate limit. */
+  const hasSideProgram = version !== '0.1.0' && version !== '0.2.0';
+  const sideProgram = hasSideProgram ? 'bench/handoff/side-main.ts' : 'bench/handoff.ts';
+
   /** Sends a full copy and an increment to `port`, and checks the replica after each. */
   async function expectTransfers(
     one: Node,
     two: Node,
     port: number,
     send: (snapshot: string, port: number) => Promise<unknown>,
+    isCompressed = version !== '0.1.0',
   ) {
-    for (const maxBytes of [version === '0.1.0' ? 10 * MB : 8 * MB, 1.1 * MB]) {
+    for (const maxBytes of [isCompressed ? 8 * MB : 10 * MB, 1.1 * MB]) {
       let wireBytes = 0;
       const proxy = await startProxy(port, (total) => {
         wireBytes = total;
@@ -63,7 +68,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
       const snapshot = await one.store.snapshot('db');
       await send(snapshot, proxy);
       expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
-      // The volume has 9 MB, and only version 0.1.0 cannot compress.
+      // The volume has 9 MB. Version 0.1.0 cannot compress, and the others do so only on a slow link.
       expect(wireBytes).toBeLessThan(maxBytes);
     }
   }
@@ -71,17 +76,17 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
   it('sends a full copy and an increment to this version', () =>
     withCheckout(commit, undefined, async (cwd) => {
       const { one, two, directory } = await prepare(cwd);
-      await expectTransfers(one, two, two.port, (snapshot, port) =>
-        execa(process.execPath, ['bench/handoff.ts', 'send', directory, `${port}`, snapshot, `${RATE}`], {
-          cwd,
-        }),
-      );
+      const send = (snapshot: string, port: number) => {
+        const args = hasSideProgram ? ['127.0.0.1', `${port}`] : [`${port}`, snapshot, `${RATE}`];
+        return execa(process.execPath, [sideProgram, 'send', directory, ...args], { cwd, input: snapshot });
+      };
+      await expectTransfers(one, two, two.port, send, version === '0.2.0');
     }));
 
   it('receives a full copy and an increment from this version', () =>
     withCheckout(commit, undefined, async (cwd) => {
       const { one, two, directory } = await prepare(cwd);
-      const receiver = execa(process.execPath, ['bench/handoff.ts', 'receive', directory], { cwd });
+      const receiver = execa(process.execPath, [sideProgram, 'receive', directory, '127.0.0.1'], { cwd });
       try {
         const listening = await Promise.race([once(receiver.stdout, 'data'), receiver]);
         await expectTransfers(one, two, Number(`${listening}`), (snapshot, port) =>
