@@ -35,7 +35,12 @@ function protect(
     return { type: 'bind', source: posix.resolve(ROOT, path), target, read_only: mode === 'ro' };
   });
   const result = withProtectedData(projectModelSchema.parse({ services: { web: { volumes } } }), {
-    ...{ app: 'shop', project: 'shop', root: ROOT, driver: 'ours', mounts: facts, ...(owner && { owner }) },
+    app: 'shop',
+    project: 'shop',
+    root: ROOT,
+    driver: 'ours',
+    mounts: facts,
+    ...(owner && { owner }),
     settings: appSettingsSchema.parse({ finds_data_files: true, ...settings }),
   });
   const summary = appSummarySchema.parse(result.summary);
