@@ -119,6 +119,8 @@ export function createVolumeCopy({ host, connection, app }: VolumeCopyDeps, path
       yield { start: { app, volume, final, exclude: [...exclude] } };
       yield* listChanges(scan, round);
       for await (const data of output) {
+        // The sender's buffered output may arrive after the round has failed, and is not progress.
+        signal.throwIfAborted();
         round.onTransfer(data.length);
         yield { data };
       }
