@@ -20,6 +20,7 @@ import { shortVolumeName } from './volume-name.ts';
 const COLUMNS: readonly Column<SnapshotSet>[] = [
   {
     title: t('Time'),
+    width: '35%',
     cell: ({ at, mark }) => (
       <>
         {formatSnapshotTime(at)}
@@ -37,16 +38,17 @@ const COLUMNS: readonly Column<SnapshotSet>[] = [
         .sort()
         .join(', '),
   },
+  { title: t('Nodes'), from: 'medium', cell: ({ nodes }) => nodes.join(', ') },
 ];
 
-/** Lists the snapshots on an app's master. */
+/** Lists an app's snapshots on all nodes. */
 export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<SnapshotsReply> }) {
   const { canAct, openAction } = useUi();
   const [toDelete, setToDelete] = useState<SnapshotSet>();
   return (
     <Section
       title={t('Snapshots')}
-      description={t('Earlier states of the volumes, stored on {}.', app.master)}
+      description={t('Earlier states of the volumes. A restore fetches them from any node.')}
       actions={
         canAct && (
           <>
@@ -65,7 +67,7 @@ export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<Snap
         {({ snapshots }) => (
           <Table
             label={t('Snapshots')}
-            rows={groupSnapshots(snapshots, app)}
+            rows={groupSnapshots(snapshots, app.volumes)}
             keyOf={(set) => set.snapshots[0].name}
             rowHeightRem={3}
             empty={<Empty icon={Camera} title={t('No snapshots')} />}
@@ -93,7 +95,7 @@ export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<Snap
 
 function SnapshotActions({
   app,
-  set: { at, snapshots },
+  set: { at, snapshots, isRestorable },
   onDelete,
 }: {
   app: App;
@@ -101,6 +103,12 @@ function SnapshotActions({
   onDelete: () => void;
 }) {
   const { openAction } = useUi();
+  if (!isRestorable)
+    return (
+      <Button isSmall label={t('{}: {}', t('Delete'), snapshots[0].name)} onClick={onDelete}>
+        {t('Delete')}
+      </Button>
+    );
   const browse = snapshots.map(({ volume, name }) => ({
     title: t('Browse {}', shortVolumeName(volume)),
     icon: FolderOpen,

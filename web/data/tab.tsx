@@ -15,7 +15,7 @@ import { VolumeList } from './volumes.tsx';
 /** The tab `#/app/APP/data`, and its file browser `#/app/APP/data/VOLUME-OR-SNAPSHOT/PATH`. */
 export function DataTab({ app, details, path: [root, ...path] }: AppTabProps) {
   const fetched = useFetched(
-    (signal) => callApi<SnapshotsReply>('Snapshots', { app: app.name, node: app.master }, signal),
+    (signal) => callApi<SnapshotsReply>('Snapshots', { app: app.name }, signal),
     app.master,
   );
   if (root)
@@ -23,7 +23,9 @@ export function DataTab({ app, details, path: [root, ...path] }: AppTabProps) {
   return (
     <>
       <VolumeList app={app} volumes={details.volumes} />
-      {details.volumes.length > 0 && <SnapshotList app={app} fetched={fetched} />}
+      {(details.volumes.length > 0 || Boolean(fetched.data?.snapshots.length)) && (
+        <SnapshotList app={app} fetched={fetched} />
+      )}
     </>
   );
 }

@@ -135,7 +135,8 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'Remove the backup store': 'Retirer le dépôt de sauvegarde',
   'Stops all backups, and deletes the password and the credentials from the cluster. The existing backups stay in the store, and cannot be read without the password.':
     'Arrête toutes les sauvegardes, et supprime le mot de passe et les identifiants du cluster. Les sauvegardes existantes restent dans le dépôt, et sont illisibles sans le mot de passe.',
-  'Earlier states of the volumes, stored on {}.': 'États antérieurs des volumes, stockés sur {}.',
+  'Earlier states of the volumes. A restore fetches them from any node.':
+    'États antérieurs des volumes. Une restauration les récupère sur n’importe quel nœud.',
   'No snapshots': 'Aucun instantané',
   'Restore only {}': 'Restaurer seulement {}',
   'Restore the snapshot of {}': 'Restaurer l’instantané du {}',

@@ -3,7 +3,7 @@ import { safetySnapshotNotices } from '../../../src/handlers/volumes/snapshot-no
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { problemText } from '../../../src/lib/problem.ts';
 import { BACKUP_TIME } from '../../support/fake-responses/data.ts';
-import { findAccessibilityViolations, useBrowser } from './browser.ts';
+import { expectTexts, findAccessibilityViolations, useBrowser } from './browser.ts';
 import { openDataPage, SHOP } from './data-pages.ts';
 
 useBrowser();
@@ -27,6 +27,43 @@ test('a snapshot can be restored and browsed, and its files are downloaded uncha
   });
   expect(await page.$('input[type=file]')).toBeNull();
   expect(await findAccessibilityViolations(page)).toEqual([]);
+  expect(errors).toEqual([]);
+});
+
+test('the snapshots of all nodes are listed once each, and can be restored or deleted', async () => {
+  const held = (node: string, volume: string, hour: number, mark = '') => ({
+    node,
+    volume,
+    name: `${volume}@${hour}`,
+    at: Date.parse(BACKUP_TIME) + hour * 3_600_000,
+    kind: mark ? 'aside' : 'plain',
+    mark,
+  });
+  const all = [
+    held('node3', 'shop_old', 1, 'removed'),
+    held('node1', 'shop_data', 2),
+    held('node2', 'shop_data', 2),
+    held('node3', 'shop_data', 3, 'diverged'),
+  ];
+  const { page, byRole, submit, waitForText, requestsOf, errors } = await openDataPage(`#/app/${SHOP}/data`, {
+    Snapshots: ({ node }) => ({
+      snapshots: all.filter((each) => !node || each.node === node),
+      problems: ['node4: The node is not alive.'],
+    }),
+    DeleteSnapshots,
+  });
+  await waitForText('node4: The node is not alive.');
+  await expectTexts(page, '[aria-label=Snapshots] tbody tr').toEqual([
+    expect.stringMatching(/diverged.*node3Restore/),
+    expect.stringMatching(/node1, node2Restore/),
+    expect.stringMatching(/removed.*node3Delete$/),
+  ]);
+  await page.locator('[aria-label^="Restore the snapshot"]').click();
+  await submit();
+  expect(requestsOf('Restore')).toMatchObject([{ snapshots: ['shop_data@3'] }]);
+  await byRole('button', 'Delete: shop_old@1').click();
+  await submit();
+  expect(requestsOf('DeleteSnapshots')[0]).toEqual({ snapshots: ['shop_old@1'], planOnly: true });
   expect(errors).toEqual([]);
 });
 

@@ -22,12 +22,14 @@ test.each([
     [snapshot('a', 1), snapshot('b', 2, { kind: 'aside', mark: 'undone' })],
     ['b@2', 'a@1'],
   ],
+  ['omits unfinished snapshots', [snapshot('a', 2, { kind: 'unfinished' })], []],
+  ['separates removed volumes', [snapshot('a', 1), snapshot('removed', 2)], ['removed@2', 'a@1']],
   [
-    'omits snapshots that cannot be restored',
-    [snapshot('a', 1, { node: 'n2' }), snapshot('a', 2, { kind: 'unfinished' }), snapshot('removed', 3)],
-    [],
+    'joins the copies on several nodes',
+    [snapshot('a', 1), snapshot('a', 1, { node: 'n2' }), snapshot('b', 1, { node: 'n2' })],
+    ['a@1 b@1'],
   ],
 ])('grouping snapshots %s', (_, snapshots, expected) => {
-  const sets = groupSnapshots(snapshots, { master: 'n1', volumes: ['a', 'b'] });
+  const sets = groupSnapshots(snapshots, ['a', 'b']);
   expect(sets.map((set) => set.snapshots.map(({ name }) => name).join(' '))).toEqual(expected);
 });
