@@ -69,6 +69,7 @@ export const FRENCH_OVERVIEW: Readonly<Record<string, string>> = {
   'since {}': 'depuis {}',
   '{} or earlier': '{} ou avant',
   'Show the logs': 'Voir les journaux',
+  'Show the settings': 'Voir les paramètres',
   'Show the domains': 'Voir les domaines',
   'Show the data': 'Voir les données',
   'Show the node': 'Voir le nœud',

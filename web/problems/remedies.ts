@@ -77,20 +77,22 @@ export function addReplicaAction(app: App, nodes: readonly Node[]): UiAction | u
   return best && { kind: 'replica', app, on: best.name };
 }
 
-/** The tabs that help with the problems of an app, by the kind of problem. */
+/** The tabs that help with the problems of an app, by the reason or else the kind of the problem. */
 const HELPFUL_TABS = [
-  { kinds: ['service', 'site'], tab: 'logs', title: t('Show the logs') },
-  { kinds: ['certificate', 'route'], tab: 'domains', title: t('Show the domains') },
-  { kinds: ['replica', 'volume', 'snapshot'], tab: 'data', title: t('Show the data') },
+  { keys: ['site-exposed', 'certificate', 'route'], tab: 'domains', title: t('Show the domains') },
+  { keys: ['automation-denied'], tab: 'settings', title: t('Show the settings') },
+  { keys: ['service', 'site'], tab: 'logs', title: t('Show the logs') },
+  { keys: ['replica', 'volume', 'snapshot'], tab: 'data', title: t('Show the data') },
 ];
 
 /** Returns the page that has more information about a problem, if there is one. */
 export function pageOfProblem({
   kind,
+  reason,
   app,
   node,
-}: Pick<Problem, 'kind' | 'app' | 'node'>): { title: string; href: string } | undefined {
-  const helpful = HELPFUL_TABS.find(({ kinds }) => kinds.includes(kind));
+}: Pick<Problem, 'kind' | 'reason' | 'app' | 'node'>): { title: string; href: string } | undefined {
+  const helpful = HELPFUL_TABS.find(({ keys }) => keys.includes(reason) || keys.includes(kind));
   if (app) return helpful && { title: helpful.title, href: appLinkOf(app, helpful.tab) };
   return node ? { title: t('Show the node'), href: linkTo('nodes', node) } : undefined;
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { statusProblem } from '../../../src/cluster/status-reasons.ts';
 import { problemText } from '../../../src/lib/problem.ts';
 import { expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
@@ -72,6 +73,34 @@ test('shows a button next to each problem that has a remedy', async () => {
   await byRole('button', 'Back up now').wait(); // A backup needs no plan.
   expect(await page.$$eval('[aria-label=Problems] button', ({ length }) => length)).toBe(2);
   expect(await findAccessibilityViolations(page)).toEqual([]);
+  expect(errors).toEqual([]);
+});
+
+test('an exposed site, a lost role, missing firewall rules and unprotected writes show their remedies', async () => {
+  const { page, responses, errors } = await openUi();
+  const status = responses.Status?.({});
+  const app = 'shop_main.41111';
+  const details = (
+    [
+      ['site-exposed', app, `covey domain protect ${app} a.example.com`],
+      ['automation-denied', app, `covey follow ${app}`],
+      ['unprotected-writes', app, `covey data add ${app} ./app.sqlite`],
+      ['check-warning', '', 'iptables -I INPUT -i cvt-+ -j REJECT'],
+    ] as const
+  ).map(([reason, name, command]) => ({
+    command,
+    ...statusProblem(reason, { app: name, node: 'node1', message: reason, fix: `Run \`${command}\`.` }),
+  }));
+  const texts = details.map(problemText);
+  responses.Status = () => ({ ...status, problems: texts.slice(0, -1), notices: texts.slice(-1), details });
+  await page.reload();
+  await page.locator('.notices summary').click();
+  await expectTexts(page, 'li .alert code').toEqual(details.map(({ command }) => command));
+  expect(await page.$$eval('li .alert a.button', (all) => all.map((each) => each.hash))).toEqual([
+    `#/app/${app}/domains`,
+    `#/app/${app}/settings`,
+    '#/nodes/node1',
+  ]);
   expect(errors).toEqual([]);
 });
 
