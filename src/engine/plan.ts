@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { appChecksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
+import type { UndecidedLabel } from '../app/settings/routes/labels/undecided.ts';
 import type { AppSummary } from '../app/settings/summary.ts';
 import type { FailoverSettings } from '../generated/covey/v1/FailoverSettings.ts';
 import type { HostDns } from '../generated/covey/v1/HostDns.ts';
@@ -62,7 +63,11 @@ export interface Plan {
   readonly expected?: MoveEstimate;
   /** For a release of an app with settings. */
   readonly summary?: AppSummary &
-    Pick<AppRecord, 'master' | 'slave'> & { failover: FailoverSettings; dns?: HostDns[] };
+    Pick<AppRecord, 'master' | 'slave'> & {
+      failover: FailoverSettings;
+      dns?: HostDns[];
+      undecidedLabels?: UndecidedLabel[];
+    };
   /**
    * For a plan that commits a release: the sources of the images and snapshots in the release list.
    */

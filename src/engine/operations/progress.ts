@@ -42,6 +42,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
               : [],
           ),
           dns: plan.summary.dns ?? [],
+          undecidedLabels: plan.summary.undecidedLabels ?? [],
         },
       }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),

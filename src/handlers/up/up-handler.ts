@@ -5,6 +5,7 @@ import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
+import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { assertSettingsSupported, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
@@ -134,7 +135,11 @@ async function deployWithSettings(
     const hosts = recordUpdateOf(change)?.record.domains ?? [];
     const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
     const dns = await checkHostDns(deps.resolveHost, newHosts, siteAddressesOf(deps, members));
-    const summary = plan.summary && { summary: { ...plan.summary, dns } };
+    const undecidedLabels = undecidedLabelsOf(
+      plan.summary?.siteLabels,
+      recordUpdateOf(change)?.record.protection,
+    );
+    const summary = plan.summary && { summary: { ...plan.summary, dns, undecidedLabels } };
     const allWarnings = [...plan.warnings, ...warnings, ...domainDnsWarnings(dns)];
     const { tenant, dryRun, signal } = operation;
     if (!dryRun) assertServesSites(request.app, hosts, request.protect);
