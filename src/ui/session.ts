@@ -1,10 +1,14 @@
+import type { PlanReply__Output as PlanReply } from '../generated/covey/v1/PlanReply.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
+import type { UpRequest } from '../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { readProgressWarning, warningFields } from '../lib/warnings.ts';
 import type { PeerConnection } from '../rpc/connection.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
 import { planDrillOperation, runDrillOperation } from '../workflows/drill.ts';
+import { assertLabelsSupported } from '../workflows/label-support.ts';
 import { loadComposeSource, withUploadedCompose } from './compose-upload.ts';
 import { createUiOperations, type UiOperations } from './operations.ts';
 import { runPreviewOperation } from './preview.ts';
@@ -56,6 +60,23 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
   async function* runUp(request: object, signal: AbortSignal) {
     yield* stream('Up', await withUploadedCompose(peers, request, signal), signal);
   }
+  /** The browser plans each `Up` before it runs, so this also keeps proxy labels away from older nodes. */
+  async function planUp(request: UpRequest, signal: AbortSignal) {
+    const up = await withUploadedCompose(peers, request, signal);
+    const reply = await calls.call<PlanReply>('Plan', { up }, signal);
+    const { source, adopt, addDomains, protect, ignoreLabels } = request;
+    // Older nodes drop the labels, but suggest their hosts.
+    const hasLabels = reply.plan?.summary?.suggestedDomains.length || protect?.length || ignoreLabels?.length;
+    if (hasLabels && (source || adopt || addDomains?.length))
+      await assertLabelsSupported({ connection: await peers.connection(), signal });
+    return reply;
+  }
+  /** Plans an operation that the peer's `Plan` call does not support. */
+  async function dryRun(method: string, request: unknown, signal: AbortSignal) {
+    const messages = await Array.fromAsync(stream(method, { ...Object(request), planOnly: true }, signal));
+    const warnings = messages.flatMap((progress) => readProgressWarning(progress) ?? []);
+    return { plan: messages.findLast(({ plan }) => plan)?.plan, ...warningFields(warnings) };
+  }
   return {
     call: async function* (method, request, signal) {
       // Drains and drills are composed of other operations, so no peer can plan them.
@@ -63,15 +84,10 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
         yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'drill' in request)
         yield { plan: (await planDrillOperation(calls, Object(request.drill), signal)).plan, warnings: [] };
-      else if (method === 'Plan' && 'up' in request)
-        yield* callByName(
-          peers,
-          method,
-          { up: await withUploadedCompose(peers, Object(request.up), signal) },
-          signal,
-        );
-      else if (method === 'PlanSourceChange')
-        yield* stream('ChangeSource', { ...request, planOnly: true }, signal);
+      else if (method === 'Plan' && 'up' in request) yield await planUp(Object(request.up), signal);
+      else if (method === 'Plan' && 'rename' in request) yield await dryRun('Rename', request.rename, signal);
+      else if (method === 'Plan' && 'changesource' in request)
+        yield await dryRun('ChangeSource', request.changesource, signal);
       else if (method === 'InspectSource') yield (await loadComposeSource()).inspectAppSource(request);
       else if (method === 'ComposeCommit')
         yield { commit: (await loadComposeSource()).commitOfComposeFile(request).commit };

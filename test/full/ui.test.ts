@@ -90,7 +90,7 @@ async function restartPeer(): Promise<void> {
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, TENANT_APP, 'linked']) await removeApp(app);
+  for (const app of [APP, TENANT_APP, 'linked', 'private', 'renamed']) await removeApp(app);
   // A user may not exist.
   for (const user of ['ui-admin', 'ui-tenant', 'guest'])
     await runOn('node3', ['covey', 'user', 'remove', user]);
@@ -262,6 +262,39 @@ it('creates an app from a git URL, and shows the changed code of its next deploy
   await ui.page.waitForSelector('.file-patch');
   expect(await ui.textsOf('.file-patch div[data-tone=ok]')).toEqual([expect.stringContaining('second')]);
   expect(await fetchPage('node3', 'linked.ui.lab', '/')).toBe('second');
+});
+
+it('protects a new site whose proxy label covey cannot apply, and renames its app', async () => {
+  const host = 'private.ui.lab';
+  const label = 'traefik.http.routers.web.middlewares=sso@file';
+  const labels = JSON.stringify([`traefik.http.routers.web.rule=Host(\`${host}\`)`, label]);
+  await ui.open('new');
+  await ui.fill(
+    'Compose file',
+    COMPOSE.replace(APP, 'private').replace('init: true', `init: true\n    labels: ${labels}`),
+  );
+  await ui.fill('Domain', host);
+  await ui.waitForText(`Ignore the label ${label}`);
+  expect(await ui.page.$('main .primary:enabled')).toBeNull();
+  await ui.byRole('checkbox', `Require a covey sign-in for ${host}`).click();
+  await createApp(ui);
+  expect(await record('private')).toMatchObject({ protection: [{ site: host }] });
+
+  await ui.open('app/private/domains');
+  await ui.click('Add a domain');
+  await ui.fill('Domain', 'second.ui.lab');
+  await ui.byRole('checkbox', `Ignore the label ${label}`).click();
+  await ui.page.waitForSelector('dialog .plan details');
+  await ui.click('Cancel');
+
+  await ui.open('app/private/settings');
+  await ui.click('Rename');
+  await ui.fill('New name', 'renamed');
+  await ui.click('Show the plan');
+  await ui.submit('Rename');
+  await ui.page.waitForSelector('main > .alert[data-tone=ok]');
+  expect(await record('renamed')).toMatchObject({ protection: [{ site: host }] });
+  await ui.open('');
 });
 
 it('the history of the charts survives a restart of the peer', async () => {

@@ -48,7 +48,12 @@ function AdoptDialog({ app, onClose }: AppDialogProps) {
       description={t(
         'The app keeps its name, nodes and commit. It is stopped while its unreplicated data is copied to replicated volumes. A rollback undoes the conversion.',
       )}
-      call={{ method: 'Up', request: { app: app.name, adopt: true, acceptDefaults }, command }}
+      call={{
+        method: 'Up',
+        request: { app: app.name, adopt: true, acceptDefaults },
+        command,
+        hasLabelFlags: true,
+      }}
       onStarted={showStepsOf(app.name)}
       onClose={onClose}
     >

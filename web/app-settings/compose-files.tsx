@@ -120,6 +120,7 @@ function ComposeDialog({
     method: 'Up',
     request: { app: app.name, source: { ...source, compose }, variables: variableChangesOf(edits) },
     command: ['up', '--name', app.name, ...edits.flatMap(({ name }) => ['--env', name])],
+    hasLabelFlags: true,
   };
   return (
     <OperationDialog

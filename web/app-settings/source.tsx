@@ -1,18 +1,13 @@
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
-import type { Progress__Output as Progress } from '../../src/generated/covey/v1/Progress.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../src/generated/covey/v1/SettingsReply.ts';
-import { streamApi } from '../api.ts';
 import { codeSourceOf } from '../app/source.ts';
 import { useUi } from '../context.ts';
 import { appTitleOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { optionalFlag, withoutCredentials } from '../new-app/command.ts';
-import { startOperation } from '../operations/operation-dialog.tsx';
-import { Warnings, warningsIn } from '../operations/warnings.tsx';
-import { Alert } from '../ui/alert.tsx';
+import { OperationDialog } from '../operations/operation-dialog.tsx';
 import { Button } from '../ui/button.tsx';
-import { FormDialog } from '../ui/dialog.tsx';
 import { TextField } from '../ui/fields.tsx';
 import { Card, Facts } from '../ui/layout.tsx';
 import type { AppDialogProps } from './dialog-slot.tsx';
@@ -60,23 +55,6 @@ export function SourceCard({ app, settings }: SourceProps) {
   );
 }
 
-/**
- * The first submit fetches the plan's warnings, such as removed volumes, and the second one deploys.
- * `OperationDialog` plans during typing, which would make the nodes contact half-typed URLs.
- */
-function useSourceChange(request: { app: string; repo: string; branch: string; path: string }) {
-  const key = JSON.stringify(request);
-  const [planned, setPlanned] = useState<{ key: string; plan: Progress['plan'] }>();
-  const warnings = planned?.key === key ? warningsIn(planned.plan) : undefined;
-  const submit = async () => {
-    if (warnings) return showStepsOf(request.app)(await startOperation('ChangeSource', request));
-    for await (const { plan } of streamApi<Progress>('PlanSourceChange', request))
-      if (plan) setPlanned({ key, plan });
-    return 'stay';
-  };
-  return { warnings, submit };
-}
-
 function SourceDialog({ app, settings, onClose }: SourceProps & AppDialogProps) {
   const [fields, setFields] = useState({ repo: '', branch: '', path: '' });
   const bind = (key: keyof typeof fields) => ({
@@ -93,18 +71,17 @@ function SourceDialog({ app, settings, onClose }: SourceProps & AppDialogProps) 
     ...optionalFlag('--branch', branch),
     ...optionalFlag('--path', path),
   ];
-  const { warnings, submit } = useSourceChange({ app: app.name, repo, branch, path });
+  const call = { method: 'ChangeSource', request: { app: app.name, repo, branch, path }, command };
   return (
-    <FormDialog
+    <OperationDialog
       title={t('Change the source')}
       subject={appTitleOf(app)}
-      submitLabel={warnings ? t('Deploy') : t('Show the plan')}
+      submitLabel={t('Deploy')}
       description={t(
         'covey deploys the app from the new source. The app keeps its name, data and history. An empty field stays unchanged.',
       )}
-      command={isComplete ? command : undefined}
-      isIncomplete={!isComplete}
-      onSubmit={submit}
+      call={isComplete ? call : undefined}
+      onStarted={showStepsOf(app.name)}
       onClose={onClose}
     >
       <TextField
@@ -120,10 +97,6 @@ function SourceDialog({ app, settings, onClose }: SourceProps & AppDialogProps) 
           {...bind('path')}
         />
       )}
-      {warnings && (
-        <Alert tone="ok" role="status" title={t('The source can be deployed. Nothing has changed yet.')} />
-      )}
-      <Warnings warnings={warnings ?? []} />
-    </FormDialog>
+    </OperationDialog>
   );
 }

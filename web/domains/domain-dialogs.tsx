@@ -17,6 +17,7 @@ export function DomainDialog({ app, row, onClose }: AppDialogProps & { row?: Dom
     method: 'Up',
     request: { app: app.name, addDomains: [domain] },
     command: ['domain', 'add', app.name, domain],
+    hasLabelFlags: true,
   };
   return (
     <OperationDialog

@@ -99,8 +99,6 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   Profiles: 'Profils',
   'covey deploys the app from the new source. The app keeps its name, data and history. An empty field stays unchanged.':
     'covey déploie l’application depuis la nouvelle source. Elle conserve son nom, ses données et son historique. Un champ vide reste inchangé.',
-  'The source can be deployed. Nothing has changed yet.':
-    'La source peut être déployée. Rien n’a encore changé.',
   'Start maintenance': 'Activer la maintenance',
   'The maintenance page is off.': 'La page de maintenance est désactivée.',
 };

@@ -94,6 +94,12 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'Cache, not replicated': 'Cache, non répliqué',
   'Choose where to store it': 'Choisir le stockage',
   'Storage of {}': 'Stockage de {}',
+  'covey cannot apply some proxy labels of this project.':
+    'covey ne peut pas appliquer certains labels de proxy de ce projet.',
+  'A site without its labels may be open to everyone.': 'Sans ses labels, un site peut être ouvert à tous.',
+  'Require a covey sign-in for {}': 'Exiger une connexion covey pour {}',
+  'Ignore the label {}': 'Ignorer le label {}',
+  'Require a sign-in, or ignore the proxy labels.': 'Exigez une connexion, ou ignorez les labels de proxy.',
   'Before you can deploy': 'Avant de pouvoir déployer',
   'Analyze again': 'Relancer l’analyse',
   Analyze: 'Analyser',

@@ -1,6 +1,7 @@
 import { upstreamOf } from '../domains/addresses.ts';
 import { DnsBadge } from '../domains/dns.tsx';
 import { DomainFields } from '../domains/domain-fields.tsx';
+import { LabelChoiceFields } from '../domains/label-choices.tsx';
 import { displayUrlOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
@@ -47,6 +48,11 @@ export function AddressFields({ draft, set, analysis }: DraftProps & { analysis:
           onChoose={(upstream) => set({ domain, upstream })}
         />
       ))}
+      <LabelChoiceFields
+        undecided={summary?.undecidedLabels ?? []}
+        value={draft.labels}
+        onChange={(labels) => set({ labels })}
+      />
       {plan?.plan?.summary?.dns.map((dns) => (
         <p key={dns.host} class="row">
           <DnsBadge dns={dns} />

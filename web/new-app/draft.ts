@@ -1,5 +1,6 @@
 import type { SourceDefaults } from '../../src/workflows/compose-source.ts';
 import { domainArgument } from '../domains/addresses.ts';
+import { labelOptions, NO_LABEL_CHOICES } from '../domains/label-options.ts';
 import type { OperationCall } from '../operations/operation-dialog.tsx';
 import { parseDotenv } from '../variables/dotenv.ts';
 import type { VariableEdit } from '../variables/edits.ts';
@@ -21,6 +22,7 @@ export const EMPTY_DRAFT = {
   name: undefined as string | undefined,
   domain: '',
   upstream: '',
+  labels: NO_LABEL_CHOICES,
   /** The variables that the source requires. */
   variables: [] as readonly VariableEdit[],
   /** Further variables, in the format of `.env`. */
@@ -70,7 +72,12 @@ export function newAppCall(
   const answered = draft.variables.filter(({ action, value }) => action === 'generate' || value !== '');
   const variables = mergeEdits(answered, pasted.edits);
   const domain = domainArgument(draft.domain, draft.upstream);
-  const parts = [sourceOptions(kind, draft), placementOptions(draft, defaults), pathOptions(draft.paths)];
+  const parts = [
+    sourceOptions(kind, draft),
+    placementOptions(draft, defaults),
+    pathOptions(draft.paths),
+    labelOptions(draft.labels),
+  ];
   return {
     method: 'Up',
     request: {

@@ -25,13 +25,20 @@ export function findingsOf(reply: PlanReply | undefined, kind: SourceKind) {
   };
 }
 
-function problemsOf({ problems, missingVariables, upstreamChoices, paths }: Summary): string[] {
+function problemsOf({
+  problems,
+  missingVariables,
+  upstreamChoices,
+  paths,
+  undecidedLabels,
+}: Summary): string[] {
   const questions = [
     ...missingVariables.map((name) => t('Enter or generate a value for {}.', name)),
     ...new Set(upstreamChoices.map(({ url }) => t('Choose the service for {}.', displayUrlOf(url)))),
     ...paths
       .filter(({ protection }) => protection === 'undecided')
       .map(({ path }) => t('Choose where to store {}.', path)),
+    ...(undecidedLabels.length > 0 ? [t('Require a sign-in, or ignore the proxy labels.')] : []),
   ];
   // Each question is also a problem, but the peer's text refers to the flags of the CLI.
   return problems.length > questions.length ? problems : questions;

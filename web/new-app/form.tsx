@@ -17,6 +17,9 @@ import { composeChanges, EMPTY_DRAFT } from './draft.ts';
 import { useAnalysis } from './use-analysis.ts';
 import { useDraft } from './use-draft.ts';
 
+/** A choice about proxy labels applies only to the source and the site for which the user has made it. */
+const LABEL_INPUTS: readonly (keyof AppDraft)[] = ['compose', 'repo', 'branch', 'path', 'domain', 'upstream'];
+
 /** Shows a source next to what covey has detected in it, and deploys it. */
 export function NewAppForm({ kind }: { kind: SourceKind }) {
   const { cluster } = useUi();
@@ -26,7 +29,11 @@ export function NewAppForm({ kind }: { kind: SourceKind }) {
   useLayoutEffect(() => {
     if (isDeployed) set(EMPTY_DRAFT);
   }, [isDeployed]);
-  const form = { draft, set: (changes: Partial<AppDraft>) => set({ deployed: '', ...changes }) };
+  const change = (changes: Partial<AppDraft>) => {
+    const affectsLabels = LABEL_INPUTS.some((field) => field in changes);
+    set({ deployed: '', ...(affectsLabels && { labels: EMPTY_DRAFT.labels }), ...changes });
+  };
+  const form = { draft, set: change };
   const analysis = useAnalysis(kind, form);
   return (
     <div class="grid two">

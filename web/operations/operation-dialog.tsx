@@ -1,11 +1,15 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PlanReply__Output as PlanReply } from '../../src/generated/covey/v1/PlanReply.ts';
+import type { SummaryLabel__Output as SummaryLabel } from '../../src/generated/covey/v1/SummaryLabel.ts';
 import { type ApiError, callApi } from '../api.ts';
+import { LabelChoiceFields } from '../domains/label-choices.tsx';
+import { type LabelChoices, labelOptions, NO_LABEL_CHOICES } from '../domains/label-options.ts';
 import { formatCount, formatSize, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
 import type { CliCommand } from '../ui/code.tsx';
 import { FormDialog, type FormDialogProps } from '../ui/dialog.tsx';
+import { Checkbox } from '../ui/fields.tsx';
 import { useBusy } from '../ui/use-busy.ts';
 import { Warnings, warningsIn } from './warnings.tsx';
 
@@ -14,13 +18,28 @@ export interface OperationCall {
   method: string;
   request: Record<string, unknown>;
   command: CliCommand;
+  /** True for an `Up` whose command has `--protect` and `--ignore-label`. */
+  hasLabelFlags?: boolean;
 }
 
 /** The operations that the `Plan` call supports. */
 const PLANNED_METHODS = [
   ...['Deploy', 'Up', 'Destroy', 'Snapshot', 'Restore', 'Migrate', 'Rollback'],
   ...['Stop', 'Start', 'Restart', 'Drain', 'Drill'],
+  ...['Rename', 'ChangeSource'],
 ];
+
+/** These are planned only on request, so that the nodes do not act on a half-typed name or URL. */
+const MANUALLY_PLANNED_METHODS = ['Rename', 'ChangeSource'];
+
+/** The field with which each operation accepts that the app continues without its unprotected writes. */
+const WRITES_CONSENT_FIELDS: Record<string, string> = {
+  Deploy: 'discardWrites',
+  Up: 'discardWrites',
+  Rollback: 'discardWrites',
+  Rename: 'discardWrites',
+  ChangeSource: 'acceptDefaults',
+};
 
 /** How long the form must stay unchanged before the plan is requested. */
 const PLAN_DEBOUNCE_MS = 800;
@@ -38,17 +57,25 @@ interface Props extends Omit<FormDialogProps, 'command' | 'onSubmit'> {
 }
 
 /** A dialog that shows the plan of an operation, and starts the operation on confirmation. */
-export function OperationDialog({ call, onStarted, children, ...dialog }: Props) {
+export function OperationDialog({ call: formCall, onStarted, children, ...dialog }: Props) {
+  // A choice applies only to the domain or the file for which the user has made it.
+  const form = JSON.stringify(formCall?.request);
+  const [chosen, setChosen] = useState({ form, labels: NO_LABEL_CHOICES });
+  const labels = chosen.form === form ? chosen.labels : NO_LABEL_CHOICES;
+  const call = formCall && withLabelChoices(formCall, labels);
   const isPlanned = call !== undefined && PLANNED_METHODS.includes(call.method);
-  const { plan, error, isLoading, requestPlan } = usePlan(isPlanned ? call : undefined);
+  const { plan, error, undecided, isLoading, requestPlan } = usePlan(isPlanned ? call : undefined);
   const needsPlan = isPlanned && !plan;
+  const consentField = WRITES_CONSENT_FIELDS[call?.method ?? ''];
+  // The message names the paths, so a plan with other paths needs a new confirmation.
+  const loss =
+    consentField && warningsIn(plan?.plan).find(({ reason }) => reason === 'unprotected-writes')?.message;
+  const [acceptedLoss, setAcceptedLoss] = useState('');
   const onSubmit = async () => {
     if (!call || needsPlan) return await requestPlan().then(() => 'stay');
     // `from` makes the peer reject the rollback if the release has changed since the plan.
     const from = call.method === 'Rollback' ? { from: plan?.plan?.from } : {};
-    // The user has seen this warning, and confirms it by starting the operation.
-    const discardWrites = warningsIn(plan?.plan).some(({ reason }) => reason === 'unprotected-writes');
-    const consent = discardWrites ? { discardWrites } : {};
+    const consent = loss ? { [consentField]: true } : {};
     const id = await startOperation(call.method, { ...call.request, ...from, ...consent });
     return onStarted?.(id);
   };
@@ -56,20 +83,51 @@ export function OperationDialog({ call, onStarted, children, ...dialog }: Props)
     <FormDialog
       {...dialog}
       command={call?.command}
-      isIncomplete={!call}
+      isIncomplete={!call || Boolean(loss && loss !== acceptedLoss)}
       isLoading={isLoading}
       submitLabel={needsPlan && !isLoading ? t('Show the plan') : dialog.submitLabel}
       onSubmit={onSubmit}
     >
       {children}
+      <LabelChoiceFields
+        undecided={undecided}
+        value={labels}
+        onChange={(changed) => setChosen({ form, labels: changed })}
+      />
       <div role="status" class="plan stack tight">
         {isLoading && <p class="muted">{t('Computing the plan. Nothing has changed yet.')}</p>}
         {plan && <PlanSummary reply={plan} isOpen={call?.method === 'Drain' || call?.method === 'Drill'} />}
       </div>
-      <ErrorAlert error={error} />
+      {loss && (
+        <Checkbox
+          label={t('Continue without the unprotected data')}
+          value={loss === acceptedLoss}
+          onChange={(isOn) => setAcceptedLoss(isOn ? loss : '')}
+        />
+      )}
+      {undecided.length === 0 && <ErrorAlert error={error} />}
     </FormDialog>
   );
 }
+
+function withLabelChoices(call: OperationCall, choices: LabelChoices): OperationCall {
+  if (!call.hasLabelFlags || typeof call.command === 'string') return call;
+  const { fields, flags } = labelOptions(choices);
+  return { ...call, request: { ...call.request, ...fields }, command: [...call.command, ...flags] };
+}
+
+interface PlanResult {
+  plan?: PlanReply;
+  error?: ApiError;
+  /** The proxy labels that have caused the error. */
+  undecided?: readonly SummaryLabel[];
+}
+
+const fetchPlan = (request: object, signal: AbortSignal): Promise<PlanResult> =>
+  callApi<PlanReply>('Plan', request, signal).then(
+    (plan) => ({ plan }),
+    (error: ApiError) => ({ error }),
+  );
 
 /**
  * Fetches the plan for a call. Only one request runs at a time, because the peer holds the app's
@@ -77,31 +135,35 @@ export function OperationDialog({ call, onStarted, children, ...dialog }: Props)
  */
 export function usePlan(call: OperationCall | undefined) {
   const request = JSON.stringify(call && { [call.method.toLowerCase()]: call.request });
-  const [result, setResult] = useState<{ request?: string; plan?: PlanReply; error?: ApiError }>({});
+  const [result, setResult] = useState<PlanResult & { request?: string }>({});
   const { isBusy: isLoading, runExclusive } = useBusy();
   const controller = useRef(new AbortController());
   const requestPlan = () =>
     runExclusive(async () => {
       if (request === undefined) return;
-      setResult({});
-      const pending = callApi<PlanReply>('Plan', JSON.parse(request), controller.current.signal).then(
-        (plan) => ({ plan }),
-        (error: ApiError) => ({ error }),
-      );
-      setResult({ request, ...(await pending) });
+      setResult(({ undecided = [] }) => ({ undecided }));
+      const { signal } = controller.current;
+      const fetched = await fetchPlan(JSON.parse(request), signal);
+      // An error has only a text. A plan that lists its problems has the labels as fields.
+      const listed =
+        call?.hasLabelFlags && fetched.error?.code === 'invalid'
+          ? await fetchPlan({ up: { ...call.request, listProblems: true } }, signal)
+          : {};
+      setResult({ request, ...fetched, undecided: listed.plan?.plan?.summary?.undecidedLabels ?? [] });
     });
   // Discard a result that belongs to an earlier version of the form.
   const { plan, error } = result.request === request ? result : {};
+  const isAutomatic = call !== undefined && !MANUALLY_PLANNED_METHODS.includes(call.method);
   useEffect(() => {
-    if (call) void requestPlan();
+    if (isAutomatic) void requestPlan();
     return () => controller.current.abort();
   }, []);
   useEffect(() => {
-    if (!call || plan || error || isLoading) return;
+    if (!isAutomatic || plan || error || isLoading) return;
     const timer = setTimeout(requestPlan, PLAN_DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [request, isLoading, result]);
-  return { plan, error, isLoading, requestPlan };
+  return { plan, error, undecided: result.undecided ?? [], isLoading, requestPlan };
 }
 
 /** Shows the estimates, warnings and steps of a plan. */

@@ -6,6 +6,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { assertLabelsSupported } from '../../workflows/label-support.ts';
 import { failoverLines } from '../apps/failover-text.ts';
 import { discardsWrites } from '../discard-writes.ts';
 import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } from '../operate.ts';
@@ -16,7 +17,7 @@ import { createWarningPrinter } from '../warning-text.ts';
 import { dataRisksOf } from './data-risks.ts';
 import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
-import { assertLabelsSupported, reportProtectedSites } from './proxy-labels.ts';
+import { reportProtectedSites } from './proxy-labels.ts';
 import { alignedSection, summaryLines } from './summary-text.ts';
 
 export interface UpOperationFlags extends ConfirmationOptions {

@@ -6,6 +6,7 @@ import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnin
 import { MEGABYTE } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { assertLabelsSupported } from '../../workflows/label-support.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { indentMessage, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, interruptible, withPeer } from '../session.ts';
@@ -18,7 +19,6 @@ import { withOrigin } from './origin/compare-origins.ts';
 import { readLocalOrigin } from './origin/local-origin.ts';
 import { describeOtherOrigin, describeOtherSource, storedOriginsOf } from './origin/other-project.ts';
 import { terminalPrompt } from './prompt.ts';
-import { assertLabelsSupported } from './proxy-labels.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
 import { askAboutSharedStorage } from './shared-storage.ts';
 import { ignoredShellWarnings } from './shell-variables.ts';

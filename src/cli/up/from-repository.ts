@@ -9,6 +9,7 @@ import { assertRepo, parseDefaultBranch, redactUrl } from '../../git/names.ts';
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
+import { assertLabelsSupported } from '../../workflows/label-support.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';
@@ -16,7 +17,6 @@ import { variableChangesOfFlags } from './local-variables.ts';
 import { comparableRepository } from './origin/local-origin.ts';
 import { type ProjectSelection, selectProject } from './project-directory.ts';
 import { terminalPrompt } from './prompt.ts';
-import { assertLabelsSupported } from './proxy-labels.ts';
 import { askForSuggestedDomains } from './questions.ts';
 import { routeAndPathChangesOf } from './request.ts';
 import {

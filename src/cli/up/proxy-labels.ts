@@ -2,7 +2,6 @@ import type { Command } from 'commander';
 import { parseProtectedSite } from '../../app/protection.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
 import { listApps } from '../names/resolve.ts';
 import { collectRepeatedOption } from '../options.ts';
 import { print } from '../output.ts';
@@ -30,21 +29,6 @@ export const labelChangesOf = (flags: LabelFlags): { protect?: string[]; ignoreL
   ...(flags.protect && { protect: flags.protect.map(parseProtectedSite) }),
   ...(flags.ignoreLabel && { ignoreLabels: flags.ignoreLabel }),
 });
-
-/**
- * Checks that no node runs a version before 0.4.0, which drops proxy labels and `--protect`.
- * @throws CoveyError `refused`
- */
-export async function assertLabelsSupported({ connection, signal }: CliSession): Promise<void> {
-  const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
-  const older = nodes.filter(({ state, version }) => state !== 'left' && /^0\.[1-3]\./.test(version));
-  if (older.length === 0) return;
-  throw new CoveyError(
-    'refused',
-    `Proxy labels and \`--protect\` need a newer version of covey on ${older.map(({ name }) => name).join(', ')}. The site could otherwise become public.`,
-    { hint: 'Finish the upgrade of the cluster, and run the command again.' },
-  );
-}
 
 /**
  * Prints how to open the sites of `--protect`. A tenant does not see the nodes' versions, so this

@@ -1,50 +1,12 @@
-import { expect, test, vi } from 'vitest';
-import { CoveyError } from '../../../src/lib/errors.ts';
+import { expect, test } from 'vitest';
 import { commitOfComposeFile } from '../../../src/workflows/compose-source.ts';
-import { fakeOperation } from '../../support/fake-cluster.ts';
-import { addConfigResponses } from '../../support/fake-responses/config.ts';
-import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, useBrowser } from './browser.ts';
+import { openPage } from './configuration-pages.ts';
 
 useBrowser();
 
 const app = 'shop_main.41111';
 const COMPOSE = 'services: { web: { image: photos, command: $DB_PASSWORD $TITLE } }';
-
-/** Opens a page, and records the last request of each call and operation. */
-async function openPage(hash: string, me: object = { role: 'admin' }) {
-  const sent: Record<string, object> = {};
-  const step = vi.fn(async () => undefined);
-  const ui = await openUi({
-    run: (method, request) => {
-      sent[method] = request;
-      return fakeOperation(method, request, step);
-    },
-    prepare: (cluster) => {
-      addConfigResponses(cluster);
-      cluster.responses.WhoAmI = () => ({ name: 'alice', ...me });
-      for (const [method, respond] of Object.entries(cluster.responses))
-        cluster.responses[method] = (request, signal) => {
-          sent[method] = request;
-          return respond(request, signal);
-        };
-    },
-  });
-  await ui.navigate(hash);
-  const shows = (text: string) =>
-    ui.page.waitForFunction(`document.body.innerText.includes(${JSON.stringify(text)})`);
-  return {
-    ...ui,
-    sent,
-    shows,
-    failNextOperation: () => step.mockRejectedValueOnce(new CoveyError('failed', 'web has exited.')),
-    click: (name: string) => ui.byRole('button', name).click(),
-    fill: (name: string, value: string) => ui.byRole('textbox', name).fill(value),
-    submit: async (label: string) => {
-      await ui.page.locator(`dialog [type=submit]:not([aria-disabled])::-p-text(${label})`).click();
-      await ui.page.waitForSelector('dialog', { hidden: true });
-    },
-  };
-}
 
 test('creates an app from a pasted file, and keeps the form if the deploy fails', async () => {
   const { page, fill, click, shows, sent, navigate, failNextOperation, errors } = await openPage('#/new');
@@ -172,7 +134,7 @@ test('offers to edit the compose file only if it is the whole upload', async () 
 
 test('shows the warnings of a change of the source before it deploys', async () => {
   const { fill, click, submit, shows, sent, responses } = await openPage(`#/app/${app}/settings`);
-  responses.PlanSourceChange = () => ({ plan: { warnings: ['The volume data is removed.'] } });
+  responses.Plan = () => ({ plan: { warnings: ['The volume data is removed.'], steps: [] } });
   await click('Change the source');
   await fill('Branch or tag', 'next');
   await click('Show the plan');

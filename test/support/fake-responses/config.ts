@@ -34,6 +34,7 @@ function summaryOf({ source, variables, addDomains = [] }: UpRequest) {
     differences: [{ id: 'log-rotation', subjects: [], message: 'Logs are rotated.', fix: 'Set `logging`.' }],
     suggestedDomains: [],
     upstreamChoices: [],
+    undecidedLabels: [],
     missingVariables,
     problems: missingVariables.map((name) => `The variable ${name} has no value and no default.`),
     dns: addDomains.map(dnsOf),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { PeerConnection } from '../../../src/rpc/connection.ts';
 import { createUiSession } from '../../../src/ui/session.ts';
 
 test('a second drill is rejected while one is running', async () => {
@@ -13,4 +14,49 @@ test('a second drill is rejected while one is running', async () => {
     .poll(errorOfSecond)
     .toMatchObject({ code: 'refused', message: 'Another drill is already running from this machine.' });
   expect(operations.all.get().filter(({ ended }) => ended === undefined)).toHaveLength(1);
+});
+
+const { signal } = new AbortController();
+
+function planWith(connection: object, request: object): Promise<object[]> {
+  const session = createUiSession({
+    connection: async () => connection as PeerConnection,
+    discard: () => undefined,
+  });
+  return Array.fromAsync(session.call('Plan', request, signal));
+}
+
+test.each([
+  ['0.3.0', ['a.example.com'], { addDomains: ['a.example.com'] }, 'rejected'],
+  ['0.3.0', [], { addDomains: ['a.example.com'], protect: ['a.example.com'] }, 'rejected'],
+  ['0.3.0', [], { addDomains: ['a.example.com'] }, 'fulfilled'],
+  ['0.3.0', ['a.example.com'], { unpublish: [80] }, 'fulfilled'],
+  ['0.4.0', ['a.example.com'], { addDomains: ['a.example.com'] }, 'fulfilled'],
+])(
+  'with a node of %s and the labelled hosts %j, the plan of %j is %s',
+  async (version, suggestedDomains, up, status) => {
+    const call = async ({ path }: { path: string }) =>
+      path.endsWith('/Nodes')
+        ? { nodes: [{ name: 'node2', state: 'alive', version }] }
+        : { plan: { summary: { suggestedDomains } } };
+    expect(await Promise.allSettled([planWith({ call }, { up })])).toMatchObject([
+      { status, ...(status === 'rejected' && { reason: { code: 'refused' } }) },
+    ]);
+  },
+);
+
+test.each([
+  ['rename', 'Rename'],
+  ['changesource', 'ChangeSource'],
+])('the plan of `%s` is a dry run of %s, with its warnings', async (key, method) => {
+  async function* stream({ path }: { path: string }, request: object) {
+    yield { warning: 'The domain stays.' };
+    yield { plan: { path, request } };
+  }
+  expect(await planWith({ stream }, { [key]: { app: 'shop', planOnly: false } })).toMatchObject([
+    {
+      plan: { path: `/covey.v1.Cluster/${method}`, request: { app: 'shop', planOnly: true } },
+      warnings: ['The domain stays.'],
+    },
+  ]);
 });
