@@ -49,6 +49,8 @@ interface ClusterOptions {
   leftovers?: Record<string, string[]>;
   /** An external network that the release uses, and the nodes that have it. */
   network?: { name: string; on: string[] };
+  /** The summary in the release's model. */
+  summary?: object;
 }
 
 /** Returns three fake nodes with the given records, and the steps that ran on them. */
@@ -83,6 +85,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     const config = {
       services: { web: { image: 'web', ...(network && { networks: { shared: null } }) } },
       networks: { shared: { name: network?.name, external: true } },
+      ...(options.summary && { 'x-covey-summary': options.summary }),
     };
     const source = {
       config,
@@ -170,6 +173,18 @@ describe('Up', () => {
     const cluster = createCluster({ shop: { ...shop, protection: [{ site: 'old.example.com', id: '1' }] } });
     await cluster.up({ protect: ['https://New.example.com/admin/', 'old.example.com'] });
     expect(cluster.fetched()?.settings?.protectedSites).toEqual(['old.example.com', 'new.example.com/admin']);
+  });
+
+  test('lists the proxy labels that are neither applied nor replaced by a protection', async () => {
+    const siteLabels = ['applied', 'open', 'private'].map((label) => {
+      const site = `new.example.com/${label}`;
+      return { domain: 'new.example.com', site, label, restricts: true, applied: label === 'applied' };
+    });
+    const cluster = createCluster({ shop }, { summary: { siteLabels } });
+    const messages = await cluster.up({ protect: ['new.example.com/private'] });
+    expect(messages.find((message) => message.plan)?.plan?.summary?.undecidedLabels).toEqual([
+      { site: 'new.example.com/open', label: 'open' },
+    ]);
   });
 
   test('rejects the protection of a host that the app does not serve', async () => {
