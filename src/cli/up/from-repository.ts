@@ -9,7 +9,7 @@ import { assertRepo, parseDefaultBranch, redactUrl } from '../../git/names.ts';
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
-import { assertLabelsSupported } from '../../workflows/label-support.ts';
+import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';

@@ -1,8 +1,8 @@
 import { projectModelSchema } from '../../../app/settings/model.ts';
 import { appNameFrom } from '../../../app/settings/name.ts';
 import { defaultDriver } from '../../../config/schema.ts';
+import { assertLabelsSupported } from '../../../rpc/label-support.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
-import { assertLabelsSupported } from '../../../workflows/label-support.ts';
 import { analyzeDirectory, type DirectoryAnalysis } from '../../up/analyze.ts';
 import { assertDeployable, findOwner } from '../../up/from-directory.ts';
 import { terminalPrompt } from '../../up/prompt.ts';

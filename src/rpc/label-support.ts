@@ -1,6 +1,6 @@
 import { CoveyError } from '../lib/errors.ts';
-import type { PeerConnection } from '../rpc/connection.ts';
-import { clusterMethods } from '../rpc/proto.ts';
+import type { PeerConnection } from './connection.ts';
+import { clusterMethods } from './proto.ts';
 
 /**
  * Checks that no node runs a version before 0.4.0, which drops proxy labels and `--protect`.
