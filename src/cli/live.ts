@@ -4,7 +4,7 @@ import { createLogUpdate } from 'log-update';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { formatElapsedPrefix, isStepInProgress, progressText, stepText } from './progress-text.ts';
-import { withSelectedCluster } from './suggestions.ts';
+import { withConnectionFlags } from './suggestions.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
 /**
@@ -42,7 +42,7 @@ export function createLiveView(
   const printPermanently = (text: string) => {
     // log-update's `persist` truncates text that is taller than the terminal, such as a long plan.
     update.clear();
-    terminal.write(`${withSelectedCluster(text)}\n`);
+    terminal.write(`${withConnectionFlags(text)}\n`);
   };
   const timer = setInterval(draw, FRAME_INTERVAL_MS);
 

@@ -9,16 +9,10 @@ import { readIfExists } from '../lib/files.ts';
 import { DEFAULT_PEER_PORT, formatPeerTarget, type PeerTarget, parsePeerTarget } from '../rpc/dial.ts';
 import { loadTls, type TlsKeys } from '../rpc/tls.ts';
 import { findSavedCluster, preferPeer, selectedClusterName } from './clusters.ts';
+import type { ConnectionOptions } from './suggestions.ts';
 import { loadKeysForToken } from './token-keys.ts';
 
-interface GlobalOptions {
-  cluster?: string;
-  peer?: string[];
-  tlsDir?: string;
-  ca?: string;
-  cert?: string;
-  key?: string;
-  insecure?: boolean;
+interface GlobalOptions extends ConnectionOptions {
   json?: boolean;
   verbose?: boolean;
 }

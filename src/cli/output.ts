@@ -2,10 +2,10 @@ import { stripVTControlCharacters } from 'node:util';
 import type { CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
-import { withSelectedCluster } from './suggestions.ts';
+import { withConnectionFlags } from './suggestions.ts';
 
 export function print(line: string): void {
-  printVerbatim(withSelectedCluster(line));
+  printVerbatim(withConnectionFlags(line));
 }
 
 /** Prints data, in which quoted commands must stay as they are. */
@@ -22,7 +22,7 @@ export function printError({ code, message, hint }: CoveyError, json: boolean): 
   if (json) printErrorJson(code, message, hint);
   else {
     const lines = hint === undefined ? [message] : [message, hint];
-    writeError(`covey: ${withSelectedCluster(sanitizeText(lines.join('\n')))}\n`);
+    writeError(`covey: ${withConnectionFlags(sanitizeText(lines.join('\n')))}\n`);
   }
 }
 

@@ -4,7 +4,7 @@ import { CLI_GROUP, commandNames, findCommandName, loadCommands } from './comman
 import { exitHelp, exitStatusesByCommand } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { USAGE_HINT, writeError } from './output.ts';
-import { suggestForCluster } from './suggestions.ts';
+import { suggestForConnection } from './suggestions.ts';
 
 const footer = `
 Run \`covey COMMAND --help\` for the arguments and options of a command.
@@ -75,7 +75,7 @@ function rootCommand(json: boolean): Command {
     .version(version, '--version', 'print the version')
     .configureHelp(helpLayout)
     .addHelpText('after', footer)
-    .hook('preAction', (program) => suggestForCluster(program.opts<{ cluster?: string }>().cluster))
+    .hook('preAction', (program) => suggestForConnection(program.opts()))
     .showHelpAfterError(USAGE_HINT)
     .configureOutput({ writeErr: json ? () => undefined : writeError })
     .exitOverride();

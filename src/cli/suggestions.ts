@@ -1,24 +1,56 @@
 // Adds what only the CLI knows to the commands that messages suggest, so that they can be pasted.
+import { resolve } from 'node:path';
+import { redactText } from '../lib/redact.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
 
-const QUOTED_COMMAND = /`covey ([^`\n]+)`/g;
+/** Matches a command in backticks, also at the end of a pipeline. */
+const QUOTED_COMMAND = /(`(?:[^`\n]* \| )?covey) ([^`\n]+`)/g;
 
 /** These commands choose a cluster themselves, or need none. */
 const WITHOUT_CLUSTER = /^(--|login\b|logout\b|cluster (use|list|init)\b)/;
 
-let selectedCluster: string | undefined;
-
-/** Sets the value of `--cluster` for all later output of this process. */
-export function suggestForCluster(name: string | undefined): void {
-  selectedCluster = name;
+/** The global options that select a cluster and the credentials for it. Secrets are only in files. */
+export interface ConnectionOptions {
+  cluster?: string;
+  peer?: string[];
+  tlsDir?: string;
+  ca?: string;
+  cert?: string;
+  key?: string;
+  insecure?: boolean;
 }
 
-/** Adds `--cluster` to each command in a text. Without it, a command would change the default cluster. */
-export function withSelectedCluster(text: string): string {
-  const cluster = selectedCluster;
-  if (cluster === undefined) return text;
-  return text.replace(QUOTED_COMMAND, (command, words: string) =>
-    WITHOUT_CLUSTER.test(words) ? command : `\`covey --cluster ${shellQuote(cluster)} ${words}\``,
+let connectionFlags: readonly string[] = [];
+
+/** Sets the flags that all later output of this process adds to its suggestions. */
+export function suggestForConnection(options: ConnectionOptions): void {
+  const { cluster, peer = [], tlsDir, ca, cert, key, insecure } = options;
+  // A user may have passed a token or a key in place of a name.
+  const flag = (
+    name: string,
+    value: string | undefined,
+    placeholder: string,
+    format = (text: string) => text,
+  ) =>
+    value === undefined ? [] : [name, redactText(value) === value ? shellQuote(format(value)) : placeholder];
+  // Some suggestions are run in another directory.
+  const absolute = (path: string) => resolve(path);
+  connectionFlags = [
+    ...flag('--cluster', cluster, 'NAME'),
+    ...peer.flatMap((each) => flag('--peer', each, 'HOST')),
+    ...flag('--tls-dir', tlsDir, 'DIR', absolute),
+    ...flag('--ca', ca, 'FILE', absolute),
+    ...flag('--cert', cert, 'FILE', absolute),
+    ...flag('--key', key, 'FILE', absolute),
+    ...(insecure ? ['--insecure'] : []),
+  ];
+}
+
+/** Adds those flags to each command in a text. Without them, a command would change the default cluster. */
+export function withConnectionFlags(text: string): string {
+  if (connectionFlags.length === 0) return text;
+  return text.replace(QUOTED_COMMAND, (command, start: string, words: string) =>
+    WITHOUT_CLUSTER.test(words) ? command : [start, ...connectionFlags, words].join(' '),
   );
 }
 

@@ -68,6 +68,18 @@ describe('saved clusters', () => {
     expect((await runCli(suggested.split(' '))).stdout).toContain('app-of-club');
   });
 
+  test('a command that an error suggests has the peers and the certificates of the failed one', async () => {
+    await startSavedCluster('office');
+    const served = await startFakePeer({
+      Apps: async () => ({ apps: [{ name: 'app-of-peer' }] }),
+      Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey apps`.' })),
+    });
+    const flags = ['--peer', addressOf(served), '--tls-dir', certificates.dir('alice')];
+    const { stderr } = await runCli(['nodes', ...flags]);
+    const [, suggested = ''] = /`covey ([^`]+)`/.exec(stderr) ?? [];
+    expect((await runCli(suggested.split(' '))).stdout).toContain('app-of-peer');
+  });
+
   test('an unreachable peer is skipped, and the one that responds is tried first next time', async () => {
     const stopped = await startFakePeer({});
     await stopped.stop(0);

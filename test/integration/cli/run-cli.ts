@@ -18,10 +18,19 @@ export async function startFakePeer(Cluster: Partial<RpcHandlers['Cluster']>): P
   return served;
 }
 
-/** Runs the CLI as alice, without inheriting any variable from the test's environment. */
+/** The addresses that `peerArgs` has returned. */
+const fakePeerAddresses = new Set<string>();
+
+/**
+ * Runs the CLI as alice, without inheriting any variable from the test's environment. The result of
+ * `peerArgs` becomes `COVEY_PEERS`, because the flag would put a random port into each suggested command.
+ */
 export function covey(args: string[], env: Record<string, string> = {}) {
-  return execa(process.execPath, [cliPath, ...args], {
-    env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), ...env },
+  const at = args.findIndex((arg) => fakePeerAddresses.has(arg));
+  const isOnlyPeer = at !== -1 && args.filter((arg) => arg === '--peer').length === 1;
+  const peers = isOnlyPeer && { COVEY_PEERS: args[at] };
+  return execa(process.execPath, [cliPath, ...(isOnlyPeer ? args.toSpliced(at - 1, 2) : args)], {
+    env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), ...env, ...peers },
     extendEnv: false,
     reject: false,
     stdin: 'ignore',
@@ -29,7 +38,11 @@ export function covey(args: string[], env: Record<string, string> = {}) {
   });
 }
 
-export const peerArgs = (served: RpcServer) => ['--peer', `127.0.0.1:${served.port}`];
+export function peerArgs({ port }: RpcServer): string[] {
+  fakePeerAddresses.add(`127.0.0.1:${port}`);
+  return ['--peer', `127.0.0.1:${port}`];
+}
+
 export const shopRepoAndBranch = ['https://git.example.com/shop', 'master'];
 
 export const plan = {

@@ -199,7 +199,7 @@ it('keeps the pushed branch of an adopted app, fetches its upload, and then reje
   expect(await readFile(join(release, 'file'), 'utf8')).toBe('uploaded');
 
   await writeRecord(app, { ...record, settings: settingsOf(commit) });
-  expect((await push('n1')).stderr).toContain('`covey up` has given it another source');
+  expect((await push('n1')).stderr).toMatch(/`covey .*up` has given it another source/);
 });
 
 it('never passes the address of an upload to git', async () => {
