@@ -30,6 +30,7 @@ export function applySettings(model: unknown, context: SettingsContext): unknown
     source,
     model: data.model,
     sites: routesSummary.sites,
+    ports: routesSummary.ports,
     context,
   });
   const summary = mergeSummaries([routesSummary, data.summary, { differences }]);

@@ -16,6 +16,7 @@ export const COMPOSE_DIFFERENCES = {
   'shared-network': 'differences',
   'internal-network': 'differences',
   'proxied-requests': 'differences',
+  'client-address': 'differences',
   'release-files': 'differences',
   'git-owner': 'differences',
   'covey-files': 'differences',

@@ -3,6 +3,7 @@ import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { isDockerSocket } from '../definition/advice.ts';
 import { unescapeText } from '../definition/model-text.ts';
 import type { SettingsContext } from './context.ts';
+import { runsOnSeveralNodes } from './data/draft.ts';
 import { subpathOf } from './data/mount-paths.ts';
 import { differenceFor } from './differences.ts';
 import type { ProjectModel, ProjectService } from './model.ts';
@@ -15,6 +16,7 @@ interface ChangedProject {
   source: ProjectModel;
   model: ProjectModel;
   sites: AppSummary['sites'];
+  ports: AppSummary['ports'];
   context: SettingsContext;
 }
 
@@ -77,7 +79,7 @@ function nameDifferences(project: ChangedProject): SummaryDifference[] {
 }
 
 function networkDifferences(project: ChangedProject): SummaryDifference[] {
-  const { source, model, sites } = project;
+  const { source, model, sites, ports } = project;
   const hasJoined = (now: ProjectService, declared: ProjectService) =>
     isOnClusterNetwork(model, now) && !isOnClusterNetwork(source, declared);
   const isInternal = ({ networks }: ProjectService) =>
@@ -107,6 +109,15 @@ function networkDifferences(project: ChangedProject): SummaryDifference[] {
       sites.map(({ service }) => service),
       (list) => `Requests reach ${list} through covey's proxy.`,
       'Read the client from X-Forwarded-For and X-Forwarded-Proto.',
+    ),
+    ...differenceFor(
+      'client-address',
+      // Docker itself opens the ports of a service that runs on every node.
+      ports.flatMap(({ service, reach }) =>
+        reach === 'every-node' && !runsOnSeveralNodes(model.services[service] ?? {}) ? [service] : [],
+      ),
+      (list) => `The open ports of ${list} see every client as Docker's gateway.`,
+      "Do not trust or ban by address there. To see the clients, bind the port to the master's address, or use the PROXY protocol. See docs/guides/domains.md.",
     ),
   ];
 }

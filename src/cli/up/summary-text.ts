@@ -21,7 +21,7 @@ interface PrintablePath {
 }
 
 const PORT_REACH: Readonly<Record<string, string>> = {
-  'every-node': "open on every node; the container does not see clients' addresses",
+  'every-node': 'open on every node',
   master: 'open on the master only',
   loopback: "private: open on the master's loopback address",
   site: 'not opened: the site replaces it',

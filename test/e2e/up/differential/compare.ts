@@ -123,10 +123,11 @@ const CAUSES: [DifferenceId, (each: Case) => string[] | undefined][] = [
     ({ key, covey, service }) => subjectIf(key === 'default route' && covey === 'yes', service),
   ],
   ['proxied-requests', ({ key, service }) => subjectIf(key === 'site client', service)],
+  ['client-address', ({ key, service }) => subjectIf(key === 'port client', service)],
   [
     'published-port',
     ({ key, service }) =>
-      subjectIf(/^(HostConfig\.PortBindings\.|Config\.ExposedPorts\.|port client$)/.test(key), service),
+      subjectIf(/^(HostConfig\.PortBindings\.|Config\.ExposedPorts\.)/.test(key), service),
   ],
   [
     'data-volume',

@@ -31,7 +31,19 @@ describe('the differences from Compose in the summary', () => {
     ['a network name', onFront, front({ name: 'shared' }), ['network-name front']],
     ['the network of a proxy', onFront, front({ name: 'traefik', external: true }), ['proxy-network front']],
     ["Docker's bridge", { network_mode: 'bridge' }, {}, ['bridge-mode web']],
-    ['a forwarded port', publish('2222:22'), {}, ['shared-network web']],
+    ['a forwarded port', publish('2222:22'), {}, ['shared-network web', 'client-address web']],
+    [
+      'a port that Docker opens on every node',
+      { ...publish('2222:22'), labels: { 'covey.nodes': 'all' } },
+      {},
+      [],
+    ],
+    [
+      'a forwarded port of a service that declares the network of the proxies',
+      { ...onFront, ...publish('2222:22') },
+      front({ name: 'cluster_default', external: true }),
+      ['client-address web'],
+    ],
     ['a site', publish('80:80'), { domains }, ['shared-network web', 'proxied-requests web']],
     [
       'a site on an internal network',
@@ -81,11 +93,6 @@ describe('the differences from Compose in the summary', () => {
     ['a file of the node', bind('/etc/localtime'), {}],
     ['the container name of an adopted app', { container_name: 'app' }, { settings: { adopted: true } }],
     ['a service that does not start', { container_name: 'app', profiles: ['tools'] }, {}],
-    [
-      'a service that declares the network of the proxies',
-      { ...onFront, ...publish('2222:22') },
-      front({ name: 'cluster_default', external: true }),
-    ],
   ])('are empty for %s', (_, web, options) => {
     expect(differencesOf(web, options)).toEqual([]);
   });

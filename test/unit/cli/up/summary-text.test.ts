@@ -25,7 +25,7 @@ it('the summary aligns its columns and marks unprotected data', () => {
 sites:
   https://shop.example.com  web:80
 ports:
-  2222/tcp  web:22  open on every node; the container does not see clients' addresses
+  2222/tcp  web:22  open on every node
 data:
   ./data      db:/var/lib/db  replicated, filled once from the source
   /srv/media  web:/media      NOT PROTECTED, stays on the node
