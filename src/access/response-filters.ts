@@ -25,7 +25,11 @@ export const filterAppsForTenant = ({ apps = [] }: AppsReply, view: TenantView):
   apps: apps.filter(({ name }) => view.owns(name)).map(({ owner: _, ...app }) => app),
 });
 
-export const filterNodesForTenant = ({ nodes = [] }: NodesReply, { apps }: TenantView): NodesReply => ({
+export const filterNodesForTenant = (
+  { nodes = [], checksProxyLabels }: NodesReply,
+  { apps }: TenantView,
+): NodesReply => ({
+  ...(checksProxyLabels && { checksProxyLabels }),
   nodes: nodes.map(({ name, state, silent, witness }) => ({
     name,
     state,

@@ -99,7 +99,7 @@ async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFl
   });
   const addDomains =
     planned && flags.domain === undefined ? await chooseSuggestedDomains(planned, session, yes) : [];
-  if (addDomains.length > 0) await assertLabelsSupported(session);
+  if (planned?.plan.summary?.suggestedDomains.length) await assertLabelsSupported(session);
   if (addDomains.length === 0) await deployWithSettings(session, request, { ...flags, planned });
   else await deployWithSettings(session, { ...request, addDomains }, flags);
 }

@@ -5,5 +5,8 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import { clusterHealth } from '../status/outages.ts';
 
 export function nodesHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHandlers['Cluster']['Nodes'] {
-  return async () => ({ nodes: nodeRows({ ...clusterHealth(memory), apps: recordedAppsIn(memory.view()) }) });
+  return async () => ({
+    nodes: nodeRows({ ...clusterHealth(memory), apps: recordedAppsIn(memory.view()) }),
+    checksProxyLabels: true,
+  });
 }

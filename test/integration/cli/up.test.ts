@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
+import type { NodesReply } from '../../../src/generated/covey/v1/NodesReply.ts';
 import type { Plan } from '../../../src/generated/covey/v1/Plan.ts';
 import type { SettingsReply } from '../../../src/generated/covey/v1/SettingsReply.ts';
 import type { UpRequest__Output as UpRequest } from '../../../src/generated/covey/v1/UpRequest.ts';
@@ -58,7 +59,7 @@ const PLAN: Plan = {
 /** Runs a command against a peer with at most one app, and returns what the peer has received. */
 async function run(
   args: string[],
-  cluster: { app?: App; settings?: SettingsReply; plan?: Plan; finalPlan?: Plan } = {},
+  cluster: { app?: App; settings?: SettingsReply; plan?: Plan; finalPlan?: Plan; nodes?: NodesReply } = {},
 ) {
   const requests: UpRequest[] = [];
   let pushes = 0;
@@ -66,6 +67,7 @@ async function run(
     Apps: async () => ({ apps: cluster.app ? [cluster.app] : [] }),
     App: async () => ({ containers: [{ service: 'web' }] }),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
+    Nodes: async () => cluster.nodes ?? { checksProxyLabels: true },
     BaseDomain: async () => ({}),
     async *Files() {
       yield* [];
@@ -306,4 +308,15 @@ test("covey up reports once that an image's volume is replicated", async () => {
   const settings = { hasSettings: true, source: { upload: 'a'.repeat(40) }, volumes: ['shop_html'] };
   const later = await run(args, { finalPlan, app: { name: 'shop' }, settings });
   expect([later.stderr, later.stdout.includes(path)]).toEqual(['', false]);
+});
+
+test('a project from git with proxy labels is refused if the peer is older, even without its version', async () => {
+  const args = ['up', 'https://git.example.com/shop', '--branch', 'main', '--domain', 'a.test', '--yes'];
+  const plan = { ...PLAN, summary: { ...PLAN.summary, suggestedDomains: ['a.test=web:80'] } };
+  const refused = await run(args, { plan, nodes: { nodes: [{ name: 'node2' }] } });
+  expect(refused).toMatchObject({
+    stderr: expect.stringContaining('newer version'),
+    requests: [{ planOnly: true }],
+  });
+  expect(await run(args, { plan })).toMatchObject({ exitCode: 0, requests: [{}, { planOnly: false }] });
 });

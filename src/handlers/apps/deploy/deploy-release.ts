@@ -16,6 +16,7 @@ import { admitPlacement, admitRelease } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { recordUpdateFor } from './commit.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
+import { assertLabelsSupported } from './label-support.ts';
 import { planRelease, redactWarnings } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
@@ -84,6 +85,7 @@ export async function deployRelease(
       master = nodes.master;
       release = await inspect(await fetchRelease(deps, { ...requested, spec: { ...spec, ...nodes } }));
     }
+    await assertLabelsSupported(deps, release);
     const admitted = await place(release);
     imagesAction = imageVolumesAction(admitted);
     const placed = imagesAction ? await prepareImages(admitted, imagesAction, admit) : admitted;

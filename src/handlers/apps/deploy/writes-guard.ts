@@ -35,7 +35,7 @@ interface Replacement {
 }
 
 /** Returns the nodes that have reported a version that cannot store or watch data in releases. */
-const olderNodes = ({ gossip }: GuardDeps, members: readonly Member[]): string[] =>
+export const olderNodes = ({ gossip }: GuardDeps, members: readonly Member[]): string[] =>
   reportedPeers(gossip, members)
     .filter(({ peer, isDown }) => (peer ? !peer.capabilities?.includes(DATA_FILES_CAPABILITY) : !isDown))
     .map(({ member }) => member.name);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { namedAppSource } from '../../../../../src/app/identity.ts';
 import { recordSchema } from '../../../../../src/app/record.ts';
+import { withDefaultDomain } from '../../../../../src/app/settings/change.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { appSummarySchema } from '../../../../../src/app/settings/summary.ts';
 import { recordUpdateOf } from '../../../../../src/engine/operations/change.ts';
@@ -10,6 +11,7 @@ import { rollbackSettings } from '../../../../../src/handlers/apps/deploy/adopti
 import { deployRelease } from '../../../../../src/handlers/apps/deploy/deploy-release.ts';
 import type { DeployDeps, ReleaseSpec } from '../../../../../src/handlers/apps/deploy/stages.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { createWarning } from '../../../../../src/lib/warnings.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 import { full, release, running } from '../../../engine/planner/cases.ts';
@@ -32,6 +34,8 @@ interface Scenario {
   snapshots?: string[];
   /** Further fields of the release. */
   inspected?: object;
+  /** Further fields of the release if n2 inspects it. */
+  inspectedOnOther?: object;
   /** The capabilities that the other node reports. */
   capabilities?: string[];
 }
@@ -46,6 +50,7 @@ async function deploy(scenario: Scenario) {
     fetch: { commit: 'c', hasSettings: true },
     inspect: { ...release({ master: 'n1', volumes }), ...scenario.inspected },
     survey: { ...survey, containers: old ? [running('db')] : [], unnamed: old ? ['db:/db'] : [] },
+    writes: { files: {} },
     'image-volumes': { ids: { db: 'sha256:1' }, origins: {}, volumes: declared },
   };
   const operation: AppOperation = {
@@ -59,6 +64,8 @@ async function deploy(scenario: Scenario) {
       steps.push(`${action.kind}@${node}${'unused' in action ? ` ${action.unused}` : ''}`);
       if (steps.filter((step) => step.startsWith('inspect')).length === rejectedAt)
         throw new CoveyError('invalid', 'No.');
+      if (action.kind === 'inspect' && node === 'n2' && scenario.inspectedOnOther)
+        return { ...Object(results.inspect), ...scenario.inspectedOnOther };
       return results[action.kind];
     },
     forget: async (_node, _title, { kind }) => void steps.push(`undo ${kind}`),
@@ -71,7 +78,7 @@ async function deploy(scenario: Scenario) {
   const reportOf = (capabilities: string[] | undefined) => ({
     entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }],
   });
-  const reports = { n1: reportOf(['app-settings']), n2: reportOf(scenario.capabilities) };
+  const reports = { n1: reportOf(['app-settings', 'data-files']), n2: reportOf(scenario.capabilities) };
   const deps: DeployDeps = fakeContext({
     gossip: { states: () => new Map(Object.entries(reports)), contacts: () => new Map() },
     node: 'n1',
@@ -197,5 +204,46 @@ describe('a wildcard host in a CADDYFILE', () => {
   it('is accepted if all nodes support it, or if the app has it already', async () => {
     expect((await deploy({ ...scenario, capabilities: ['app-settings'] })).error).toBeUndefined();
     expect((await deploy({ ...scenario, old: { ...legacy, domains } })).error).toBeUndefined();
+  });
+});
+
+describe('a release whose proxy labels affect a site', () => {
+  const sites = [{ url: 'https://a.test', service: 'web', port: 80 }];
+  const siteLabels = [{ domain: 'a.test', site: 'a.test', label: 'auth', restricts: true, applied: true }];
+  const unlabelled = { summary: appSummarySchema.parse({ sites }) };
+  const inspected = { summary: appSummarySchema.parse({ sites, siteLabels }) };
+  const scenario = { inspected, capabilities: ['app-settings'], dryRun: true };
+  const old = { ...legacy, settings: EMPTY };
+  const refusal = { code: 'refused', message: expect.stringMatching(/a\.test.* n2/) };
+
+  it.each([
+    ['a new app', {}],
+    ['a new commit', { old: { ...old, commit: 'earlier' } }],
+    ['changed settings', { old, spec: { settings: { ...EMPTY, unpublished: [1] } } }],
+  ])('is refused for %s while a node runs 0.3.0', async (_, more) => {
+    expect((await deploy({ ...scenario, ...more })).error).toMatchObject(refusal);
+  });
+
+  it('is refused if it withholds the default domain, which an older node would serve', async () => {
+    const warnings = [createWarning('label-not-applied', { message: 'Not served.' })];
+    const settings = withDefaultDomain(EMPTY, 'a.test');
+    const withheld = { summary: appSummarySchema.parse({ warnings }) };
+    expect((await deploy({ ...scenario, inspected: withheld, spec: { settings } })).error).toMatchObject(
+      refusal,
+    );
+  });
+
+  it('is accepted after the upgrade, and if it is already running', async () => {
+    const capabilities = ['app-settings', 'data-files'];
+    expect((await deploy({ ...scenario, capabilities })).error).toBeUndefined();
+    expect((await deploy({ ...scenario, old })).error).toBeUndefined();
+  });
+
+  it('is inspected on the coordinator if its master runs 0.3.0, which reports no labels', async () => {
+    const onOlder = { ...scenario, spec: { master: 'n2' }, inspectedOnOther: unlabelled };
+    const { error, steps } = await deploy(onOlder);
+    expect(error).toMatchObject(refusal);
+    expect(steps).toEqual(['fetch@n2', 'inspect@n2', 'fetch@n1', 'inspect@n1', 'undo fetch', 'undo fetch']);
+    expect((await deploy({ ...onOlder, inspected: unlabelled })).error).toBeUndefined();
   });
 });
