@@ -85,7 +85,7 @@ export function createBaseImageCollector(): {
 }
 
 /** Returns the image names in a Dockerfile, with `*` for each variable that has no value. */
-function imageReferencesIn({ dockerfile, args }: BuildRecipe): string[] {
+export function imageReferencesIn({ dockerfile, args }: BuildRecipe): string[] {
   const defaults = [...dockerfile.matchAll(ARG_INSTRUCTION)].flatMap(([, line = '']) =>
     [...line.matchAll(ARG_ASSIGNMENT)].map(([, name, value = '']) => [
       name,

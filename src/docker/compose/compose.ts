@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { withoutAppliedSettings } from '../../app/settings/apply.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../../lib/command.ts';
@@ -171,6 +172,15 @@ export interface Compose {
     project: string,
     options?: ComposeOptions & ServiceSelection & TenantOption & BuildOptions,
   ): Promise<Record<string, BaseImages>>;
+  /**
+   * Returns the services whose builds have the same inputs as in `before`, a release of the same commit
+   * with other settings.
+   */
+  unchangedBuilds(
+    dir: string,
+    project: string,
+    options: DockerCallOptions & { before: string },
+  ): Promise<string[]>;
   /** Creates networks, volumes and containers without starting them. Docker mounts the volumes. */
   create: ComposeCommand;
   /** Starts existing containers, dependencies first. Errors: also `failed` if one is missing. */
@@ -595,6 +605,14 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       const release = await withSettings(dir, project, options);
       if (release) return release.whileBuilding(build);
       return build({ model: await escapedConfig(dir, project, options), redact: (text) => text });
+    },
+
+    async unchangedBuilds(dir, project, { before, signal }) {
+      const inputsOf = async (each: string) => (await withSettings(each, project, { signal }))?.buildInputs();
+      const [next = [], previous] = [await inputsOf(dir), await inputsOf(before)];
+      return [...next].flatMap(([name, inputs]) =>
+        isDeepStrictEqual(inputs, previous?.get(name)) ? [name] : [],
+      );
     },
 
     async create(dir, project, options = {}) {

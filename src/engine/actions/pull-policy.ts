@@ -25,8 +25,10 @@ export const pullPolicySchema = z.object({
   running: imageIdsSchema,
   /** False if only the settings change. */
   refresh: z.boolean(),
-  /** The running images by service, if no input of any build has changed. */
+  /** The running images by service, if the commit has not changed. */
   unchanged: imageIdsSchema.optional(),
+  /** The running release's directory, if its other settings may have resulted in other builds. */
+  before: z.string().optional(),
   /** The settings have run with images that `running` cannot list, as in a preview or a restored app. */
   hasRunElsewhere: z.boolean().optional(),
 });
@@ -71,9 +73,10 @@ const MAX_PARALLEL_PULLS = 4;
 /** Finds or pulls the images that `docker compose up` would not build. Errors: as `Compose`. */
 export async function applyPullPolicies(
   deps: BuildDeps,
-  request: PolicyRequest,
+  received: PolicyRequest,
   options: ActionOptions,
 ): Promise<PolicyResult> {
+  const request = { ...received, unchanged: await unchangedImages(deps, received, options) };
   const { declared } = request;
   const byImage = Map.groupBy(Object.entries(declared), ([, { name, platform }]) => `${name} ${platform}`);
   const groups = [...byImage.values()].map((entries): ImageGroup => {
@@ -96,6 +99,27 @@ export async function applyPullPolicies(
   for (const decision of decisions)
     await addImage(deps, request, { ...decision, failure: failures.get(decision), result }, options);
   return { ...result, prebuilt: result.prebuilt.toSorted() };
+}
+
+/** Returns the running images of the services whose builds would have the same inputs. */
+async function unchangedImages(
+  { compose }: BuildDeps,
+  { folder, project, declared, unchanged = {}, before }: PolicyRequest,
+  { signal, report }: ActionOptions,
+): Promise<Record<string, string>> {
+  if (before === undefined || !Object.values(declared).some(({ isBuilt }) => isBuilt)) return unchanged;
+  const services = await compose
+    .unchangedBuilds(folder, project, { before, signal })
+    .catch((thrown): string[] => {
+      signal.throwIfAborted();
+      // A deploy must be able to replace a damaged release.
+      report(
+        -1,
+        joinSentences([asCoveyError(thrown).message, 'All images are built again, and may differ.']),
+      );
+      return [];
+    });
+  return Object.fromEntries(Object.entries(unchanged).filter(([service]) => services.includes(service)));
 }
 
 /** Adds a group's image to `result`, unless it has to be built. */
@@ -212,12 +236,12 @@ const isFatal = ([{ otherwise }, { code }]: [Decision, CoveyError]): boolean =>
 /** Adds the running images of a group that is built, if a build would have the same inputs. */
 async function keepUnchangedBuilds(
   { engine }: BuildDeps,
-  { project, declared, unchanged }: PolicyRequest,
+  { project, declared, unchanged, refresh }: PolicyRequest,
   { group: { services, builders }, result }: { group: ImageGroup; result: PolicyResult },
   signal: AbortSignal,
 ): Promise<void> {
   for (const service of builders) {
-    const id = declared[service]?.pullPolicy === 'build' ? undefined : unchanged?.[service];
+    const id = refresh && declared[service]?.pullPolicy === 'build' ? undefined : unchanged?.[service];
     if (id && (await engine.imageId(retainedImageName(project, id), { signal }))) result.ids[service] = id;
   }
   for (const service of services)

@@ -1,8 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { dockerfileSources } from '../../../lib/dockerfile-sources.ts';
 import { hasCode } from '../../../lib/files.ts';
-import { type BytePath, childPath, isWithin, lastSegment, pathSegments, toBytePath } from './byte-path.ts';
-import { dockerfileSources } from './dockerfile-sources.ts';
 import {
   type IgnoreRule,
   isIgnoredBy,
@@ -10,7 +9,8 @@ import {
   type PathPattern,
   parseDockerignore,
   parsePathPattern,
-} from './ignore-rules.ts';
+} from '../../../lib/ignore-rules.ts';
+import { type BytePath, childPath, isWithin, lastSegment, pathSegments, toBytePath } from './byte-path.ts';
 import type { WritableMount } from './owners.ts';
 import { readSourceText, sourceReadError } from './read-source.ts';
 

@@ -1,7 +1,7 @@
 import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
+import { type IgnoreRule, isIgnoredBy, type PathPattern, parseGitignore } from '../../../lib/ignore-rules.ts';
 import { type BytePath, childPath, isWithin, lastSegment, pathSegments } from './byte-path.ts';
 import type { LocalGitState } from './git-state.ts';
-import { type IgnoreRule, isIgnoredBy, type PathPattern, parseGitignore } from './ignore-rules.ts';
 import { buildSourcesOf, type ProjectNeeds } from './project-needs.ts';
 import { readSourceText } from './read-source.ts';
 

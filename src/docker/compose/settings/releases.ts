@@ -20,6 +20,7 @@ import {
   writePinnedModel,
 } from '../release-files.ts';
 import { envFilesForBuilds } from './build-env-files.ts';
+import { buildInputsOf } from './build-inputs.ts';
 import { withBuildSecretFiles } from './build-secrets.ts';
 import { concealValues, keyOfVariables, type RevealedRelease, revealValues } from './concealed.ts';
 import type { DockerCall } from './config-command.ts';
@@ -76,6 +77,8 @@ export interface ReleaseWithSettings {
   pin(pinModel: (model: unknown) => Promise<unknown>): Promise<RunnableModel>;
   /** Returns the filter for the output of the release's containers and scripts. */
   redactor(): Promise<RunnableModel['redact']>;
+  /** Returns the result of `buildInputsOf`. */
+  buildInputs(): Promise<Map<string, unknown>>;
   /** Runs `work` with the model for builds, whose secrets are files in memory. */
   whileBuilding<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
   /** Runs `work` with the model that starts the containers, after writing its files to memory. */
@@ -199,6 +202,12 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
 
     async redactor() {
       return runnable(await readPinnedModel(dir), await readVariables()).redact;
+    },
+
+    async buildInputs() {
+      const { model } = await declared();
+      const envFiles = await envFilesForBuilds(model, releaseRoot, (await readVariables())?.variables ?? []);
+      return buildInputsOf(model, { root: dir, project, envFiles });
     },
 
     async whileBuilding(work) {

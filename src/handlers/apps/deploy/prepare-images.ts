@@ -1,3 +1,5 @@
+import { dirname } from 'node:path';
+import { deployDirectory } from '../../../app/record.ts';
 import { type AppSettings, hasSameImageInputs, isSameSettings } from '../../../app/settings/settings.ts';
 import { imageVolumesResult } from '../../../engine/actions/image-volumes.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
@@ -41,14 +43,17 @@ const currentImages = ({ old, releases }: PlacedDeploy) =>
   old && releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;
 
 function pullPolicyOf(deploy: PlacedDeploy) {
-  const { spec, old, settings } = deploy;
+  const { operation, spec, old, settings, fetch } = deploy;
   const images = currentImages(deploy);
   const isSameCommit = spec.commit === old?.commit;
-  const unchanged = isSameCommit && hasSameImageInputs(old.settings, settings) && images?.services;
+  const hasSameInputs = hasSameImageInputs(old?.settings, settings);
+  const unchanged = isSameCommit && (hasSameInputs || old.master === spec.master) && images?.services;
+  const before = unchanged && !hasSameInputs && deployDirectory(dirname(fetch.folder), operation.app, old);
   return {
     running: images?.ids ?? {},
     refresh: Boolean(spec.refresh) || !isSameCommit,
     ...(unchanged && { unchanged }),
+    ...(before && { before }),
     // Only `Up` with a source creates an app whose settings have never run.
     ...(!images && (old || !spec.refresh) && { hasRunElsewhere: true }),
   };

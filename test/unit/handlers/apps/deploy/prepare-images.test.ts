@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { deployDirectory } from '../../../../../src/app/record.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { imageVolumesAction } from '../../../../../src/handlers/apps/deploy/prepare-images.ts';
 import type { PlacedDeploy } from '../../../../../src/handlers/apps/deploy/stages.ts';
@@ -66,3 +67,26 @@ it.each([
   } as unknown as PlacedDeploy;
   expect(imageVolumesAction(deploy)?.policy).toEqual({ running: {}, refresh: true, hasRunElsewhere });
 });
+
+it.each([
+  [
+    'n1',
+    { unchanged: { db: 'id' }, before: deployDirectory('/deploy', 'shop', { ...old, deploy_date: '' }) },
+  ],
+  ['n2', {}],
+])(
+  'a deploy with changed variables on %s compares its builds only with a release on that node',
+  (master, policy) => {
+    const deploy = {
+      operation: { app: 'shop', dryRun: false },
+      course: {},
+      spec: { master, commit: 'running' },
+      commit: 'running',
+      fetch: { folder: '/deploy/shop@second', project: 'shop' },
+      settings: settingsOf('v2'),
+      old,
+      releases: [{ record: old, images: { node: 'n1', ids, services: { db: 'id' } } }],
+    } as unknown as PlacedDeploy;
+    expect(imageVolumesAction(deploy)?.policy).toEqual({ running: ids, refresh: false, ...policy });
+  },
+);

@@ -1,10 +1,6 @@
 import { expect, it } from 'vitest';
-import { dockerfileSources } from '../../../../../src/cli/up/upload/dockerfile-sources.ts';
-import {
-  isIgnoredBy,
-  parseDockerignore,
-  parseGitignore,
-} from '../../../../../src/cli/up/upload/ignore-rules.ts';
+import { dockerfileSources } from '../../../src/lib/dockerfile-sources.ts';
+import { isIgnoredBy, parseDockerignore, parseGitignore } from '../../../src/lib/ignore-rules.ts';
 
 it.each([
   ['*.log', 'a/b.log', true],

@@ -1,5 +1,4 @@
 import { posix } from 'node:path';
-import { type BytePath, pathSegments } from './byte-path.ts';
 
 /** One matcher for each segment of a path. `**` matches any number of segments. */
 export type PathPattern = readonly (RegExp | '**')[];
@@ -34,7 +33,7 @@ const classMembers = (members: string): string =>
   });
 
 /** Parses a pattern that is relative to a directory, as Docker reads it. `.` has no segments. */
-export function parsePathPattern(glob: BytePath): PathPattern {
+export function parsePathPattern(glob: string): PathPattern {
   const segments = posix.normalize(`/${glob}`).split('/');
   return segments.filter((each) => each !== '').map((each) => (each === '**' ? each : segmentMatcher(each)));
 }
@@ -73,7 +72,7 @@ export function parseDockerignore(text: string): IgnoreRule[] {
   });
 }
 
-function matchesPattern(pattern: PathPattern, segments: readonly BytePath[]): boolean {
+function matchesPattern(pattern: PathPattern, segments: readonly string[]): boolean {
   const matchesFrom = (patternIndex: number, index: number): boolean => {
     const [matcher, segment] = [pattern[patternIndex], segments[index]];
     if (matcher === undefined) return segment === undefined;
@@ -87,7 +86,7 @@ function matchesPattern(pattern: PathPattern, segments: readonly BytePath[]): bo
 }
 
 /** Whether the pattern may match the path, one of its ancestors, or a path below it. */
-export function overlapsPattern(pattern: PathPattern, segments: readonly BytePath[]): boolean {
+export function overlapsPattern(pattern: PathPattern, segments: readonly string[]): boolean {
   for (const [index, segment] of segments.entries()) {
     const matcher = pattern[index];
     if (matcher === undefined || matcher === '**') return true;
@@ -99,10 +98,10 @@ export function overlapsPattern(pattern: PathPattern, segments: readonly BytePat
 /** Returns whether the last matching rule ignores the path, or undefined if no rule matches. */
 export function isIgnoredBy(
   rules: readonly IgnoreRule[],
-  path: BytePath,
+  path: string,
   isDirectory: boolean,
 ): boolean | undefined {
-  const segments = pathSegments(path);
+  const segments = path === '' ? [] : path.split('/');
   const rule = rules.findLast(
     ({ pattern, isDirectoryOnly }) => (isDirectory || !isDirectoryOnly) && matchesPattern(pattern, segments),
   );

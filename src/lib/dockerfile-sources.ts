@@ -1,10 +1,8 @@
-import type { BytePath } from './byte-path.ts';
-
 /**
  * Returns the patterns of the paths that a Dockerfile reads from its build context. A source with a
  * variable may be any path, so it is returned as `.`.
  */
-export function dockerfileSources(dockerfile: string): BytePath[] {
+export function dockerfileSources(dockerfile: string): string[] {
   const instructions = dockerfile
     .replace(/^[ \t]*#.*\r?\n/gm, '')
     .replace(/[\\`][ \t]*\r?\n/g, ' ')
