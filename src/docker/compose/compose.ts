@@ -15,7 +15,7 @@ import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './ba
 import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadComposeModel } from './load-model.ts';
 import type { ModelSource } from './missing-values.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
-import { type OneOffTemplate, planOneOffTemplate } from './one-off.ts';
+import { type OneOffContainer, type OneOffTemplate, planOneOffTemplate } from './one-off.ts';
 import {
   type DeclaredImage,
   declaredImagesOf,
@@ -91,6 +91,9 @@ interface ServiceSelection {
   services?: readonly string[] | undefined;
 }
 
+/** Makes the services of these inactive profiles available. */
+type ProfileSelection = Pick<LoadOptions, 'profiles'>;
+
 interface TenantOption {
   /**
    * The tenant who owns the app. Images, including base images, then come only from registries,
@@ -165,12 +168,12 @@ export interface Compose {
    * image is used, except for a tenant. `force` pulls the selected services whatever their `build`
    * and `pull_policy`, and never uses a local image.
    */
-  pull: ComposeCommand<ServiceSelection & TenantOption & PullOptions>;
+  pull: ComposeCommand<ServiceSelection & ProfileSelection & TenantOption & PullOptions>;
   /** Builds services, and returns the base images of each one. */
   build(
     dir: string,
     project: string,
-    options?: ComposeOptions & ServiceSelection & TenantOption & BuildOptions,
+    options?: ComposeOptions & ServiceSelection & ProfileSelection & TenantOption & BuildOptions,
   ): Promise<Record<string, BaseImages>>;
   /**
    * Returns the services whose builds have the same inputs as in `before`, a release of the same commit
@@ -203,7 +206,7 @@ export interface Compose {
   createOneOffTemplate(
     dir: string,
     project: string,
-    options: DockerCallOptions & { service: string; name: string; labels: Readonly<Record<string, string>> },
+    options: DockerCallOptions & OneOffContainer & ProfileSelection,
   ): Promise<OneOffTemplate>;
   /** Stops the containers without removing them. */
   stop: ComposeCommand;
@@ -307,7 +310,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     args: string[],
     options: ComposeOptions &
       NamingOptions &
-      Pick<CommandOptions, 'env' | 'input' | 'timeoutMs' | 'redact'> & { profiles?: readonly string[] },
+      Pick<CommandOptions, 'env' | 'input' | 'timeoutMs' | 'redact'> &
+      ProfileSelection,
   ): Promise<CommandResult> {
     const hasSettings = (await readReleaseSettings(dir)) !== undefined;
     if (!hasSettings) await findComposeFile(dir);
@@ -558,7 +562,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async pull(dir, project, { missing, newest, force, tenant, services: selected, ...options } = {}) {
       const { signal, onLine } = options;
-      const runnable = await (await withSettings(dir, project, options))?.declared();
+      const allProfiles = options.profiles !== undefined;
+      const runnable = await (await withSettings(dir, project, options))?.declared({ allProfiles });
       const declaredModel = runnable ? unescapeDollars(runnable.model) : await config(dir, project, options);
       const declared = Object.entries(services.parse(declaredModel).services);
       const toPull: { service: string; image: string }[] = [];
@@ -603,7 +608,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     async build(dir, project, options = {}) {
       const build = (runnable: RunnableModel) => buildModel({ dir, project }, runnable, options);
       const release = await withSettings(dir, project, options);
-      if (release) return release.whileBuilding(build);
+      if (release) return release.whileBuilding(build, { allProfiles: options.profiles !== undefined });
       return build({ model: await escapedConfig(dir, project, options), redact: (text) => text });
     },
 
@@ -658,10 +663,10 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       });
     },
 
-    async createOneOffTemplate(dir, project, { signal, ...container }) {
+    async createOneOffTemplate(dir, project, { signal, profiles, ...container }) {
       await prepareStart(dir, project, { signal });
       const create = async (runnable?: RunnableModel) => {
-        const full = runnable?.model ?? (await escapedConfig(dir, project, { signal }));
+        const full = runnable?.model ?? (await escapedConfig(dir, project, { signal, profiles }));
         const { model, args, template } = planOneOffTemplate(full, container);
         const input = inputOptions({ model, redact: runnable?.redact ?? ((text) => text) });
         await compose(dir, project, args, { signal, ...input }).catch(async (thrown: unknown) => {

@@ -17,6 +17,17 @@ const IMPOSSIBLE_ENTRYPOINT = '/dev/null/covey-template';
 const OMITTED_KEYS = ['ports', 'container_name', 'hostname', 'mac_address', 'post_start', 'pre_stop'];
 const OMITTED_NETWORK_KEYS = ['aliases', 'ipv4_address', 'ipv6_address', 'link_local_ips', 'mac_address'];
 
+/** These keys would make Compose get an image, or look for services that it does not start. */
+const REPLACED_KEYS = ['build', 'depends_on'];
+
+export interface OneOffContainer {
+  service: string;
+  /** The tag of an image on this node. */
+  image: string;
+  name: string;
+  labels: Readonly<Record<string, string>>;
+}
+
 /**
  * A container that Compose has created, and the properties of the service that it does not have.
  */
@@ -59,7 +70,7 @@ const without = (object: object, keys: readonly string[]) =>
  */
 export function planOneOffTemplate(
   fullModel: unknown,
-  { service, name, labels }: { service: string; name: string; labels: Readonly<Record<string, string>> },
+  { service, image, name, labels }: OneOffContainer,
 ): { model: unknown; args: string[]; template: OneOffTemplate } {
   const model = modelSchema.parse(fullModel);
   const declared = Object.hasOwn(model.services, service) ? model.services[service] : undefined;
@@ -70,7 +81,9 @@ export function planOneOffTemplate(
     attachment && without(attachment, OMITTED_NETWORK_KEYS),
   ]);
   const oneOff = {
-    ...without(declared, OMITTED_KEYS),
+    ...without(declared, [...OMITTED_KEYS, ...REPLACED_KEYS]),
+    image,
+    pull_policy: 'never',
     ...(networks && { networks: Object.fromEntries(attachments) }),
   };
   const isCopiedFrom = (all: z.output<typeof sources>) => (reference: { source: string }) =>

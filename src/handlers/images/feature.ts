@@ -2,6 +2,7 @@ import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
 import type { RegainImage } from '../../engine/actions/containers.ts';
+import type { TrackPull } from '../../engine/actions/images.ts';
 import { imageSteps } from '../../engine/actions/table.ts';
 import type { AccessFeature } from '../access/feature.ts';
 import type { DisksFeature } from '../disks/feature.ts';
@@ -20,6 +21,7 @@ import { createScheduledUpdate, type RunScheduledUpdate } from './scheduled-upda
 export interface ImagesFeature extends Feature {
   registry: ImageRegistry;
   regainImage: RegainImage;
+  trackPull: TrackPull;
   update: RunScheduledUpdate;
 }
 
@@ -54,6 +56,7 @@ export function imagesFeature(
   });
   return {
     registry,
+    trackPull,
     regainImage: createMissingImageFetcher({
       node,
       members: consul.members,

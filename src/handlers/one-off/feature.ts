@@ -16,7 +16,7 @@ export interface OneOffFeature extends Feature {
 export function oneOffFeature(
   { docker: engine, guards, watched, cluster }: Core,
   { compose }: ReleasesFeature,
-  { regainImage }: ImagesFeature,
+  { regainImage, trackPull }: ImagesFeature,
 ): OneOffFeature {
   const temporary = createTemporaryContainers({ ...cluster, engine });
   const runs = createActiveRuns({ ...cluster, temporary });
@@ -28,7 +28,15 @@ export function oneOffFeature(
     handlers: {
       Cluster: { Run: runHandler(cluster) },
       Peer: {
-        ContainerRun: containerRunHandler({ ...cluster, engine, compose, regainImage, runs, forbids }),
+        ContainerRun: containerRunHandler({
+          ...cluster,
+          engine,
+          compose,
+          regainImage,
+          trackPull,
+          runs,
+          forbids,
+        }),
       },
     },
     beforeStep: runs.beforeStep,

@@ -2,6 +2,7 @@ import { projectOf } from '../../app/identity.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { recordAppCall } from '../../engine/operations/call-history.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -10,6 +11,7 @@ import { forwardCommandInput } from '../containers/command-input.ts';
 import type { ActiveRuns } from './active-runs.ts';
 import { admitRun, assertLeaseHeld, type RunAdmissionDeps } from './admission.ts';
 import { readRunStart } from './request.ts';
+import { provideServiceImage, type ServiceImage, type ServiceImageDeps } from './service-image.ts';
 import { type OneOffStartDeps, startOneOffContainer } from './start-container.ts';
 import { stoppedDependenciesHint } from './stopped-dependencies.ts';
 
@@ -52,7 +54,7 @@ const exitStatusError = (status: number): CoveyError | undefined =>
 
 /** Runs a command in a one-off container on this node. */
 export function containerRunHandler(
-  deps: RunAdmissionDeps & OneOffStartDeps & { runs: ActiveRuns; logger: Logger },
+  deps: RunAdmissionDeps & OneOffStartDeps & ServiceImageDeps & { runs: ActiveRuns; logger: Logger },
 ): RpcHandlers['Peer']['ContainerRun'] {
   return async function* (inputs, { signal }) {
     const { start, rest } = await readRunStart(inputs);
@@ -62,8 +64,19 @@ export function containerRunHandler(
     try {
       const existing = await admitRun(deps, app, container.signal);
       run.admit(existing);
+      const stderrLine = (line: string) => ({ stderr: Buffer.from(`${line}${start.tty ? '\r\n' : '\n'}`) });
+      const provided = Promise.withResolvers<ServiceImage>();
+      yield* streamMessages<{ stderr: Buffer }>(async (emit) => {
+        const onLine = (line: string) => emit(stderrLine(line));
+        provided.resolve(
+          await provideServiceImage(deps, existing, { service, signal: container.signal, onLine }),
+        );
+      });
+      const request = { ...start, ...(await provided.promise) };
+      // A pull or a build may have taken minutes.
+      assertLeaseHeld(deps, app);
       deps.logger.info({ app, container: container.name }, 'Starting a one-off container');
-      const session = await container.start(() => startOneOffContainer(deps, existing, start, container));
+      const session = await container.start(() => startOneOffContainer(deps, existing, request, container));
       // If the lease expired during the start, its keeper may have missed this container.
       assertLeaseHeld(deps, app);
       // This is not awaited, because it may still be waiting for input after the command has
@@ -78,7 +91,7 @@ export function containerRunHandler(
         container.signal.throwIfAborted();
         assertLeaseHeld(deps, app);
         const hint = await stoppedDependenciesHint(deps.deployRoot, existing, service);
-        if (hint) yield { stderr: Buffer.from(`covey: ${hint}${start.tty ? '\r\n' : '\n'}`) };
+        if (hint) yield stderrLine(`covey: ${hint}`);
       }
       yield { exitCode };
     } catch (thrown) {

@@ -80,7 +80,10 @@ export interface ReleaseWithSettings {
   /** Returns the result of `buildInputsOf`. */
   buildInputs(): Promise<Map<string, unknown>>;
   /** Runs `work` with the model for builds, whose secrets are files in memory. */
-  whileBuilding<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
+  whileBuilding<T>(
+    work: (runnable: RunnableModel) => Promise<T>,
+    options?: { allProfiles?: boolean },
+  ): Promise<T>;
   /** Runs `work` with the model that starts the containers, after writing its files to memory. */
   whileStarting<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
 }
@@ -210,8 +213,8 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
       return buildInputsOf(model, { root: dir, project, envFiles });
     },
 
-    async whileBuilding(work) {
-      const { model, redact } = await declared();
+    async whileBuilding(work, options) {
+      const { model, redact } = await declared(options);
       const readSecret = (name: string) => requireStore().readSecret(holder, name, call.signal);
       const envFiles = await envFilesForBuilds(model, releaseRoot, (await readVariables())?.variables ?? []);
       return withScratchDirectory(async (scratch) =>

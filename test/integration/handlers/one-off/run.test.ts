@@ -7,6 +7,7 @@ import { lockKey } from '../../../../src/app/keys.ts';
 import { deployDirectory } from '../../../../src/app/record.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { retainedImageRepository } from '../../../../src/docker/images/image-name.ts';
 import { loadHistory } from '../../../../src/engine/operations/log.ts';
 import type { RunInput } from '../../../../src/generated/covey/v1/RunInput.ts';
 import type { RunStart } from '../../../../src/generated/covey/v1/RunStart.ts';
@@ -39,28 +40,42 @@ const COMPOSE_FILE = `services:
     volumes: ["data:/data"]
     networks: [front, back]
     configs: [{ source: motd, target: /new/directory/motd }]
+  same-image: { image: "${TINY_IMAGE}", profiles: [tools], volumes: ["data:/data"], depends_on: [web] }
+  pulled: { image: "PULLED", profiles: [tools], network_mode: none }
+  built:
+    build: { dockerfile_inline: "FROM ${TINY_IMAGE}\\nENV BUILT=yes" }
+    profiles: [tools]
+    network_mode: none
+  own-volume: { image: "${TINY_IMAGE}", profiles: [tools], volumes: ["own:/own"] }
+  dependent: { image: "${TINY_IMAGE}", profiles: [tools], depends_on: [built] }
 configs:
   motd: { content: copied }
 volumes:
   data:
+  own:
 networks:
   front:
   back: { internal: true }
 `;
 
 /** Pins a release on node2 without starting it, so that it has neither networks nor volumes yet. */
-async function startStoppedApp() {
+async function startStoppedApp(owner?: string) {
   const deployRoot = await mkdtemp(join(tmpdir(), 'covey-run-'));
   cleanup.add(() => rm(deployRoot, { recursive: true }));
   const project = projectOf(app);
   const record = { repo_url: 'https://h/shop', branch: 'master', master: 'node2', deploy_date: '1' };
   const directory = deployDirectory(deployRoot, app, record);
   await mkdir(directory);
-  await writeFile(join(directory, 'compose.yaml'), COMPOSE_FILE);
-  const compose = createCompose(await dockerTools());
+  const pulled = `127.0.0.1:1/${project}:1`;
+  await writeFile(join(directory, 'compose.yaml'), COMPOSE_FILE.replace('PULLED', pulled));
+  cleanup.add(async () => {
+    for (const name of [pulled, ...(await engine.imageNames(retainedImageRepository(project)))])
+      await engine.untagImage(name);
+  });
+  const compose = createCompose({ ...(await dockerTools()), env: { COMPOSE_BAKE: 'false' } });
   await compose.pin(directory, project, { images: { web: TINY_IMAGE }, logLimits: undefined });
   const kv = fakeKv();
-  kv.write(`app/${app}`, JSON.stringify(record));
+  kv.write(`app/${app}`, JSON.stringify({ ...record, owner }));
   // The label has a value of its own, so that no sweep removes the containers of another test.
   const temporary = createTemporaryContainers({ node: project, engine, logger });
   cleanup.add(async () => {
@@ -77,6 +92,7 @@ async function startStoppedApp() {
         node,
         forbids: () => false,
         regainImage: async () => false,
+        trackPull: (_names, pull) => pull(),
       }),
     },
   }));
@@ -85,7 +101,7 @@ async function startStoppedApp() {
       yield { start: { app, service: 'web', ...start } };
       yield* inputs;
     });
-  return { kv, runs, open, project, containers: () => engine.containers({ project }) };
+  return { kv, runs, open, project, pulled, containers: () => engine.containers({ project }) };
 }
 
 test('runs a command with the settings of a stopped service, and leaves only a history entry', async () => {
@@ -156,4 +172,37 @@ test('rejects an unknown service and invalid requests without creating a contain
       message: expect.stringContaining(text),
     });
   expect(await containers()).toEqual([]);
+});
+
+test('a service of an inactive profile gets its image once, and shares the volumes of the app', {
+  timeout: 120_000,
+}, async () => {
+  const { open, containers, pulled } = await startStoppedApp();
+  const run = (service: string, script: string) => collectOutput(open({ service, argv: sh(script) }));
+  expect(await run('same-image', 'echo shared > /data/f')).toEqual({ stdout: '', stderr: '', exitCode: 0 });
+  expect(await run('web', 'cat /data/f')).toMatchObject({ stdout: 'shared\n' });
+  expect(await run('built', 'echo $BUILT')).toMatchObject({
+    stdout: 'yes\n',
+    stderr: expect.stringContaining('Building'),
+  });
+  expect(await run('built', 'echo $BUILT')).toMatchObject({ stdout: 'yes\n', stderr: '' });
+  // The registry refuses every connection.
+  await expect(run('pulled', 'true')).rejects.toMatchObject({ code: 'failed' });
+  await engine.tagImage((await engine.imageId(TINY_IMAGE)) ?? '', pulled);
+  expect(await run('pulled', 'echo local')).toMatchObject({ stdout: 'local\n', exitCode: 0 });
+  expect(await containers()).toEqual([]);
+});
+
+test.each([
+  ['own-volume', undefined, 'volume own'],
+  ['dependent', undefined, 'depends on built'],
+  ['built', 'acme', 'tenant'],
+  ['pulled', 'acme', 'tenant'],
+])('the inactive service %s of the owner %s is refused with advice', async (service, owner, reason) => {
+  const { open } = await startStoppedApp(owner);
+  await expect(collectOutput(open({ service, argv: ['true'] }))).rejects.toMatchObject({
+    code: 'refused',
+    message: expect.stringContaining(reason),
+    hint: expect.stringContaining('`profiles`'),
+  });
 });
