@@ -5,7 +5,9 @@ import { expect, test } from 'vitest';
 import { projectOf } from '../../../../src/app/identity.ts';
 import { lockKey } from '../../../../src/app/keys.ts';
 import { deployDirectory } from '../../../../src/app/record.ts';
+import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { writeReleaseSettings } from '../../../../src/docker/compose/release-settings.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import { retainedImageRepository } from '../../../../src/docker/images/image-name.ts';
 import { loadHistory } from '../../../../src/engine/operations/log.ts';
@@ -59,7 +61,13 @@ networks:
 `;
 
 /** Pins a release on node2 without starting it, so that it has neither networks nor volumes yet. */
-async function startStoppedApp(owner?: string) {
+async function startStoppedApp({
+  owner,
+  hasSettings,
+}: {
+  owner?: string | undefined;
+  hasSettings?: boolean;
+} = {}) {
   const deployRoot = await mkdtemp(join(tmpdir(), 'covey-run-'));
   cleanup.add(() => rm(deployRoot, { recursive: true }));
   const project = projectOf(app);
@@ -72,7 +80,15 @@ async function startStoppedApp(owner?: string) {
     for (const name of [pulled, ...(await engine.imageNames(retainedImageRepository(project)))])
       await engine.untagImage(name);
   });
-  const compose = createCompose({ ...(await dockerTools()), env: { COMPOSE_BAKE: 'false' } });
+  if (hasSettings) {
+    await mkdir(join(directory, '.git'));
+    await writeReleaseSettings(directory, { app, settings: appSettingsSchema.parse({}) });
+  }
+  const compose = createCompose({
+    ...(await dockerTools()),
+    driver: 'local',
+    env: { COMPOSE_BAKE: 'false' },
+  });
   await compose.pin(directory, project, { images: { web: TINY_IMAGE }, logLimits: undefined });
   const kv = fakeKv();
   kv.write(`app/${app}`, JSON.stringify({ ...record, owner }));
@@ -174,24 +190,28 @@ test('rejects an unknown service and invalid requests without creating a contain
   expect(await containers()).toEqual([]);
 });
 
-test('a service of an inactive profile gets its image once, and shares the volumes of the app', {
-  timeout: 120_000,
-}, async () => {
-  const { open, containers, pulled } = await startStoppedApp();
-  const run = (service: string, script: string) => collectOutput(open({ service, argv: sh(script) }));
-  expect(await run('same-image', 'echo shared > /data/f')).toEqual({ stdout: '', stderr: '', exitCode: 0 });
-  expect(await run('web', 'cat /data/f')).toMatchObject({ stdout: 'shared\n' });
-  expect(await run('built', 'echo $BUILT')).toMatchObject({
-    stdout: 'yes\n',
-    stderr: expect.stringContaining('Building'),
-  });
-  expect(await run('built', 'echo $BUILT')).toMatchObject({ stdout: 'yes\n', stderr: '' });
-  // The registry refuses every connection.
-  await expect(run('pulled', 'true')).rejects.toMatchObject({ code: 'failed' });
-  await engine.tagImage((await engine.imageId(TINY_IMAGE)) ?? '', pulled);
-  expect(await run('pulled', 'echo local')).toMatchObject({ stdout: 'local\n', exitCode: 0 });
-  expect(await containers()).toEqual([]);
-});
+test.for([false, true])(
+  'a service of an inactive profile gets its image once, and shares the volumes of the app (settings: %s)',
+  {
+    timeout: 120_000,
+  },
+  async (hasSettings) => {
+    const { open, containers, pulled } = await startStoppedApp({ hasSettings });
+    const run = (service: string, script: string) => collectOutput(open({ service, argv: sh(script) }));
+    expect(await run('same-image', 'echo shared > /data/f')).toEqual({ stdout: '', stderr: '', exitCode: 0 });
+    expect(await run('web', 'cat /data/f')).toMatchObject({ stdout: 'shared\n' });
+    expect(await run('built', 'echo $BUILT')).toMatchObject({
+      stdout: 'yes\n',
+      stderr: expect.stringContaining('Building'),
+    });
+    expect(await run('built', 'echo $BUILT')).toMatchObject({ stdout: 'yes\n', stderr: '' });
+    // The registry refuses every connection.
+    await expect(run('pulled', 'true')).rejects.toMatchObject({ code: 'failed' });
+    await engine.tagImage((await engine.imageId(TINY_IMAGE)) ?? '', pulled);
+    expect(await run('pulled', 'echo local')).toMatchObject({ stdout: 'local\n', exitCode: 0 });
+    expect(await containers()).toEqual([]);
+  },
+);
 
 test.each([
   ['own-volume', undefined, 'volume own'],
@@ -199,7 +219,7 @@ test.each([
   ['built', 'acme', 'tenant'],
   ['pulled', 'acme', 'tenant'],
 ])('the inactive service %s of the owner %s is refused with advice', async (service, owner, reason) => {
-  const { open } = await startStoppedApp(owner);
+  const { open } = await startStoppedApp({ owner });
   await expect(collectOutput(open({ service, argv: ['true'] }))).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining(reason),
