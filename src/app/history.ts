@@ -90,7 +90,7 @@ export function parseOperations(key: string, value: string): PastOperation[] {
   } catch (cause) {
     throw new CoveyError('invalid', `Cannot parse the history in the Consul key ${key}.`, {
       cause,
-      hint: `Run \`consul kv delete ${key}\`. This discards the app's history, and the next operation starts a new one.`,
+      hint: `Run \`docker exec covey-consul consul kv delete ${key}\` on a node. This discards the app's history, and the next operation starts a new one.`,
     });
   }
 }

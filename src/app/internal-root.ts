@@ -17,7 +17,7 @@ export type InternalRoot = z.output<typeof internalRoot>;
 
 /** @throws CoveyError `invalid` */
 export function parseInternalRoot(value: string): InternalRoot {
-  const hint = `Run \`consul kv delete ${INTERNAL_ROOT_KEY}\`. A node then writes the key again.`;
+  const hint = `Run \`docker exec covey-consul consul kv delete ${INTERNAL_ROOT_KEY}\` on a node. A node then writes the key again.`;
   return parseKeyValue(INTERNAL_ROOT_KEY, value, internalRoot, hint);
 }
 

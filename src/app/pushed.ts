@@ -70,7 +70,7 @@ export type PushedBranch = z.output<typeof schema>;
 
 /** @throws CoveyError `invalid` */
 export function parsePushed(app: string, value: string): PushedBranch {
-  const hint = `Run \`consul kv delete ${PUSHED_PREFIX}${app}\`, and then push again.`;
+  const hint = `Run \`docker exec covey-consul consul kv delete ${PUSHED_PREFIX}${app}\` on a node, and then push again.`;
   return parseKeyValue(`${PUSHED_PREFIX}${app}`, value, schema, hint);
 }
 

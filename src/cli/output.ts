@@ -29,6 +29,9 @@ export function printError({ code, message, hint }: CoveyError, json: boolean): 
 /** Redacts the text first: an error may quote a token that was typed as the wrong argument. */
 export const writeError = (text: string): unknown => process.stderr.write(redactText(text));
 
+/** Writes a line that may suggest a command to standard error. */
+export const printAdvice = (line: string): unknown => writeError(`${withConnectionFlags(line)}\n`);
+
 export const USAGE_HINT = 'Run `covey --help` or `covey COMMAND --help` for usage.';
 
 /** Writes a usage error as JSON. Without `--json`, the parser prints the error itself. */

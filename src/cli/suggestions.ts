@@ -3,11 +3,12 @@ import { resolve } from 'node:path';
 import { redactText } from '../lib/redact.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
 
-/** Matches a command in backticks, also at the end of a pipeline. */
-const QUOTED_COMMAND = /(`(?:[^`\n]* \| )?covey) ([^`\n]+`)/g;
+/** Matches a command line in backticks, and the start of each covey command in such a line. */
+const QUOTED_COMMAND = /`(?:\(?|[^`\n]* \| )covey [^`\n]+`/g;
+const PROGRAM = /(?<=^`\(?| \| )covey (?=\S)/g;
 
-/** These commands choose a cluster themselves, or need none. */
-const WITHOUT_CLUSTER = /^(--|login\b|logout\b|cluster (use|list|init)\b)/;
+/** These commands choose a cluster themselves, need none, or are run on another machine. */
+const WITHOUT_CLUSTER = /^(--|login\b|logout\b|cluster (use|list|init|rejoin)\b)/;
 
 /** The global options that select a cluster and the credentials for it. Secrets are only in files. */
 export interface ConnectionOptions {
@@ -49,10 +50,18 @@ export function suggestForConnection(options: ConnectionOptions): void {
 /** Adds those flags to each command in a text. Without them, a command would change the default cluster. */
 export function withConnectionFlags(text: string): string {
   if (connectionFlags.length === 0) return text;
-  return text.replace(QUOTED_COMMAND, (command, start: string, words: string) =>
-    WITHOUT_CLUSTER.test(words) ? command : [start, ...connectionFlags, words].join(' '),
+  return text.replace(QUOTED_COMMAND, (line) =>
+    line.replace(PROGRAM, (program, at: number) =>
+      WITHOUT_CLUSTER.test(line.slice(at + program.length))
+        ? program
+        : `${program}${connectionFlags.join(' ')} `,
+    ),
   );
 }
+
+/** Adds those flags to a command that is printed on its own line, without backticks. */
+export const pastableCommand = (command: string): string =>
+  withConnectionFlags(`\`${command}\``).slice(1, -1);
 
 /** Replaces the placeholder `APP`, which code below the level of apps has to use, in each command. */
 export function withAppName(message: string, app: string): string {

@@ -5,7 +5,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
-import { print, printJson, printVerbatim, sanitizeText, writeError } from '../output.ts';
+import { print, printAdvice, printJson, printVerbatim, sanitizeText } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { formatSettingsChange, formatSettingsList, nodeStateLines, overrideLines } from './text.ts';
 import { parseSettingArguments, readSettingInput, type SettingInputOptions } from './values.ts';
@@ -70,7 +70,7 @@ function getCommand(): Command {
         const reply = await connection.call(clusterMethods.Config, {}, { signal, deadline: CALL_TIMEOUT_MS });
         const setting = reply.settings.find((each) => each.key === key);
         const notes = [...overrideLines(reply, [key]), ...nodeStateLines(reply)];
-        if (!json) for (const note of notes) writeError(`${note}\n`);
+        if (!json) for (const note of notes) printAdvice(note);
         if (setting === undefined || (setting.source === 'default' && setting.value === ''))
           throw new CoveyError('not-found', `The cluster has no value for \`${key}\`.`, {
             hint: `Run \`covey config set ${key}\` to set it.`,

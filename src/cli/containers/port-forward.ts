@@ -6,7 +6,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
-import { print, printJson, sanitizeLine, writeError } from '../output.ts';
+import { print, printAdvice, printJson, sanitizeLine, writeError } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { forwardSocket } from './forward-socket.ts';
 import { type ForwardSpec, parseForwardSpec } from './forward-spec.ts';
@@ -98,7 +98,7 @@ async function serveConnection(
   } catch (thrown) {
     const { code, message, hint = '' } = asCoveyError(thrown);
     if (json) printJson({ failed: { client, code, message, hint } });
-    else writeError(`covey: ${sanitizeLine(await shorten(`${message} ${hint}`.trim()))}\n`);
+    else printAdvice(`covey: ${sanitizeLine(await shorten(`${message} ${hint}`.trim()))}`);
   }
 }
 

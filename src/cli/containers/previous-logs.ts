@@ -4,7 +4,7 @@ import type { PreviousLogsRequest } from '../../generated/covey/v1/PreviousLogsR
 import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { appsInHistory, resolveAppName } from '../names/resolve.ts';
-import { formatUtcTime, print, printJson, sanitizeLine, writeError } from '../output.ts';
+import { formatUtcTime, print, printAdvice, printJson, sanitizeLine } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { logEventJson, logWriter } from './log-output.ts';
 
@@ -54,7 +54,7 @@ async function showLogsOf(
       if (!json) print(sanitizeLine(headingOf(part)));
     } else if (line && json) printJson({ ...current, ...logEventJson(line) });
     else if (line) writeLine(line);
-    else if (warning) writeError(`covey: ${sanitizeLine(warning)}\n`);
+    else if (warning) printAdvice(`covey: ${sanitizeLine(warning)}`);
   }
 }
 

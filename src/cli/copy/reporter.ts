@@ -2,6 +2,7 @@ import { formatSize } from '../../access/sizes.ts';
 import { isPlainTerminal } from '../../config/cli-environment.ts';
 import type { TreeItem } from '../../lib/file-copy/entries.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
+import { pastableCommand } from '../suggestions.ts';
 
 /** The outcome of a copy, as `--json` prints it. */
 export interface CopySummary {
@@ -75,7 +76,7 @@ export function createCopyReporter({ json, quiet }: { json: boolean; quiet: bool
       const restore = `covey restore ${app} --snapshot ${name}`;
       if (json) return printJson({ snapshot: name, restore });
       print(`Saved snapshot ${sanitizeLine(name)}. To return the entire volume to that state, run:`);
-      print(`  ${sanitizeLine(restore)}`);
+      print(`  ${pastableCommand(sanitizeLine(restore))}`);
     },
     finish(summary, destination) {
       clear();

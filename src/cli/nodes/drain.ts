@@ -12,7 +12,7 @@ import {
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
 import { YES_HELP } from '../options.ts';
-import { formatTable, print, printJson, sanitizeLine, sanitizeText } from '../output.ts';
+import { formatTable, print, printAdvice, printJson, sanitizeLine, sanitizeText } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 
 interface Options {
@@ -129,7 +129,7 @@ async function prepare(
   const call = <Reply>(name: string, request: object, until: AbortSignal) =>
     connection.call(clusterMethodNamed<Reply>(name), request, { signal: until });
   for await (const event of prepareDrain({ call }, { node, waits }, signal)) {
-    if ('warning' in event) process.stderr.write(`warning: ${sanitizeLine(problemText(event.warning))}\n`);
+    if ('warning' in event) printAdvice(`warning: ${sanitizeLine(problemText(event.warning))}`);
     else if (!json) print(sanitizeLine(event.message));
   }
 }

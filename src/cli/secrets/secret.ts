@@ -8,6 +8,7 @@ import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 import { interruptible } from '../session.ts';
+import { pastableCommand } from '../suggestions.ts';
 import { readSecretValue } from './value.ts';
 
 /** A rotation may have to rewrite every secret. */
@@ -132,7 +133,7 @@ function setText(name: string, { app, services, repo, branch }: SetSecretReply):
   if (repo.startsWith('covey://apps/'))
     return `${saved} The next \`covey restart\` or \`covey up\` passes it to ${services.join(', ')}.`;
   const deployLine = `covey deploy ${shellQuote(sanitizeLine(repo))} ${shellQuote(sanitizeLine(branch))} --same-commit`;
-  return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${deployLine}`;
+  return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${pastableCommand(deployLine)}`;
 }
 
 function listText({ app, secrets }: SecretsReply): string {

@@ -5,6 +5,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, formatTitledList } from '../output.ts';
+import { pastableCommand } from '../suggestions.ts';
 
 const help = `
 covey checks each image at most once every four hours. To deploy the newer
@@ -45,7 +46,7 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
       : [
           formatTitledList(
             'To deploy the newer images, run:',
-            apps.map((app) => `covey update ${app}`),
+            apps.map((app) => pastableCommand(`covey update ${app}`)),
           ),
         ]),
     ...(problems.length === 0 ? [] : [formatTitledList('Problems:', problems)]),

@@ -11,6 +11,7 @@ import { removeAbandonedRelease } from '../../docker/release-cleanup.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { createReleaseDir, exists } from '../../lib/release-dirs.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { type ActionOptions, createGitProgressReporter } from './action.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 
@@ -91,7 +92,7 @@ export const fetchStep = defineNodeStep({
     return [
       mounted === undefined
         ? `saved the files that the release wrote to its directory in ${place}`
-        : `did not remove ${place}, because something is mounted in it. Run \`umount ${mounted.join(' ')}\``,
+        : `did not remove ${place}, because something is mounted in it. Run \`umount ${mounted.map(shellQuote).join(' ')}\``,
     ];
   },
 });

@@ -103,7 +103,7 @@ const parseLast = (key: string, value: string): LastBackups =>
     key,
     value,
     lastSchema,
-    `Run \`consul kv delete ${key}\`. The next backup recreates the key.`,
+    `Run \`docker exec covey-consul consul kv delete ${key}\` on a node. The next backup recreates the key.`,
   );
 
 /** Returns the key of an app's job, which differs from that of an earlier app with the same name. */

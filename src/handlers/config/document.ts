@@ -25,7 +25,7 @@ export const settingSecretId = (name: string): SecretId => ({ app: CLUSTER_APP_N
 
 /** Errors: `invalid`. */
 export function parseSettingsDocument(text: string): SettingsDocument {
-  const hint = `Run \`consul kv delete ${CLUSTER_SETTINGS_KEY}\`, then \`covey config list\`. The nodes retain their settings.`;
+  const hint = `Run \`docker exec covey-consul consul kv delete ${CLUSTER_SETTINGS_KEY}\` on a node, then \`covey config list\`. The nodes retain their settings.`;
   return parseKeyValue(CLUSTER_SETTINGS_KEY, text, settingsDocumentSchema, hint);
 }
 

@@ -30,7 +30,7 @@ async function startSecretPeer() {
 }
 
 it('sends a piped value unchanged unless --trim is set, and prints how to deploy it', async () => {
-  const { requests, set } = await startSecretPeer();
+  const { requests, served, set } = await startSecretPeer();
   const bytes = Buffer.from([0, 255, 13, 10]);
   for (const [input, ...args] of [[VALUE], [VALUE, '--trim'], [bytes], [bytes, '--trim']] as const)
     expect((await set(input, app, 'db-password', ...args)).exitCode).toBe(0);
@@ -45,7 +45,7 @@ it('sends a piped value unchanged unless --trim is set, and prints how to deploy
   expect(requests.at(-1)).toMatchObject({ app: '', repo: 'https://git.example.com/shop', branch: 'master' });
   expect([stdout, stderr]).toEqual([
     `Saved secret key for ${app}. The next deploy passes it to web, db. To deploy now:\n` +
-      '  covey deploy https://git.example.com/shop master --same-commit',
+      `  covey ${peerArgs(served).join(' ')} deploy https://git.example.com/shop master --same-commit`,
     '',
   ]);
 });

@@ -1,8 +1,11 @@
 // Passes every command that a message quotes through a shell and through the CLI's parser.
 // `test/full/up/suggestions.test.ts` runs the suggestions of common situations against a cluster.
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Command, CommanderError } from 'commander';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
+import { root } from '../../../docs/generate/root.ts';
 import { loadProgram } from '../../../src/cli/program.ts';
 import { findQuotedCommands, type QuotedCommand, VALUE } from './quoted-commands.ts';
 
@@ -99,4 +102,11 @@ test('a suggested `covey move` keeps the running commit', () => {
   const moves = suggestions.filter(({ text }) => text.startsWith(`covey move ${VALUE}`));
   const deploying = moves.filter(({ text }) => !/--same-commit|--from-replica|--(no-)?slave/.test(text));
   expect(deploying.map((each) => describe(each))).toEqual([]);
+});
+
+test('no message suggests `consul kv` directly, because a node has Consul only in a container', () => {
+  const files = globSync('src/**/*.ts', { cwd: root, exclude: ['src/generated'] });
+  expect(
+    files.filter((file) => /`consul kv (delete|get|put) /.test(readFileSync(join(root, file), 'utf8'))),
+  ).toEqual([]);
 });

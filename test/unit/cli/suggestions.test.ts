@@ -18,6 +18,13 @@ it('adds the flags behind a pipe, and not to a command that selects its own clus
   );
 });
 
+it('adds the flags to both commands of a pipeline, and not to a command for another machine', () => {
+  suggestForConnection({ peer: ['n1'] });
+  expect(
+    withConnectionFlags('`(covey config get a; true) | covey config set a`, `covey cluster rejoin`'),
+  ).toBe('`(covey --peer n1 config get a; true) | covey --peer n1 config set a`, `covey cluster rejoin`');
+});
+
 it.each(['covey_0123456789ab_0123456789abcdef', '-----BEGIN PRIVATE KEY-----\nmade-up'])(
   'does not repeat the secret %j that was passed in place of a file',
   (key) => {

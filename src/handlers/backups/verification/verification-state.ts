@@ -71,7 +71,7 @@ export const parseVerificationState = (app: string, value: string): Verification
     `${BACKUP_VERIFICATION_PREFIX}${app}`,
     value,
     verificationStateSchema,
-    `Run \`consul kv delete ${BACKUP_VERIFICATION_PREFIX}${app}\`, then \`covey verify ${app}\`.`,
+    `Run \`docker exec covey-consul consul kv delete ${BACKUP_VERIFICATION_PREFIX}${app}\` on a node, then \`covey verify ${app}\`.`,
   );
 
 /**

@@ -8,6 +8,7 @@ import {
   okFinding,
   warningFinding,
 } from '../../../lib/check.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { VolumeLeftover } from '../../../volumes/leftover.ts';
 
 export interface StoreSource {
@@ -119,7 +120,9 @@ export function checkStoreLeftovers(root: string, paths: readonly string[]): Fin
       ? ['Run `docker restart covey-peer`. The peer removes the leftovers at startup, or logs why it cannot.']
       : []),
     ...(rest.length > 0
-      ? [`Copy out any files that you need, then run \`btrfs subvolume delete ${rest.join(' ')}\`.`]
+      ? [
+          `Copy out any files that you need, then run \`btrfs subvolume delete ${rest.map(shellQuote).join(' ')}\`.`,
+        ]
       : []),
   ];
   return warningFinding(`leftovers from interrupted transfers: ${names.join(', ')}`, fixes.join(' '));
@@ -130,7 +133,7 @@ export function checkBlockedVolumes(leftovers: readonly VolumeLeftover[]): Findi
   const found = leftovers.map(
     ({ volume, path, error }) => `${path} blocks volume ${volume}: ${error.replace(/\.$/, '')}`,
   );
-  const paths = leftovers.map(({ path }) => path).join(' ');
+  const paths = leftovers.map(({ path }) => shellQuote(path)).join(' ');
   return errorFinding(
     found.join('; '),
     `Copy out any files that you need, then run \`btrfs subvolume delete ${paths}\`. ` +

@@ -57,6 +57,6 @@ export function parseStoredSecret(key: string, value: string): StoredSecret {
 
 /** @throws CoveyError `invalid` */
 export function parseActiveSecretKey(value: string): ActiveSecretKey {
-  const hint = `Run \`consul kv delete ${SECRET_KEY}\`. A node then creates a new encryption key.`;
+  const hint = `Run \`docker exec covey-consul consul kv delete ${SECRET_KEY}\` on a node. A node then creates a new encryption key.`;
   return parseKeyValue(SECRET_KEY, value, activeKeySchema, hint);
 }

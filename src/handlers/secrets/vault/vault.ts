@@ -204,7 +204,7 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Se
       const { app, name } = secretId;
       throw new CoveyError(code, `Cannot re-encrypt the secret ${name} of ${app}: ${message}`, {
         cause: thrown,
-        hint: `Set it again with \`covey secret set ${app} ${name}\`, or delete it with \`consul kv delete ${entry.key}\`. Then run \`covey secret rotate\` again.`,
+        hint: `Set it again with \`covey secret set ${app} ${name}\`, or delete it with \`docker exec covey-consul consul kv delete ${entry.key}\` on a node. Then run \`covey secret rotate\` again.`,
       });
     });
     const { changed, by } = stored;
