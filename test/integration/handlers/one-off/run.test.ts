@@ -49,12 +49,15 @@ const COMPOSE_FILE = `services:
     profiles: [tools]
     network_mode: none
   own-volume: { image: "${TINY_IMAGE}", profiles: [tools], volumes: ["own:/own"] }
+  unscaled: { image: "${TINY_IMAGE}", scale: 0, volumes: ["kept:/kept", "./uploads:/uploads"] }
+  uploader: { image: "${TINY_IMAGE}", profiles: [tools], volumes: ["./uploads:/uploads"] }
   dependent: { image: "${TINY_IMAGE}", profiles: [tools], depends_on: [built] }
 configs:
   motd: { content: copied }
 volumes:
   data:
   own:
+  kept:
 networks:
   front:
   back: { internal: true }
@@ -89,7 +92,10 @@ async function startStoppedApp({
     driver: 'local',
     env: { COMPOSE_BAKE: 'false' },
   });
-  await compose.pin(directory, project, { images: { web: TINY_IMAGE }, logLimits: undefined });
+  await compose.pin(directory, project, {
+    images: { web: TINY_IMAGE, unscaled: TINY_IMAGE },
+    logLimits: undefined,
+  });
   const kv = fakeKv();
   kv.write(`app/${app}`, JSON.stringify({ ...record, owner }));
   // The label has a value of its own, so that no sweep removes the containers of another test.
@@ -225,4 +231,17 @@ test.each([
     message: expect.stringContaining(reason),
     hint: expect.stringContaining('`profiles`'),
   });
+});
+
+test('a service with `scale: 0` runs with its own volume, and an inactive one shares its data directory', async () => {
+  const { open, project } = await startStoppedApp({ hasSettings: true });
+  const run = (service: string, script: string) => collectOutput(open({ service, argv: sh(script) }));
+  await run('uploader', 'echo uploaded > /uploads/f');
+  expect(await run('unscaled', 'cat /uploads/f > /kept/f; cat /kept/f')).toMatchObject({
+    stdout: 'uploaded\n',
+  });
+  const filters = ['--filter', `name=${project}_`, '--filter', 'label=covey.replicate'];
+  const { stdout } = await runCommand('docker', ['volume', 'ls', '--quiet', ...filters]);
+  expect(stdout).toContain(`${project}_kept`);
+  expect(stdout).toContain('uploads');
 });
