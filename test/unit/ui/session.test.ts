@@ -37,7 +37,7 @@ test.each([
   async (version, suggestedDomains, up, status) => {
     const call = async ({ path }: { path: string }) =>
       path.endsWith('/Nodes')
-        ? { nodes: [{ name: 'node2', state: 'alive', version }] }
+        ? { checksProxyLabels: version !== '0.3.0' }
         : { plan: { summary: { suggestedDomains } } };
     expect(await Promise.allSettled([planWith({ call }, { up })])).toMatchObject([
       { status, ...(status === 'rejected' && { reason: { code: 'refused' } }) },
