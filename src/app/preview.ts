@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import { deployCommandOf } from './deploy-command.ts';
 import { normaliseRepo } from './identity.ts';
 import { type AppSettings, gitSourceOf } from './settings/settings.ts';
 
@@ -74,7 +75,7 @@ export function describePreview(
     );
   if (target.record && !target.record.trial)
     throw new CoveyError('refused', `${target.name} already exists and is not a preview.`, {
-      hint: `Use \`covey deploy REPO BRANCH\` to deploy that app, or \`covey migrate ${source.name} ${target.name}\` to copy data into it.`,
+      hint: `Use \`${deployCommandOf(target.record)}\` to deploy that app, or \`covey migrate ${source.name} ${target.name}\` to copy data into it.`,
     });
   if (balanced?.quorum)
     throw new CoveyError(

@@ -1,4 +1,5 @@
 import { volumeCoOwners } from '../../app/claims.ts';
+import { deployCommandOf } from '../../app/deploy-command.ts';
 import { changeProtectionGoal, describeFailover, isTooSmallForFailover } from '../../app/protection-goal.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
@@ -90,13 +91,13 @@ function assertSoleOwnerOfVolumes(app: string, apps: readonly NamedRecord[]): vo
   );
 }
 
-function assertCommitKnown(app: string, { commit }: AppRecord): void {
-  if (commit !== undefined) return;
+function assertCommitKnown(app: string, record: AppRecord): void {
+  if (record.commit !== undefined) return;
   throw new CoveyError(
     'refused',
     `The running commit of ${app} is unknown, because another program wrote its record.`,
     {
-      hint: 'Deploy the app once with `covey deploy REPO BRANCH`, which records the commit.',
+      hint: `Deploy the app once with \`${deployCommandOf(record)}\`, which records the commit.`,
     },
   );
 }

@@ -1,5 +1,5 @@
 import type { Delegator } from '../../access/delegation.ts';
-import { withoutUrlCredentials } from '../../access/repositories.ts';
+import { deployCommandOf } from '../../app/deploy-command.ts';
 import { delegatorOfFollow, type Follow } from '../../app/follow.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -57,6 +57,5 @@ export function deniedAutomationProblems(
 function takeOverCommand({ name, record }: ExistingRecord, isEnabledByCommand: boolean): string | undefined {
   if (isEnabledByCommand) return `covey follow ${shellQuote(name)}`;
   if (record.owner) return undefined;
-  const repo = shellQuote(withoutUrlCredentials(record.repo_url));
-  return `covey deploy ${repo} ${shellQuote(record.branch)} --same-commit`;
+  return `${deployCommandOf(record)} --same-commit`;
 }

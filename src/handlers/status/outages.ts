@@ -1,4 +1,5 @@
 import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
+import { deployCommandOf } from '../../app/deploy-command.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { currentReportOf, memberStateOf, nodesReaching } from '../../cluster/node-reports.ts';
@@ -9,7 +10,6 @@ import type { Member } from '../../consul/members.ts';
 import { MAX_VOTERS } from '../../consul/raft.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { redactText } from '../../lib/redact.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 
 /** One consistent reading of the nodes and of Consul, as this peer sees them. */
@@ -147,7 +147,7 @@ function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   if (health.hasLeader === false) return `Start ${master}. A failover needs a Consul majority.`;
   const command = app.record.settings?.source
     ? moveCommand(app, slave)
-    : `${deployCommand(app)} --master ${slave}`;
+    : `${deployCommandOf(app.record)} --master ${slave}`;
   return `Start ${master}, or make sure that it is off and fail over with \`${command} --from-replica\`.`;
 }
 
@@ -159,7 +159,7 @@ export function lostSlaveFix(app: ExistingRecord): string {
       `The next \`covey up\` chooses a slave. To add one now, run \`${moveCommand(app, master)} --slave NODE\`. ` +
       `To continue without one, run \`${moveCommand(app, master)} --no-slave\`.`
     );
-  const deploy = `${deployCommand(app)} --same-commit`;
+  const deploy = `${deployCommandOf(app.record)} --same-commit`;
   return (
     `Add a slave with \`${deploy} --slave NODE\`. ` +
     `To continue without one, run \`${deploy} --master ${master}\`.`
@@ -170,11 +170,7 @@ export function lostSlaveFix(app: ExistingRecord): string {
 export const hasLostSlave = (record: ExistingRecord['record']): boolean =>
   record.slave === null && record.slave_lost === true;
 
-/** Problems are also sent to webhooks, so the command has no credentials. */
-const deployCommand = ({ record }: ExistingRecord): string =>
-  `covey deploy ${shellQuote(redactText(record.repo_url))} ${shellQuote(record.branch)}`;
-
-/** Unlike `deployCommand`, this also suits an app whose repository and branch only identify it. */
+/** Unlike `deployCommandOf`, this also suits an app whose repository and branch only identify it. */
 export const moveCommand = ({ name }: Pick<ExistingRecord, 'name'>, to: string): string =>
   `covey move ${shellQuote(name)} --to ${to}`;
 

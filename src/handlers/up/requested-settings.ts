@@ -1,3 +1,4 @@
+import { deployCommandOf } from '../../app/deploy-command.ts';
 import { changeSettings } from '../../app/settings/change.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import { appNotFoundError, type ExistingRecord } from '../../cluster/records.ts';
@@ -65,6 +66,6 @@ function assertAdoptable(app: string, existing: ExistingRecord | undefined): voi
   if (commit === undefined)
     throw refuse(
       'its running commit is unknown, because another program wrote its record',
-      'Deploy the app once with `covey deploy REPO BRANCH`, which records the commit.',
+      `Deploy the app once with \`${deployCommandOf(existing.record)}\`, which records the commit.`,
     );
 }
