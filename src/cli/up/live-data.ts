@@ -1,4 +1,5 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, realpath } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
@@ -29,15 +30,15 @@ export async function assertSeedsAreIdle(
   signal: AbortSignal,
 ): Promise<void> {
   if (seeds.length === 0) return;
-  const mounts = await localWritableMounts(signal);
+  const containers = await listLocalContainers(signal);
   for (const seed of seeds) {
     const directory = join(root, seed);
-    const writer = mounts.find(({ source }) => pathInRoot(directory, source) !== undefined);
+    const writer = containers.find((container) => canWrite(container, directory, root));
     if (writer)
       throw new CoveyError(
         'refused',
-        `Cannot upload ./${seed}: the local container ${writer.container} is running and can write to it. ${COPY_RISK}`,
-        { hint: 'Run `docker compose stop`, then run the command again.' },
+        `Cannot upload ./${seed}: the local container ${writer.name} is running and can write to it. ${COPY_RISK}`,
+        { hint: `Run \`docker stop ${writer.name}\`, then run the command again.` },
       );
     const pidFile = await findPidFile(directory, PID_FILE_DEPTH);
     if (pidFile !== undefined)
@@ -50,12 +51,39 @@ export async function assertSeedsAreIdle(
 }
 
 const containerSchema = z.object({
+  Id: z.string(),
   Name: z.string(),
-  Mounts: z.array(z.object({ Source: z.string().default(''), RW: z.boolean() })).nullable(),
+  Labels: z.record(z.string(), z.string()).nullable(),
+  Mounts: z
+    .array(z.object({ Source: z.string().default(''), Destination: z.string(), RW: z.boolean() }))
+    .nullable(),
 });
 
-/** Returns the writable mounts of running containers, or none if Docker does not run here. */
-async function localWritableMounts(signal: AbortSignal): Promise<{ container: string; source: string }[]> {
+interface LocalContainer {
+  name: string;
+  /** The directory of its Compose project. Empty if it has none. */
+  project: string;
+  mounts: { source: string; target: string; isWritable: boolean }[];
+}
+
+const contains = (outer: string, inner: string): boolean =>
+  outer !== '' && inner !== '' && pathInRoot(outer, inner) !== undefined;
+
+/** Whether a container has a writable mount of the path, of a part of it, or of a directory around it. */
+function canWrite({ project, mounts }: LocalContainer, path: string, root: string): boolean {
+  return mounts.some(({ source, target, isWritable }) => {
+    if (!isWritable) return false;
+    if (contains(path, source)) return true;
+    // An editor or a monitoring agent may mount the home directory, and does not write the app's data.
+    if (!contains(source, path) || !(contains(root, source) || contains(root, project))) return false;
+    const inContainer = join(target, pathInRoot(source, path) ?? '');
+    const inner = mounts.filter((each) => each.target !== target && contains(target, each.target));
+    return !inner.some((each) => contains(each.target, inContainer));
+  });
+}
+
+/** Returns the running containers except the CLI's own, or none if Docker does not run here. */
+async function listLocalContainers(signal: AbortSignal): Promise<LocalContainer[]> {
   const options = { env: loadFullEnvironment(), signal, timeoutMs: DOCKER_TIMEOUT_MS, accept: [0, 1] };
   const listed = await runCommand('docker', ['ps', '--quiet'], options).catch((thrown) => {
     if (!['unavailable', 'timeout'].includes(asCoveyError(thrown).code)) throw thrown;
@@ -63,23 +91,38 @@ async function localWritableMounts(signal: AbortSignal): Promise<{ container: st
   const ids = listed?.exitCode === 0 ? listed.stdout.split('\n').filter((id) => id !== '') : [];
   if (ids.length === 0) return [];
   // The status is 1 if a container has exited in the meantime. The others are still printed.
-  const format = '{"Name":{{json .Name}},"Mounts":{{json .Mounts}}}';
+  const format =
+    '{"Id":{{json .Id}},"Name":{{json .Name}},"Labels":{{json .Config.Labels}},"Mounts":{{json .Mounts}}}';
   const { stdout } = await runCommand(
     'docker',
     ['container', 'inspect', '--format', format, ...ids],
     options,
   );
   const lines = stdout.split('\n').filter((line) => line !== '');
-  return lines.flatMap((line) => {
-    const { Name: name, Mounts: mounts } = containerSchema.parse(JSON.parse(line));
-    return (mounts ?? [])
-      .filter((mount) => mount.RW && mount.Source !== '')
-      .map((mount) => ({
-        container: name.replace(/^\//, ''),
-        // Docker Desktop reports the path inside its virtual machine.
-        source: mount.Source.replace(/^\/host_mnt(?=\/)/, ''),
-      }));
-  });
+  const containers = lines.map((line) => containerSchema.parse(JSON.parse(line)));
+  return await Promise.all(
+    containers
+      .filter(({ Id: id }) => id.slice(0, 12) !== hostname())
+      .map(async ({ Name: name, Labels: labels, Mounts: mounts }) => ({
+        name: name.replace(/^\//, ''),
+        project: await localPathOf(labels?.['com.docker.compose.project.working_dir'] ?? ''),
+        mounts: await Promise.all(
+          (mounts ?? []).map(async (mount) => ({
+            source: await localPathOf(mount.Source),
+            target: mount.Destination,
+            isWritable: mount.RW,
+          })),
+        ),
+      })),
+  );
+}
+
+/** Resolves the links in a path that Docker reports, if this user can reach it. */
+async function localPathOf(reported: string): Promise<string> {
+  // Docker Desktop reports the path inside its virtual machine.
+  const path = reported.replace(/^\/host_mnt(?=\/)/, '');
+  const [real] = await Promise.allSettled([realpath(path)]);
+  return path !== '' && real.status === 'fulfilled' ? real.value : path;
 }
 
 async function findPidFile(directory: string, depth: number): Promise<string | undefined> {
