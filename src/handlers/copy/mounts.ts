@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { z } from 'zod';
+import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
 import { type ByteString, isPathWithin, toByteString } from '../../lib/file-copy/entries.ts';
 
 export interface ServiceMount {
@@ -13,6 +14,8 @@ export interface ServiceMount {
   /** The directory of the volume that is mounted. Empty for its root. */
   subpath: ByteString;
   isWritable: boolean;
+  /** For the bind mount of a data file, `KEY/NAME`: the key of its volume, and its name. */
+  dataFile?: string | undefined;
 }
 
 /** All mounts of a service. The first is the container's own file system. */
@@ -23,7 +26,12 @@ const MOUNT_KINDS: Readonly<Record<string, ServiceMount['kind']>> = { volume: 'v
 function serviceMount(
   kind: ServiceMount['kind'],
   target: string,
-  options: { volume?: string | undefined; subpath?: string | undefined; isWritable: boolean },
+  options: {
+    volume?: string | undefined;
+    subpath?: string | undefined;
+    isWritable: boolean;
+    source?: string | null | undefined;
+  },
 ): ServiceMount {
   return {
     target: toByteString(posix.resolve('/', target)),
@@ -31,6 +39,7 @@ function serviceMount(
     volume: options.volume,
     subpath: toByteString(posix.resolve('/', options.subpath ?? '').slice(1)),
     isWritable: options.isWritable,
+    dataFile: options.source?.split(`/${VOLUME_LINKS_DIRECTORY}/`)[1],
   };
 }
 
@@ -54,11 +63,12 @@ export function mountsOfContainer({ HostConfig, Mounts }: Docker.ContainerInspec
   };
   return [
     ...implicitMounts(HostConfig.ReadonlyRootfs ?? false, Object.keys(HostConfig.Tmpfs ?? {})),
-    ...(Mounts ?? []).map(({ Type, Destination, Name, RW }) =>
+    ...(Mounts ?? []).map(({ Type, Destination, Name, RW, Source }) =>
       serviceMount(MOUNT_KINDS[Type] ?? 'bind', Destination, {
         volume: Name,
         subpath: subpathOf(Destination),
         isWritable: RW,
+        source: Source,
       }),
     ),
   ];
@@ -98,6 +108,7 @@ export function mountsOfComposeModel(model: unknown): Map<string, DeclaredMounts
       volume: type === 'volume' && source ? volumes?.[source]?.name : undefined,
       subpath: volume?.subpath,
       isWritable: !isReadOnly,
+      source,
     });
   return new Map(
     Object.entries(services).map(([name, service]): [string, DeclaredMounts] => [

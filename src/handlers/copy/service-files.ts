@@ -27,6 +27,7 @@ import { isDirectory } from '../../lib/files.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ContainerArchives } from './container-archives.ts';
+import { withDataFileVolumes } from './data-files.ts';
 import { type DeclaredMounts, mountContaining, mountsOfComposeModel, type ServiceMount } from './mounts.ts';
 
 export interface ServiceFileDeps {
@@ -94,7 +95,8 @@ export async function openServiceFiles(
   signal: AbortSignal,
 ): Promise<ServiceFiles> {
   const app = await loadLocalApp(deps, selector, signal);
-  const { service, container, mounts } = await findService(deps, app, selector.service, signal);
+  const { service, container, mounts: declared } = await findService(deps, app, selector.service, signal);
+  const mounts = withDataFileVolumes(app, declared);
   const volumeDirectories = await findVolumeDirectories(deps, app, mounts, signal);
 
   function containerFor(path: ByteString): string {

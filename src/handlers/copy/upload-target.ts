@@ -1,4 +1,6 @@
 import { posix } from 'node:path';
+import type { DataFileFormat } from '../../app/settings/settings.ts';
+import { isAppStopped } from '../../app/stopped.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { chooseCopyTarget, demandsDirectory } from '../../lib/file-copy/destination.ts';
 import {
@@ -11,6 +13,7 @@ import {
 } from '../../lib/file-copy/entries.ts';
 import type { Ownership } from '../../lib/file-copy/placement.ts';
 import type { ContainerArchives } from './container-archives.ts';
+import { dataFileFormatAt } from './data-files.ts';
 import { mountContaining, mountsBelow, type ServiceMount } from './mounts.ts';
 import { resolveOwnerOption } from './owners.ts';
 import type { UploadRequest } from './requests.ts';
@@ -27,6 +30,8 @@ export interface UploadTarget {
   /** The replicated volume that contains the path. Only such a volume gets a snapshot. */
   volume: string | undefined;
   ownership: Ownership;
+  /** Set if the path is an existing data file. */
+  dataFile: DataFileFormat | undefined;
 }
 
 /** @throws CoveyError `not-found`, `conflict`, or `refused` if the destination cannot be written */
@@ -52,7 +57,16 @@ export async function findUploadTarget(
       hint: `Copy to a writable volume, or change the file in the app's source and deploy it.`,
     });
   const existing = await files.inspect(path);
-  if (mount.target === path && existing?.kind !== 'DIRECTORY')
+  const dataFile = existing?.kind === 'FILE' ? dataFileFormatAt(files.app, mount, path) : undefined;
+  if (dataFile === 'sqlite' && !isAppStopped(record))
+    throw new CoveyError(
+      'refused',
+      `Cannot replace the database ${quotePath(path)} while ${name} is running.`,
+      {
+        hint: `Run \`covey stop ${name}\`, copy the file, then run \`covey start ${name}\`.`,
+      },
+    );
+  if (mount.target === path && existing?.kind !== 'DIRECTORY' && dataFile === undefined)
     throw new CoveyError('refused', `Cannot replace ${quotePath(path)}, because the file is a mount point.`, {
       hint: `Change the file in the app's source, secrets or variables instead.`,
     });
@@ -67,7 +81,15 @@ export async function findUploadTarget(
   }
 
   const volume = record.volumes.find((each) => each === mount.volume);
-  return { files, path, exists: existing !== undefined, mount, volume, ownership: await chooseOwnership() };
+  return {
+    files,
+    path,
+    exists: existing !== undefined,
+    mount,
+    volume,
+    dataFile,
+    ownership: await chooseOwnership(),
+  };
 }
 
 /**
