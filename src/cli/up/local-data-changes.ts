@@ -4,6 +4,7 @@ import { parseDeployDate } from '../../app/record.ts';
 import { isDataFile, isPlaceholderFile } from '../../app/settings/data/classify.ts';
 import { parseServiceMount } from '../../app/settings/data/mount-paths.ts';
 import { projectModelSchema } from '../../app/settings/model.ts';
+import type { SummaryPath } from '../../app/settings/summary.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -14,13 +15,15 @@ import type { CliSession } from '../session.ts';
 import { queryGit } from './query-git.ts';
 import { type RemotePath, readRemotePath } from './remote-files.ts';
 
-/** A local directory whose data is in a volume, and which is therefore not uploaded. */
+/** A local directory or file whose data is in a volume, which no upload changes. */
 export interface DirectoryInVolume {
   /** Relative to the root of the source. */
   directory: string;
   volume: string;
   /** Each mount of the volume, as `SERVICE:/PATH`. */
   mounts: readonly string[];
+  /** Set if `directory` is a data file, which the volume contains under its name. */
+  file?: SummaryPath['file'];
 }
 
 /** These limits keep the comparison short, because it runs in every deploy. */
@@ -37,7 +40,7 @@ const DATABASE_MARKER =
   /^(PG_VERSION|ibdata1|aria_log_control|WiredTiger|appendonlydir|CURRENT|[.]minio[.]sys)$/;
 
 /**
- * Returns a note for each directory with local changes that its volume does not have, with the commands
+ * Returns a note for each path with local changes that its volume does not have, with the commands
  * that copy them.
  */
 export async function describeLocalDataChanges(
@@ -50,11 +53,12 @@ export async function describeLocalDataChanges(
   directories: readonly DirectoryInVolume[],
 ): Promise<string[]> {
   const notes: string[] = [];
-  for (const { directory, volume, mounts } of directories) {
+  for (const { directory, volume, mounts, file } of directories) {
     const places = mounts.flatMap((mount) => parseServiceMount(mount) ?? []);
     const read = (path: string) => readRemotePath(session, { app, volume, path });
     const local = {
-      directory: join(root, directory),
+      directory: join(root, file ? posix.dirname(directory) : directory),
+      only: file && posix.basename(directory),
       deployedAt: parseDeployDate(deployDate) ?? 0,
       signal: session.signal,
     };
@@ -68,17 +72,19 @@ export async function describeLocalDataChanges(
     const title = `Local changes in ./${directory} are not uploaded: the app's volume has that data.`;
     const place = places.find((each) => isWritable(config, each));
     if (place === undefined) {
-      notes.push(`${title} To be able to copy them, mount the directory without \`:ro\`.`);
+      notes.push(`${title} To be able to copy them, mount it without \`:ro\`.`);
       continue;
     }
+    const localPathOf = (path: string) =>
+      relative('', join(local.directory, path)).replace(/^(?!\.\.\/)/, './');
     const commands = changes.slice(0, MAX_LISTED_CHANGES).map((path) => {
-      const from = relative('', join(root, directory, path)).replace(/^(?!\.\.\/)/, './');
-      const to = `${app}:${place.service}:${posix.join(place.target, posix.dirname(path), '/')}`;
-      return `  \`covey cp ${shellQuote(from)} ${shellQuote(to)}\``;
+      const target = file ? place.target : posix.join(place.target, posix.dirname(path), '/');
+      const copy = `covey cp ${shellQuote(localPathOf(path))} ${shellQuote(`${app}:${place.service}:${target}`)}`;
+      return `  \`${file?.format === 'sqlite' ? `covey stop ${app} && ${copy} && covey start ${app}` : copy}\``;
     });
     const more = changes.length - commands.length;
     notes.push(
-      `${title} To copy them, run:`,
+      `${title} ${file ? "To replace the app's file, with everything that the app has written to it" : 'To copy them'}, run:`,
       ...commands,
       ...(more > 0 ? [`At least ${more} more paths have changed.`] : []),
     );
@@ -95,9 +101,15 @@ function isWritable(config: unknown, { service, target }: { service: string; tar
  * Returns the paths in a directory that were edited or added after the volume got them. A seed and
  * `covey cp` keep modification times, so a file that only the app has changed is newer in the volume.
  * Databases are skipped, because their files cannot be copied into a running app.
+ * @param options.only the name of a data file. It is then the only file that is compared.
  */
 async function findLocalChanges(
-  { directory, deployedAt, signal }: { directory: string; deployedAt: number; signal: AbortSignal },
+  {
+    directory,
+    only,
+    deployedAt,
+    signal,
+  }: { directory: string; only: string | undefined; deployedAt: number; signal: AbortSignal },
   readRemote: (path: string) => Promise<RemotePath | undefined>,
 ): Promise<string[]> {
   const changes: string[] = [];
@@ -120,13 +132,14 @@ async function findLocalChanges(
     if (size === remote.size && Math.floor(mtimeMs) === remote.modifiedAt) return false;
     if (!(await isEditedAfter(path, Math.min(remote.modifiedAt, deployedAt)))) return false;
     if (size !== remote.size) return true;
-    if (size > MAX_COMPARED_BYTES || reads >= MAX_REMOTE_READS) return false;
+    // An edit rarely changes the size of a database.
+    if (size > MAX_COMPARED_BYTES || reads >= MAX_REMOTE_READS) return only !== undefined;
     return !(await read(path))?.content.equals(await readFile(join(directory, path)));
   }
 
   const pending = [{ path: '', modifiedAt: deployedAt }];
   for (const { path, modifiedAt } of pending) {
-    const entries = await listReadable(join(directory, path));
+    const entries = (await listReadable(join(directory, path))).filter(({ name }) => name === (only ?? name));
     const names = entries.map(({ name }) => name);
     if (names.length === 0 || reads >= MAX_REMOTE_READS || names.some((name) => DATABASE_MARKER.test(name)))
       continue;
@@ -135,7 +148,7 @@ async function findLocalChanges(
       const child = posix.join(path, entry.name);
       const known = remote.get(entry.name);
       if (changes.length >= MAX_CHANGES) return changes.sort();
-      if (isIgnored(child) || !(entry.isFile() || entry.isDirectory())) continue;
+      if ((only === undefined && isIgnored(child)) || !(entry.isFile() || entry.isDirectory())) continue;
       if (known === undefined) {
         // An older file was uploaded, and the app has deleted it.
         if (await isEditedAfter(child, Math.min(modifiedAt, deployedAt))) changes.push(child);

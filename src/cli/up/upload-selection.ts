@@ -21,7 +21,7 @@ export interface SelectedUploadPaths {
   required: string[];
   mounted: string[];
   writable: WritableMount[];
-  /** The omitted directories whose data is already in a replicated volume. */
+  /** The omitted directories, and the data files, whose data is already in a replicated volume. */
   inVolumes: DirectoryInVolume[];
 }
 
@@ -96,11 +96,14 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
     writable: writableMountsOf(config).flatMap((mount) =>
       inSource(mount.path).map((path) => ({ ...mount, path })),
     ),
-    inVolumes: paths
-      .filter(exists)
-      .flatMap((path) =>
-        directoryOf(path).map((directory) => ({ directory, volume: path.volume ?? '', mounts: path.mounts })),
-      ),
+    inVolumes: paths.filter(exists).flatMap((path) =>
+      directoryOf(path).map((directory) => ({
+        directory,
+        volume: path.volume ?? '',
+        mounts: path.mounts,
+        ...(path.file && { file: path.file }),
+      })),
+    ),
   };
 }
 

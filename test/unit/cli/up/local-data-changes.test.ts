@@ -4,7 +4,10 @@ import { join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { formatDeployDate } from '../../../../src/app/record.ts';
 import type { CliSession } from '../../../../src/cli/session.ts';
-import { describeLocalDataChanges } from '../../../../src/cli/up/local-data-changes.ts';
+import {
+  type DirectoryInVolume,
+  describeLocalDataChanges,
+} from '../../../../src/cli/up/local-data-changes.ts';
 import { readVolumePath } from '../../../../src/volumes/read-path.ts';
 import { writeSourceTree } from '../../../support/source-tree.ts';
 
@@ -21,7 +24,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-function notes(config: unknown = {}): Promise<string[]> {
+function notes(config: unknown = {}, file?: Partial<DirectoryInVolume>): Promise<string[]> {
   const { signal } = new AbortController();
   async function* stream(_method: unknown, { path }: { path: string }) {
     for await (const item of readVolumePath(join(root, 'volume'), path))
@@ -30,7 +33,7 @@ function notes(config: unknown = {}): Promise<string[]> {
   const session = { connection: { stream }, signal } as unknown as CliSession;
   const app = { name: 'shop', deployDate: formatDeployDate(DEPLOYED) };
   const directory = { directory: 'config', volume: 'shop_config', mounts: ['reader:/ro', 'web:/config'] };
-  return describeLocalDataChanges(session, { app, root, config }, [directory]);
+  return describeLocalDataChanges(session, { app, root, config }, [{ ...directory, ...file }]);
 }
 
 it.each([
@@ -58,5 +61,22 @@ it('the note has a command for each edited or added path, through a writable mou
     `  \`covey cp ${local}/app.conf shop:web:/config/\``,
     `  \`covey cp ${local}/sub/b.conf shop:web:/config/sub/\``,
     `  \`covey cp '${local}/sub/my new' shop:web:/config/sub/\``,
+  ]);
+});
+
+it.each([
+  ['settings.json', { format: 'other', isLinked: true, isMounted: false }],
+  ['app.sqlite', { format: 'sqlite', isLinked: false, isMounted: true }],
+] as const)('the data file %s gets a note only after a local edit', async (name, file) => {
+  const inVolume = { directory: `config/${name}`, mounts: [`web:/app/${name}`], file };
+  await writeSourceTree(join(root, 'config'), { [name]: 'seed', 'other.txt': 'not in this volume' });
+  await utimes(join(root, 'config', name), SEEDED, SEEDED);
+  await writeSourceTree(join(root, 'volume'), { [name]: 'written by the app' });
+  expect(await notes({}, inVolume)).toEqual([]);
+
+  await writeSourceTree(join(root, 'config'), { [name]: 'edited' });
+  expect(await notes({}, inVolume)).toEqual([
+    expect.stringContaining(`Local changes in ./config/${name}`),
+    expect.stringContaining(`covey cp ${relative('', join(root, 'config', name))} shop:web:/app/${name}`),
   ]);
 });
