@@ -229,6 +229,8 @@ export interface OperationCourse {
   isRollback?: boolean;
   /** The volume keys and host paths that the user allows the app to share with other apps. */
   sharedStorage?: readonly string[] | undefined;
+  /** The IP addresses of file servers, by their names. */
+  serverAddresses?: ReadonlyMap<string, readonly string[]> | undefined;
 }
 
 /** Why an operation cannot proceed for two apps that have the same volume, and how to fix it. */

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
+import { unescape as decodePercents } from 'node:querystring';
 import { z } from 'zod';
 import { type ComposeConfig, resemblesCoveyDriver } from './definition/compose.ts';
 
@@ -49,16 +50,24 @@ function locationOf(key: string, volume: DeclaredVolume): string | undefined {
 
 const normalized = (path: string): string => posix.resolve('/', path).replace(/\/$/, '');
 
+/** Returns one spelling for a host name or an IP address. */
+function serverNameOf(host: string): string {
+  const bare = host.toLowerCase().replace(/^\[|[\].]$/g, '');
+  return URL.canParse(`nfs://[${bare}]`) ? new URL(`nfs://[${bare}]`).hostname.slice(1, -1) : bare;
+}
+
 /** The options of the `local` driver are the arguments of mount(2). */
 function mountLocationOf({ type = '', o: flags = '', device = '' }: DriverOptions): string | undefined {
   if (device === '' || ['tmpfs', 'ramfs'].includes(type)) return undefined;
   const address = /(?:^|,)(?:addr|ip)=([^,]+)/.exec(flags)?.[1];
   if (/^(cifs|smb3?)$/.test(type)) {
-    const [server = '', ...share] = device.split(/[\\/]+/).filter((part) => part !== '');
-    return `smb://${server.replace(/.*@/, '')}${normalized(share.join('/'))}`.toLowerCase();
+    const [server = '', ...share] = decodePercents(device)
+      .split(/[\\/]+/)
+      .filter((part) => part !== '');
+    return `smb://${serverNameOf(address ?? server.replace(/.*@/, ''))}${normalized(share.join('/'))}`.toLowerCase();
   }
-  const [, host = '', path = device] = /^(.*?):(\/.*)$/.exec(device) ?? [];
-  if (/^nfs4?$/.test(type)) return `nfs://${(address ?? host).toLowerCase()}${normalized(path)}`;
+  const [, host = '', path = device] = /^(.*?):(\/.*|[^:]*)$/.exec(device) ?? [];
+  if (/^nfs4?$/.test(type)) return `nfs://${serverNameOf(address ?? host)}${normalized(path)}`;
   if (type === 'overlay') return /(?:^|,)upperdir=([^,]+)/.exec(flags)?.[1];
   if (device.startsWith('/')) return normalized(device);
   // Some file systems accept credentials in the device.

@@ -6,6 +6,7 @@ import type { Kv } from '../../consul/kv.ts';
 import { loadUncommittedRecords } from '../journal.ts';
 import type { Performer } from '../runner.ts';
 import { checkClaimConflicts } from './conflicts.ts';
+import { resolveFileServers } from './file-servers.ts';
 import { checkSplitHosts } from './split-hosts.ts';
 
 /** The claims of a new record, and the state that they were first checked against. */
@@ -43,8 +44,9 @@ async function assertStillUnclaimed(
   signal: AbortSignal,
 ): Promise<void> {
   const others = (await changedApps(kv, records.readable, signal)).filter(({ name }) => name !== app.name);
+  const serverAddresses = course.isTakeover ? undefined : await resolveFileServers(app, others, signal);
   try {
-    for (const other of others) checkClaimConflicts(app, [other], [], course);
+    for (const other of others) checkClaimConflicts(app, [other], [], { ...course, serverAddresses });
     await checkSplitHosts(app, others, { kv, course, live, signal });
   } catch (thrown) {
     const apps = [...records.readable, ...records.unreadable, ...others];

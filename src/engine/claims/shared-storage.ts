@@ -7,6 +7,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { type ServerAddresses, sharesMayOverlap } from './file-servers.ts';
 
 /** `key` is the value for `--data` and `--share`. */
 interface StorageClaim extends OutsideStorage {
@@ -22,15 +23,17 @@ interface StorageClaim extends OutsideStorage {
 export function checkSharedStorage(
   app: NamedRecord,
   others: readonly NamedRecord[],
-  { before, isTakeover, isRollback, sharedStorage = [] }: OperationCourse,
+  { before, isTakeover, isRollback, sharedStorage = [], serverAddresses }: OperationCourse,
 ): Problem[] {
   const shared = claimsOf(app.record)
     .filter((claim) => !isExisting(claim, before))
     // The names of volumes are checked too, and that check rejects a second exclusive writer.
     .filter((claim) => claim.kind !== 'external' || isDeclaredShared(claim, [app, ...others]))
     .flatMap((claim) => {
-      const writers = others.filter((other) => writesTo(claim, other.record, app.record));
-      return writers.length === 0 ? [] : [{ ...claim, message: sharingText(claim, writers) }];
+      const writers = others.filter((other) => writesTo(claim, other.record, app.record, serverAddresses));
+      return writers.length === 0
+        ? []
+        : [{ ...claim, message: sharingText(claim, writers, serverAddresses) }];
     });
   const { settings } = app.record;
   const needsConsent = settings && !settings.data_only && !isTakeover && !isRollback;
@@ -140,20 +143,32 @@ function isSameProject(one: AppRecord, other: AppRecord): boolean {
  * Different projects may share a host directory or an external volume, because their compose files
  * or settings request it. A second instance has only inherited that request.
  */
-function writesTo(claim: StorageClaim, other: AppRecord, claimant: AppRecord): boolean {
+function writesTo(
+  claim: StorageClaim,
+  other: AppRecord,
+  claimant: AppRecord,
+  servers?: ServerAddresses,
+): boolean {
   const isInstance = isSameProject(claimant, other);
   if (claim.kind !== 'storage' && !isInstance) return false;
+  if (locationsOf(other).some((each) => sharesMayOverlap(each, claim.location, servers))) return true;
   return isListedBy(claim, other) || (hasUnlocatedVolume(other, claim) && (isInstance || !!other.settings));
 }
 
 const isListedBy = ({ location }: StorageClaim, record: AppRecord): boolean =>
   locationsOf(record).some((each) => locationsOverlap(each, location));
 
-function sharingText(claim: StorageClaim, writers: readonly NamedRecord[]): string {
+function sharingText(claim: StorageClaim, writers: readonly NamedRecord[], servers: ServerAddresses): string {
   const { key, kind, location } = claim;
   const names = writers.map(({ name }) => name).join(', ');
-  if (!writers.some(({ record }) => isListedBy(claim, record)))
-    return `${key} is stored at ${location}, and ${names} has an unreplicated volume with that key, probably at the same location.`;
+  if (!writers.some(({ record }) => isListedBy(claim, record))) {
+    const alias = writers
+      .flatMap(({ record }) => locationsOf(record))
+      .find((each) => sharesMayOverlap(each, location, servers));
+    return alias === undefined
+      ? `${key} is stored at ${location}, and ${names} has an unreplicated volume with that key, probably at the same location.`
+      : `${key} is stored at ${location}, and ${names} writes to ${alias}, which may be on the same server.`;
+  }
   const place = kind === 'storage' ? `${location}, the storage of ${key}` : key;
   return `${names} also writes to ${place}.`;
 }

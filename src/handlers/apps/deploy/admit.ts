@@ -9,6 +9,7 @@ import {
   proxyClaimsOf,
   tryProxyClaimsOf,
 } from '../../../engine/claims/conflicts.ts';
+import { resolveFileServers } from '../../../engine/claims/file-servers.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { assertReplicas } from '../../operations/placement.ts';
@@ -76,8 +77,10 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
   const { spec, existing, old, others, live, course, record, volumes, survey, oldSurvey, foreign } = deploy;
   const { signal } = deploy.operation;
   const app = { name: spec.identity.name, record };
+  // A failover does not wait for DNS.
+  const serverAddresses = course.isTakeover ? undefined : await resolveFileServers(app, others, signal);
   const claimWarnings = [
-    ...checkClaimConflicts(app, others, foreign, course),
+    ...checkClaimConflicts(app, others, foreign, { ...course, serverAddresses }),
     ...(await checkSplitHosts(app, others, { kv, course, live, signal })),
   ];
   const swarm = await loadSwarmClaims(kv, signal);

@@ -4,6 +4,7 @@ import { composeSchema } from '../../../../src/app/definition/compose.ts';
 import { findOutsideResources } from '../../../../src/app/outside-resources.ts';
 import { type NamedRecord, recordSchema } from '../../../../src/app/record.ts';
 import { checkClaimConflicts } from '../../../../src/engine/claims/conflicts.ts';
+import { resolveFileServers } from '../../../../src/engine/claims/file-servers.ts';
 import { describeRestoredApp } from '../../../../src/handlers/backups/restored-app.ts';
 
 interface AppOptions {
@@ -54,6 +55,15 @@ describe('a new app on another node', () => {
     ['an NFS export in another spelling', NFS, local('nfs4', 'NAS.test:/export//shop/')],
     ['a directory in an NFS export', NFS, local('nfs', ':/export/shop/a', 'addr=nas.test')],
     ['a CIFS share', local('cifs', '//nas/Shop', 'password=a'), local('smb3', '\\\\NAS\\shop', 'password=b')],
+    ['an export with a dot after the host', NFS, local('nfs', 'nas.test.:export/shop')],
+    ['an export under a short host name', NFS, local('nfs', 'nas:/export/shop')],
+    ['an export whose host may have that address', NFS, local('nfs', '127.0.0.9:/export/shop')],
+    ['an export with an IPv6 address', local('nfs', ':/a', 'addr=0:0::1'), local('nfs', '[::1]:/a')],
+    [
+      'a CIFS share with `addr`',
+      local('cifs', '//files/my shop', 'addr=nas.test'),
+      local('cifs', '//nas.test/my%20shop/a/'),
+    ],
     ['a Ceph directory', local('ceph', 'mon.test:6789:/shop'), local('ceph', 'mon.test:6789:/shop')],
     ['a bound directory', local('none', '/mnt/nas', 'bind'), local('', '/mnt/nas/', 'rbind')],
     [
@@ -87,6 +97,21 @@ describe('a new app on another node', () => {
   it('gets only a warning if it has no settings', () => {
     expect(check(appWith('staging', NFS, { settings: null }), appWith('shop', NFS))).toHaveLength(1);
   });
+});
+
+it.each([
+  ['nfs', ':/shop'],
+  ['cifs', '/shop'],
+])("a %s server's name is compared by its addresses", async (type, path) => {
+  const on = (name: string, host: string) =>
+    appWith(name, local(type, `${type === 'cifs' ? '//' : ''}${host}${path}`));
+  const shop = on('shop', 'localhost');
+  const checkResolved = async (blog: NamedRecord) =>
+    check(blog, shop, {
+      serverAddresses: await resolveFileServers(blog, [shop], new AbortController().signal),
+    });
+  await expect(checkResolved(on('blog', '127.0.0.1'))).rejects.toEqual(CONFLICT);
+  expect(await checkResolved(on('blog', '127.0.0.2'))).toEqual([]);
 });
 
 describe('a second instance of a project', () => {
