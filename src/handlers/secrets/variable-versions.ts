@@ -67,6 +67,13 @@ export interface AppVariables {
     changes: RequestedVariableChanges,
     signal: AbortSignal,
   ): Promise<boolean>;
+  /** Returns the names in `values` for which a version has only other values. Errors: `not-found`. */
+  findDiffering(
+    holder: SecretHolder,
+    current: VariablesReference,
+    values: RequestedVariableChanges['set'],
+    signal: AbortSignal,
+  ): Promise<string[]>;
   /** Returns the names of the variables that differ between two versions. Errors: `not-found`. */
   compare(
     holder: SecretHolder,
@@ -151,6 +158,18 @@ export function createAppVariables(deps: {
     async isUnchanged(holder, current, changes, signal) {
       const before = current ? (await read(holder, current.version, signal)).variables : [];
       return isDeepStrictEqual(changeVariables(before, changes, randomValue), before);
+    },
+    async findDiffering(holder, current, values, signal) {
+      const { variables } = await read(holder, current.version, signal);
+      const stored = Map.groupBy(
+        variables.filter(({ value }) => value !== ''),
+        ({ name }) => name,
+      );
+      const differing = values.filter(({ name, value }) => {
+        const text = Buffer.from(value).toString();
+        return text !== '' && stored.get(name)?.every((each) => each.value !== text);
+      });
+      return [...new Set(differing.map(({ name }) => name))];
     },
     async compare(holder, current, next, signal) {
       if (current?.version === next?.version) return [];

@@ -33,7 +33,7 @@ export function upFeature(
     handlers: {
       Cluster: {
         Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost, publicAddresses })),
-        Settings: settingsHandler({ ...engine, resolveHost, publicAddresses }),
+        Settings: settingsHandler({ ...engine, variables, resolveHost, publicAddresses }),
       },
     },
   };

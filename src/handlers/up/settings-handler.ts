@@ -7,6 +7,7 @@ import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { Source } from '../../generated/covey/v1/Source.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { SecretsFeature } from '../secrets/feature.ts';
 import { checkHostDns, type DomainDnsDeps, siteAddressesOf } from './domain-dns.ts';
 import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
 
@@ -15,23 +16,41 @@ import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
  * data directories it leaves out of an upload.
  */
 export function settingsHandler(
-  deps: DomainDnsDeps & Pick<ClusterContext, 'kv' | 'members'>,
+  deps: DomainDnsDeps &
+    Pick<ClusterContext, 'kv' | 'members'> & {
+      variables: Pick<SecretsFeature['variables'], 'findDiffering'>;
+    },
 ): RpcHandlers['Cluster']['Settings'] {
-  return async ({ app, withRoutes }, { signal }) => {
+  return async ({ app, withRoutes, compare }, { signal, caller }) => {
+    // A comparison confirms a guess. Only those who can deploy the app can read its values anyway.
+    if (compare.length > 0 && caller.role === 'viewer')
+      throw new CoveyError(
+        'denied',
+        `${caller.name} is a viewer, and may not compare the variables of apps.`,
+        {
+          hint: 'Ask an admin for the role `operator`.',
+        },
+      );
     if (app === '')
       throw new CoveyError('invalid', 'No app was specified.', {
         hint: 'Run `covey apps` to list the apps.',
       });
     const found = findApp(await loadRecords(deps.kv, signal), app);
-    if (!withRoutes) return settingsReplyOf(found);
     const { record } = found;
+    const reply = settingsReplyOf(found);
+    const current = record.settings?.variables;
+    if (current && compare.length > 0) {
+      const holder = { app: found.name, owner: record.owner || undefined };
+      reply.differingVariables = await deps.variables.findDiffering(holder, current, compare, signal);
+    }
+    if (!withRoutes) return reply;
     const dns = await checkHostDns(
       deps.resolveHost,
       record.domains,
       siteAddressesOf(deps, await deps.members()),
     );
     return {
-      ...settingsReplyOf(found),
+      ...reply,
       routes: { sites: servedSitesOf(record), ports: forwardedPortsOf(record), dns },
     };
   };

@@ -119,3 +119,11 @@ it('gives a preview only the values that are meant for previews, in the files of
   const plain = await change(undefined, dotEnv({ PASSWORD: 'live' }));
   expect(await variables.copyForPreview(holder, plain, preview, 'alice', signal)).toBeUndefined();
 });
+
+it('a value differs only if the version has other values for its name, which are not empty', async () => {
+  const { change, variables } = cluster();
+  const changes = { ...dotEnv({ A: '1', B: '1', C: '', D: '1' }), set: pairs({ A: '2' }) };
+  const version = (await change(undefined, changes)) as VariablesReference;
+  const values = pairs({ A: '1', B: '2', C: '2', D: '', NEW: '2' });
+  expect(await variables.findDiffering(holder, version, values, signal)).toEqual(['B']);
+});

@@ -131,7 +131,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     git: { defaultBranch: async () => 'trunk' },
     resolveHost: async () => [],
     publicAddresses: () => [],
-  } as unknown as UpDeps;
+  } as unknown as UpDeps & Parameters<typeof settingsHandler>[0];
   const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '', protect: [] };
   return {
     kv,
@@ -456,15 +456,28 @@ describe('Settings', () => {
     [['shop.apps.example.com'], ['shop.apps.example.com', 'shop.example.com/api=api:3000']],
   ])('describes all settings of an app that serves %j', async (domains, listed) => {
     const { deps } = createCluster({ shop: { ...shop, settings, domains } });
-    const reply = await settingsHandler(deps)({ app: 'shop' }, call);
+    const reply = await settingsHandler(deps)({ app: 'shop', withRoutes: false, compare: [] }, call);
     expect(reply.domains).toEqual(listed);
     expect(settingsOfReply(reply)).toEqual(settings);
   });
 
+  test('does not let a viewer test a guess of a variable', async () => {
+    const request = { app: 'shop', withRoutes: false, compare: [{ name: 'A', value: Buffer.from('guess') }] };
+    const viewer = { signal, caller: { name: 'vera', role: 'viewer' } } as const;
+    await expect(settingsHandler(createCluster({ shop }).deps)(request, viewer)).rejects.toMatchObject({
+      code: 'denied',
+    });
+  });
+
   test('distinguishes an app without settings from a missing app', async () => {
     const handler = settingsHandler(createCluster({ [BLOG]: blog }).deps);
-    expect(await handler({ app: BLOG }, call)).toEqual({ app: BLOG, hasSettings: false });
-    await expect(handler({ app: 'shop' }, call)).rejects.toMatchObject({ code: 'not-found' });
+    expect(await handler({ app: BLOG, withRoutes: false, compare: [] }, call)).toEqual({
+      app: BLOG,
+      hasSettings: false,
+    });
+    await expect(handler({ app: 'shop', withRoutes: false, compare: [] }, call)).rejects.toMatchObject({
+      code: 'not-found',
+    });
   });
 });
 
