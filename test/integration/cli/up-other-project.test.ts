@@ -1,9 +1,10 @@
-import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Source } from '../../../src/generated/covey/v1/Source.ts';
 import { runCommand } from '../../../src/lib/command.ts';
+import { readVolumePath } from '../../../src/volumes/read-path.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { writeSourceTree } from '../../support/source-tree.ts';
 import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
@@ -15,6 +16,8 @@ const compose = (tag: string, more = '') =>
 const SHOP = { 'compose.yaml': compose('shop'), 'web.conf': 'a\nb\n', 'start.sh': 'shop\n' };
 const BLOG = { ...SHOP, 'compose.yaml': compose('blog', '  mail: {image: mail}\n'), 'start.sh': 'blog\n' };
 
+const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
+
 let root: string;
 let env: Record<string, string>;
 beforeAll(async () => {
@@ -22,6 +25,13 @@ beforeAll(async () => {
   env = { PATH: process.env.PATH ?? '', DOCKER_CONFIG: dockerConfig, DOCKER_HOST: 'unix:///nowhere.sock' };
   root = await mkdtemp(join(tmpdir(), 'covey-origin-'));
   await writeSourceTree(join(root, 'release'), SHOP);
+});
+
+/** The state of the app `docker` in the cluster. */
+let running: { release: string; variables: Record<string, string>; deployedAt: number; repo: string };
+beforeEach(() => {
+  const variables = { PASSWORD: 'one', DB_PASSWORD: 'one', DB_NAME: 'one', MAIL_SECRET: 'one' };
+  running = { release: join(root, 'release'), variables, deployedAt: 1, repo: 'covey://apps/docker' };
 });
 afterAll(() => rm(root, { recursive: true }));
 
@@ -37,16 +47,25 @@ const git = (cwd: string, ...args: string[]) =>
 async function up(stored: Source | undefined, ...args: string[]) {
   let source: Source | undefined;
   const served = await startFakePeer({
-    Apps: async () => ({ apps: stored ? [{ name: 'docker' }] : [] }),
-    App: async () => ({ containers: [{ service: 'web' }] }),
+    Apps: async () => ({ apps: stored ? [{ name: 'docker', repo: running.repo }] : [] }),
+    App: async () => ({
+      containers: [{ service: 'web' }],
+      releases: [{ commit: stored?.upload ?? '', deployedAt: running.deployedAt }],
+    }),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
     BaseDomain: async () => ({}),
-    Settings: async () => ({ hasSettings: true, source: stored ?? null, urls: ['https://shop.test'] }),
+    Settings: async ({ compare }) => ({
+      hasSettings: true,
+      source: stored ?? null,
+      urls: ['https://shop.test'],
+      variables: Object.keys(running.variables).map((name) => ({ name, file: '.env' })),
+      differingVariables: compare
+        .filter(({ name, value }) => name in running.variables && running.variables[name] !== `${value}`)
+        .map(({ name }) => name),
+    }),
     async *Files({ path }) {
-      const release = join(root, 'release');
-      if (path !== '') return yield { data: await readFile(join(release, path)) };
-      for (const name of await readdir(release))
-        yield { entry: { name, kind: 'FILE', size: (await stat(join(release, name))).size } };
+      for await (const item of readVolumePath(running.release, path))
+        yield Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: ENTRY_KINDS[item.kind] } };
     },
     async *Push(inputs) {
       for await (const input of inputs) if (input.start) yield { there: {} };
@@ -98,6 +117,11 @@ test('a CI checkout deploys the app, but a sibling directory or a second site do
 
   await writeSourceTree(join(job, 'shop/docker'), { '.env': 'PASSWORD=two\n' });
   expect(await up(source, join(job, 'shop/docker'))).toMatchObject(REFUSED);
+  const elsewhere = { ...source, origins: [{ ...source?.origins?.[0], host: 'laptop' }] };
+  expect(await up(elsewhere, join(job, 'shop/docker'))).toMatchObject({
+    ...REFUSED,
+    stderr: expect.stringContaining('PASSWORD'),
+  });
 });
 
 test('an app without a stored origin accepts a change, but no other files or domains', async () => {
@@ -109,6 +133,71 @@ test('an app without a stored origin accepts a change, but no other files or dom
   expect(await up(stored, changed)).toMatchObject(DEPLOYED);
   expect(await up(stored, changed, '--domain', 'blog.test')).toMatchObject(REFUSED);
   expect(await up(stored, await project('other', BLOG))).toMatchObject(REFUSED);
+});
+
+describe('an app without a stored origin', () => {
+  const stored = { upload: 'a'.repeat(40) };
+  const FILES = {
+    'compose.yaml': `name: site
+services:
+  web:
+    image: git.test:5000/team/store:1
+    environment: [MYSQL_DATABASE=orders, TAG=one]
+`,
+    '.env': 'DB_PASSWORD=one\nDB_NAME=one\nMAIL_SECRET=one\n',
+    'web.conf': 'a\nb\n',
+    'start.sh': 'start\n',
+    'html/index.html': '<h1>Shop</h1>\n',
+  };
+  beforeEach(async () => {
+    running.release = await project('running', FILES);
+  });
+  const edited = (from: string, to: string) =>
+    project(
+      'blog',
+      Object.fromEntries(Object.entries(FILES).map(([file, text]) => [file, text.replace(from, to)])),
+    );
+
+  test.each([
+    ['database password', 'DB_PASSWORD=one', 'DB_PASSWORD=two', 'DB_PASSWORD'],
+    ['database name in .env', 'DB_NAME=one', 'DB_NAME=two', 'DB_NAME'],
+    ['database name in the compose file', 'orders', 'posts', 'MYSQL_DATABASE'],
+    ['image', 'store:1', 'ghost:1', 'services.web.image'],
+    ['Compose project name', 'name: site', 'name: news', 'name in compose.yaml'],
+    ['name in a file', 'Shop', 'Blog', 'html/index.html'],
+  ])('is not replaced by a project with another %s', async (_, from, to, evidence) => {
+    expect(await up(stored, await edited(from, to))).toMatchObject({
+      ...REFUSED,
+      stderr: expect.stringContaining(evidence),
+    });
+  });
+
+  test.each([
+    ['a new registry and tag', 'git.test:5000/team/store:1', 'hub.test/store:2'],
+    ['one rotated secret', 'MAIL_SECRET=one', 'MAIL_SECRET=two'],
+    ['a new line that names the directory', '</h1>', '</h1>\n<p>Read our blog</p>'],
+  ])('accepts %s', async (_, from, to) => {
+    expect(await up(stored, await edited(from, to))).toMatchObject(DEPLOYED);
+  });
+
+  test('is not replaced by another compose file that is older than its upload', async () => {
+    const directory = await edited('TAG=one', 'TAG=two');
+    expect(await up(stored, directory)).toMatchObject(DEPLOYED);
+    running.deployedAt = Date.now();
+    expect(await up(stored, directory)).toMatchObject(REFUSED);
+  });
+
+  test('accepts only clones of the repository that it was imported or adopted from', async () => {
+    const clone = await project('clone', FILES);
+    await git(clone, 'init');
+    await git(clone, 'remote', 'add', 'origin', 'git@git.test:team/store.git');
+    const imported = (remote: string) => ({ ...stored, origins: [{ host: 'old', remote, prefix: '.' }] });
+    expect(await up(imported('git.test/team/news'), clone)).toMatchObject(REFUSED);
+    for (const remote of ['git.test/team/store', ''])
+      expect((await up(imported(remote), clone)).source?.origins).toMatchObject([{ directory: clone }]);
+    running.repo = 'https://git.test/team/news';
+    expect(await up(stored, clone)).toMatchObject(REFUSED);
+  });
 });
 
 test.each(['https://git.test/blog/docker.git', 'https://git.test:3000/shop/docker.git'])(

@@ -19,6 +19,7 @@ import { type AnalyzedImport, analyzeImport } from './analyze.ts';
 import { type DataMap, type DataMapInput, mapData, otherWriterProblems } from './data-map.ts';
 import { describeDifferences } from './differences.ts';
 import { downloadSource } from './download.ts';
+import { readHostOrigin } from './host-origin.ts';
 
 /**
  * An import whose source is uploaded. No app has changed, and no local file is needed any longer.
@@ -80,7 +81,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
       ...analysis.changes,
       ...placement,
       app,
-      source: { upload: commit, envInBuilds: true },
+      source: { upload: commit, envInBuilds: true, origins: [await readHostOrigin(context)] },
       paths: pathChoicesOf(analysis),
       variables: analysis.variables.changes,
       acceptDefaults: flags.yes ?? false,

@@ -1,4 +1,5 @@
 import { MAX_UPLOAD_ORIGINS, type UploadOrigin } from '../../../app/settings/upload-origin.ts';
+import type { VariableDifferences } from './site-variables.ts';
 
 /** A directory from which the app was uploaded, and what this machine can find out about it. */
 export interface KnownOrigin {
@@ -6,8 +7,6 @@ export interface KnownOrigin {
   /** Whether the local repository contains the origin's commits. */
   hasHead: boolean;
   hasFirst: boolean;
-  /** How the credentials in the local env files compare. They are `unknown` on another machine. */
-  credentials: 'same' | 'different' | 'unknown';
 }
 
 /** How the domains that a deploy names relate to those of the app. */
@@ -15,13 +14,21 @@ export type DomainRelation = 'not-named' | 'same' | 'first' | 'other';
 
 /**
  * - `same`: the directory is the app's project.
- * - `same-path`: a new directory has the path of an earlier one, so only its content can decide.
+ * - `unknown`: only its content can decide, for example if a new directory has an earlier one's path.
  * - `other`: it may be another project.
  */
-export type OriginVerdict = 'same' | 'same-path' | 'other';
+export type OriginVerdict = 'same' | 'unknown' | 'other';
 
-export const isSameMachine = (one: UploadOrigin, other: UploadOrigin): boolean =>
+interface SiteEvidence {
+  domains: DomainRelation;
+  variables: VariableDifferences;
+}
+
+const isSameMachine = (one: UploadOrigin, other: UploadOrigin): boolean =>
   one.host === other.host && one.machine === other.machine;
+
+/** An import records a directory on the old host, in which the user may never have worked. */
+const isImported = ({ machine }: UploadOrigin): boolean => machine === '';
 
 const isSamePath = (one: UploadOrigin, other: UploadOrigin): boolean =>
   one.directory !== '' && one.directory === other.directory && isSameMachine(one, other);
@@ -33,24 +40,31 @@ const isSameInode = (one: UploadOrigin, other: UploadOrigin): boolean =>
 export function compareOrigins(
   local: UploadOrigin,
   known: readonly KnownOrigin[],
-  domains: DomainRelation,
+  site: SiteEvidence,
 ): OriginVerdict {
-  const verdicts = known.map((each) => compareOrigin(local, each, domains));
-  return (['same', 'same-path'] as const).find((verdict) => verdicts.includes(verdict)) ?? 'other';
+  const verdicts = known.map((each) => compareOrigin(local, each, site));
+  return (['same', 'unknown'] as const).find((verdict) => verdicts.includes(verdict)) ?? 'other';
 }
 
-function compareOrigin(local: UploadOrigin, known: KnownOrigin, domains: DomainRelation): OriginVerdict {
-  const { origin, credentials } = known;
+function compareOrigin(
+  local: UploadOrigin,
+  known: KnownOrigin,
+  { domains, variables }: SiteEvidence,
+): OriginVerdict {
+  const { origin } = known;
   const repository = compareRepositories(local, known);
   if (repository === 'different') return 'other';
   if (isSameInode(local, origin)) return 'same';
+  if (repository === 'unknown' && isImported(origin)) return 'unknown';
   const isClone = repository === 'same' && local.prefix === origin.prefix;
-  if (isSamePath(local, origin)) return isClone ? 'same' : 'same-path';
+  if (isSamePath(local, origin)) return isClone ? 'same' : 'unknown';
   if (repository === 'same' && !isClone) return 'other';
   if (domains === 'same') return 'same';
   // Two sites can be clones of one template, and differ only in their domains or passwords.
-  if (domains === 'other' || credentials === 'different') return 'other';
-  const isCopy = local.files === origin.files && credentials === 'same' && domains === 'not-named';
+  if (domains === 'other' || variables.identifying.length > 0) return 'other';
+  // A clone on another machine is usually a CI job, which may rotate a secret.
+  if (variables.changed.length > 0) return isClone && !isSameMachine(local, origin) ? 'same' : 'other';
+  const isCopy = local.files === origin.files && domains === 'not-named';
   return isClone || isCopy ? 'same' : 'other';
 }
 
@@ -66,7 +80,9 @@ function compareRepositories(
 
 /** Returns the origins to store after a deploy of the same project, the newest first. */
 export function withOrigin(local: UploadOrigin, stored: readonly UploadOrigin[]): UploadOrigin[] {
-  const others = stored.filter((origin) => !isSameInode(local, origin) && !isSamePath(local, origin));
+  const others = stored.filter(
+    (origin) => !isImported(origin) && !isSameInode(local, origin) && !isSamePath(local, origin),
+  );
   // A machine has one entry, so that a job with a changing directory displaces no other machine.
   const isReplaced = (origin: UploadOrigin) =>
     isSameMachine(local, origin) && local.remote !== '' && local.remote === origin.remote;

@@ -1,7 +1,6 @@
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { domainAddress, parseDomain } from '../../../app/settings/domain.ts';
 import { parseUploadOrigins, type UploadOrigin } from '../../../app/settings/upload-origin.ts';
-import { isInPeerImage } from '../../../config/cli-environment.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../../generated/covey/v1/SettingsReply.ts';
 import { redactUrl } from '../../../git/names.ts';
 import { pathExists } from '../../../lib/files.ts';
@@ -10,11 +9,11 @@ import type { CliSession } from '../../session.ts';
 import type { DirectoryAnalysis } from '../analyze.ts';
 import type { DirectoryToDeploy } from '../source.ts';
 import { currentRepository, type UpTarget } from '../target.ts';
-import { toBytePath } from '../upload/byte-path.ts';
-import { readSourceText } from '../upload/read-source.ts';
-import { compareOrigins, type DomainRelation, isSameMachine, type KnownOrigin } from './compare-origins.ts';
-import { hasCommit } from './local-origin.ts';
-import { compareWithRelease } from './running-files.ts';
+import { compareOrigins, type DomainRelation, type KnownOrigin } from './compare-origins.ts';
+import { findFileEvidence } from './file-evidence.ts';
+import { comparableRepository, hasCommit } from './local-origin.ts';
+import { readFileVersions, similarityOf } from './running-files.ts';
+import { compareVariables } from './site-variables.ts';
 
 interface DirectoryDeploy {
   source: DirectoryToDeploy;
@@ -52,23 +51,34 @@ export async function describeOtherOrigin(
 ): Promise<string | undefined> {
   const { name, existing } = deploy.target;
   if (existing === undefined) return undefined;
-  const { stored } = existing;
+  const { stored, app } = existing;
   const domains = relateDomains(deploy, stored);
   const serving = stored.urls.length === 0 ? '' : ` It serves ${stored.urls.join(', ')}.`;
   if (await selectsOtherFiles(deploy, stored, domains))
     return `${name} runs ${stored.project?.files.join(', ') || 'the default compose file'}.${serving}`;
   const origins = storedOriginsOf(stored);
   const [latest] = origins;
-  if (latest === undefined && domains === 'other')
-    return `${name} has none of the domains that this deploy names.${serving}`;
+  const variables = await compareVariables(session, name, deploy.analysis.variables);
+  const otherValues = (names: string[]) =>
+    names.length === 0 ? '' : ` It has other values for ${names.join(', ')}.`;
   if (latest !== undefined) {
     const known = await Promise.all(origins.map((origin) => inspectOrigin(deploy, origin, session.signal)));
-    const verdict = compareOrigins(deploy.origin, known, domains);
+    const verdict = compareOrigins(deploy.origin, known, { domains, variables });
     if (verdict === 'same') return undefined;
-    if (verdict === 'other') return `${name} was deployed from ${placeOf(latest)}.${serving}`;
+    if (verdict === 'other')
+      return `${name} was deployed from ${placeOf(latest)}.${otherValues(variables.changed)}${serving}`;
   }
-  if (!(await hasOtherContent(session, deploy, stored))) return undefined;
-  return `The files of ${name} differ widely from those in this directory.${serving}`;
+  // In one workspace, a job may change the domain of its app.
+  if (domains === 'other' && !latest?.machine)
+    return `${name} has none of the domains that this deploy names.${serving}`;
+  if (domains !== 'same' && variables.identifying.length > 0)
+    return `${name} has other values for ${variables.identifying.join(', ')}.${serving}`;
+  // An adopted app still has the URL from which it was first deployed.
+  const { remote } = deploy.origin;
+  if (!latest && remote && /^(?!covey:)./.test(app.repo) && comparableRepository(app.repo) !== remote)
+    return `${name} came from the repository ${redactUrl(app.repo)}.${serving}`;
+  const difference = await describeOtherContent(session, deploy, { stored, domains });
+  return difference && `${difference}${serving}`;
 }
 
 /** One directory can hold several projects, each with its own compose file. */
@@ -113,51 +123,47 @@ function relateDomains({ source, analysis }: DirectoryDeploy, stored: SettingsRe
 }
 
 async function inspectOrigin(
-  { source: { root }, analysis, origin: local }: DirectoryDeploy,
+  { source: { root } }: DirectoryDeploy,
   origin: UploadOrigin,
   signal: AbortSignal,
 ): Promise<KnownOrigin> {
-  const isReadable = isSameMachine(local, origin) && origin.directory !== '' && !isInPeerImage();
-  const comparisons = await Promise.all(
-    analysis.variables.files.map(async (file) => {
-      const ours = await readCredentials(root, file);
-      const theirs = isReadable ? await readCredentials(origin.directory, file) : undefined;
-      if (!ours) return 'same';
-      return theirs === undefined ? 'unknown' : ours === theirs ? 'same' : 'different';
-    }),
-  );
   return {
     origin,
     hasHead: await hasCommit(root, origin.head, signal),
     hasFirst: await hasCommit(root, origin.first, signal),
-    credentials: (['different', 'unknown'] as const).find((each) => comparisons.includes(each)) ?? 'same',
   };
 }
 
-/** The variables that differ between two sites, but not between two deploys of one site. */
-const IDENTIFYING_LINE = /^[^#=\n]*(pass|secret|domain|host|url)[^=\n]*=.*/gim;
-
-/** Returns undefined if the file is missing. The values are never stored, not even as a digest. */
-async function readCredentials(root: string, file: string): Promise<string | undefined> {
-  const text = await readSourceText(root, toBytePath(file));
-  return text && (text.match(IDENTIFYING_LINE) ?? []).sort().join('\n');
-}
-
-/** Whether the directory differs from the running release by more than a usual change. */
-async function hasOtherContent(
+/** Returns a sentence if the directory differs from the running release by more than a usual change. */
+async function describeOtherContent(
   session: CliSession,
-  { source, target, analysis }: DirectoryDeploy,
-  stored: SettingsReply,
-): Promise<boolean> {
-  const project = { app: target.name, root: source.root, path: analysis.settings.path };
-  const similarity = await compareWithRelease(session, project);
-  if (similarity === undefined || similarity.files > 0.5) return false;
-  const running = await runningServicesOf(session, target.name);
+  { source: { root }, target: { name: app }, analysis, origin }: DirectoryDeploy,
+  { stored, domains }: { stored: SettingsReply; domains: DomainRelation },
+): Promise<string | undefined> {
+  const { path, files } = analysis.settings;
+  const composeFiles = files.map((file) => posix.join(path, file));
+  const versions = await readFileVersions(session, { app, root, path });
+  const { containers, releases } = await session.connection.call(
+    clusterMethods.App,
+    { app },
+    { signal: session.signal },
+  );
+  const uploadedAt = releases.find(({ commit }) => commit === stored.source?.upload)?.deployedAt ?? 0;
+  const evidence =
+    domains === 'same'
+      ? undefined
+      : await findFileEvidence(versions, { root, composeFiles, origin, uploadedAt });
+  if (evidence !== undefined) return evidence;
+  // A build may replace all files of a subdirectory.
+  const similarity = similarityOf(versions.filter(({ file }) => posix.dirname(file) === (path || '.')));
+  if (similarity.files > 0.5) return undefined;
+  const running = new Set(containers.map(({ service }) => service));
   const services = servicesOf(analysis);
   const hasOtherServices =
-    running.length > 0 &&
-    (running.length !== services.length || running.some((each) => !services.includes(each)));
+    running.size > 0 && (running.size !== services.length || services.some((each) => !running.has(each)));
   const volumes = (analysis.result.summary?.paths ?? []).map(({ volume }) => volume);
   const dropsVolume = !analysis.isGuess && stored.volumes.some((each) => !volumes.includes(each));
-  return similarity.lines < 0.5 || hasOtherServices || dropsVolume;
+  return similarity.lines < 0.5 || hasOtherServices || dropsVolume
+    ? `The files of ${app} differ widely from those in this directory.`
+    : undefined;
 }
