@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { unescape as decodePercents } from 'node:querystring';
 import { z } from 'zod';
 import { type ComposeConfig, resemblesCoveyDriver } from './definition/compose.ts';
 
@@ -61,7 +60,9 @@ function mountLocationOf({ type = '', o: flags = '', device = '' }: DriverOption
   if (device === '' || ['tmpfs', 'ramfs'].includes(type)) return undefined;
   const address = /(?:^|,)(?:addr|ip)=([^,]+)/.exec(flags)?.[1];
   if (/^(cifs|smb3?)$/.test(type)) {
-    const [server = '', ...share] = decodePercents(device)
+    // Docker decodes the device like a URL.
+    const [server = '', ...share] = device
+      .replace(/%[0-7][0-9a-f]/gi, decodeURIComponent)
       .split(/[\\/]+/)
       .filter((part) => part !== '');
     return `smb://${serverNameOf(address ?? server.replace(/.*@/, ''))}${normalized(share.join('/'))}`.toLowerCase();
