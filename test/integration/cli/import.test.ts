@@ -43,6 +43,11 @@ test('a directory that does not exist is reported with the projects that run', a
 });
 
 test('a rehearsal copies the project under another name, and its pause ends', async () => {
+  const git = (...args: string[]) =>
+    execa('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: host.directory });
+  await git('init');
+  await git('remote', 'add', 'origin', 'https://old:horse@git.test/team/shop.git');
+  await git('commit', '--allow-empty', '-m', 'First');
   let statesInLastRound: string[] = [];
   cluster.onTransfer = async (isFinal) => {
     if (isFinal) statesInLastRound = await host.states();
@@ -57,6 +62,7 @@ test('a rehearsal copies the project under another name, and its pause ends', as
   expect(cluster.requests).toMatchObject([
     {
       app: 'shop-rehearsal',
+      source: { origins: [{ directory: host.directory, remote: 'git.test/team/shop', prefix: '.' }] },
       project: { files: ['compose.yaml'], profiles: ['database'] },
       import: { rehearsal: true, images: { web: expect.any(String), db: expect.any(String) } },
       variables: {
