@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { escapeText } from '../../definition/model-text.ts';
 import type { ProjectService } from '../model.ts';
@@ -6,7 +7,7 @@ import type { DataFileFormat } from '../settings.ts';
 import type { SummaryPath } from '../summary.ts';
 import { type BindUse, decideBindUse } from './bind-use.ts';
 import { type BoundPath, findBoundPaths, isActiveService } from './bound-paths.ts';
-import { hasNoFiles, isSingleFile, isSystemPath, isTimeZoneFile } from './classify.ts';
+import { hasNoFiles, isDatabaseFile, isSingleFile, isSystemPath, isTimeZoneFile } from './classify.ts';
 import {
   addGeneratedVolume,
   type DataDraft,
@@ -31,7 +32,7 @@ const volumeUseOf = ({ use }: BindUse) => (use === 'data' || use === 'cache' ? u
  * that stay mounted from the release.
  */
 export function protectBindMounts(draft: DataDraft): BoundPath[] {
-  if (draft.context.settings.finds_data_files && !draft.context.owner) inferInnerData(draft);
+  if (draft.context.settings.finds_data_files) inferInnerData(draft);
   const decided: DecidedPath[] = [];
   for (const bound of findBoundPaths(draft)) {
     if (draft.context.owner && isTimeZoneFile(bound.path)) {
@@ -81,8 +82,21 @@ function inferInnerData(draft: DataDraft): void {
     for (const inner of findInnerData(bound, (path) =>
       taken.some((each) => arePathsNested(each, `${bound.path}/${path}`)),
     ))
-      choices.infer(`${bound.path}/${inner}`);
+      if (draft.context.owner && bound.files?.some(({ path }) => path === inner))
+        warnAboutTenantFile(draft, `${bound.path}/${inner}`);
+      else choices.infer(`${bound.path}/${inner}`);
   }
+}
+
+/** The volume of a data file needs links out of the release, which a tenant must not have. */
+function warnAboutTenantFile(draft: DataDraft, path: string): void {
+  draft.warnings.push(
+    createWarning('differs-from-compose', {
+      subject: path,
+      message: `${path} seems to be a database, but the app cannot write to it, because a tenant's project files are read-only.`,
+      fix: `Move it into a directory without code, such as ./data, and mount that directory. If the app only reads it, use \`--release-path ${shellQuote(path)}\`.`,
+    }),
+  );
 }
 
 function storeFile(
@@ -181,6 +195,9 @@ function keepBindMount(draft: DataDraft, bound: DecidedPath, parents: readonly D
         fix: "Move it into the project's directory, or deploy a directory that contains both and select the project with `--path`.",
       }),
     );
+  const isTenantFile = draft.context.owner && use === 'release' && isDatabaseFile(bound);
+  if (isTenantFile && isWrittenBy(mounts) && !draft.choices.takeIfReleased(path))
+    warnAboutTenantFile(draft, path);
   warnAboutSeparateCopy(draft, bound, parents);
   const protection = use === 'data' || use === 'cache' ? protectionOfUse(use) : use;
   return { path, mounts: mountNamesOf(mounts), protection, unprotected };

@@ -3,7 +3,7 @@ import type { DataFileFormat, PathSetting, PathUse } from '../settings.ts';
 import type { BoundPath } from './bound-paths.ts';
 import {
   hasEvidentData,
-  isDatabaseName,
+  isDatabaseFile,
   isDataDespiteItsFiles,
   isDataDirectory,
   isDataFile,
@@ -85,9 +85,10 @@ function dataFileFormatOf(
   // A directory is missing from the upload once its volume exists, and Docker mounts a missing path as one.
   if (setting && !isOutdated)
     return kind === 'file' || (kind === 'missing' && mounts.length === 0) ? result : undefined;
-  const isDatabase = kind !== 'directory' && (format !== undefined || names.some(isDatabaseName));
   const isOnOneNode = !deciding.some(({ service }) => runsOnSeveralNodes(service));
-  return isDatabase && (mounts.length === 0 || isWrittenBy(deciding)) && isOnOneNode ? result : undefined;
+  return isDatabaseFile(bound) && (mounts.length === 0 || isWrittenBy(deciding)) && isOnOneNode
+    ? result
+    : undefined;
 }
 
 /** Leaves out the entries of a directory that are in a volume, or are assigned to the release. */

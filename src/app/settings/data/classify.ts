@@ -85,6 +85,10 @@ export const isDataFile = (content: Pick<MountedContent, 'path' | 'targets'>): b
 /** Whether a file's name is that of a database, even if the file is still empty. */
 export const isDatabaseName = (name: string): boolean => DATA_FILE.test(name) || DATABASE_FILE.test(name);
 
+/** Whether a mounted path is a database, by its content or by one of its names. */
+export const isDatabaseFile = (content: MountedContent): boolean =>
+  content.kind !== 'directory' && (content.format !== undefined || namesOf(content).some(isDatabaseName));
+
 export const isSqliteName = (name: string): boolean => SQLITE_FILE.test(name);
 
 export const isCodeFile = (path: string): boolean =>

@@ -132,9 +132,30 @@ describe('a mounted file', () => {
     const { mounts } = protect(['./store.db:/store'], [], { paths: [{ path: './store.db', use: 'data' }] });
     expect(mounts).toEqual([`${generatedVolumeKey('./store.db')}:/store`]);
   });
+});
 
-  it("stays part of a tenant's release", () => {
-    expect(protect(['./app.sqlite:/app.sqlite'], ['app.sqlite'], {}, 'acme').replicated).toEqual([]);
+describe("a tenant's data", () => {
+  const readOnlyPaths = ({ summary }: ReturnType<typeof protect>) =>
+    summary.warnings.flatMap(({ reason, subject }) => (reason === 'differs-from-compose' ? [subject] : []));
+
+  it('is replicated if it is a directory inside a mount of code', () => {
+    const result = protect(['.:/app'], ['main.py', 'uploads/a.png', 'instance/app.db'], {}, 'acme');
+    expect([result.replicated, readOnlyPaths(result)]).toEqual([['./instance', './uploads'], []]);
+  });
+
+  it.each<[mount: string, file: string]>([
+    ['./app.sqlite:/app.sqlite', 'app.sqlite'],
+    ['./db.json:/db.json', 'db.json'],
+    ['./state.bin:/state.bin', 'state.bin*'],
+    ['.:/app', 'db.sqlite3'],
+    ['.:/app', 'db/production.sqlite3'],
+  ])('is reported as read-only if %s mounts the file %s', (mount, file) => {
+    const path = `./${file.replace('*', '')}`;
+    const result = protect([mount], ['main.py', file], {}, 'acme');
+    expect([result.replicated, readOnlyPaths(result)]).toEqual([[], [path]]);
+    expect(readOnlyPaths(protect([`${mount}:ro`], ['main.py', file], {}, 'acme'))).toEqual([]);
+    const released = { paths: [{ path, use: 'release' }] };
+    expect(readOnlyPaths(protect([mount], ['main.py', file], released, 'acme'))).toEqual([]);
   });
 });
 
