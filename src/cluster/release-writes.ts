@@ -34,7 +34,7 @@ export function unprotectedWritesFix(app: string, { paths, replaced }: ReleaseWr
       : []),
     ...(replaced.length > 0
       ? [
-          `The app replaces ${replaced.join(', ')} instead of writing into it, so a volume can protect only its directory. Save a copy of the file, and configure the app to use a directory that has no code.`,
+          `The app has replaced ${replaced.join(', ')} by a file that covey cannot copy while the app runs. To store it in its volume again, run \`covey snapshot ${app} --stop\`. If this recurs, configure the app to use a directory that has no code.`,
         ]
       : []),
     `If the files are disposable, run \`covey data ignore ${app} ${paths.map(shellQuote).join(' ')}\`.`,

@@ -18,7 +18,9 @@ import { readPinnedModel } from './compose/release-files.ts';
 /** The directory of a release with the source's files that links have replaced, by their paths. */
 export const REPLACED_FILES_DIRECTORY = '.git/covey-replaced';
 
-interface DataFile {
+export interface DataFile {
+  /** As `--data` spells it. */
+  path: string;
   /** Relative to the release directory. */
   file: string;
   key: string;
@@ -32,11 +34,11 @@ interface DataFile {
 export function dataFilesOf(pinned: unknown): DataFile[] {
   const { paths } = appSummarySchema.parse(mapModelStrings(summaryOf(pinned) ?? {}, unescapeText));
   return paths.flatMap(({ path, seed, volume, file }) =>
-    file && seed && volume ? [{ ...file, file: seed, key: generatedVolumeKey(path), volume }] : [],
+    file && seed && volume ? [{ ...file, path, file: seed, key: generatedVolumeKey(path), volume }] : [],
   );
 }
 
-const linkTargetOf = ({ key, file }: DataFile): string =>
+export const linkTargetOf = ({ key, file }: DataFile): string =>
   posix.join(FILE_VOLUMES_TARGET, key, posix.basename(file));
 
 /** Whether the release has covey's link at the path of the data file. */

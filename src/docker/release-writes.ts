@@ -62,16 +62,20 @@ export async function findReleaseWrites(
     ...chosen.flatMap(({ path, use }) => (use === 'release' ? [path] : [])),
     ...(summaryOf(pinned)?.disposablePaths ?? []).map(unescapeText),
   ].map((path) => posix.join(project, path));
+  const linked = dataFilesOf(pinned).filter(({ isLinked }) => isLinked);
   // Both files are written after the checkout and before the start. The first is never written again.
   const checkedOut =
     (await ifExists(lstat(posix.join(dir, RELEASE_SETTINGS_FILE)))) ??
     (await lstat(posix.join(dir, PINNED_FILE)));
-  const found = await findFiles(dir, { starts: mounts, ignored, sinceMs: checkedOut.mtimeMs }, signal);
+  const changed = await findFiles(dir, { starts: mounts, ignored, sinceMs: checkedOut.mtimeMs }, signal);
+  // The master copies such a file into its volume (replaced-files.ts). Its journals still count.
+  const found = changed.filter(
+    ({ path }) => !linked.some(({ file, isMounted }) => file === path && !isMounted),
+  );
   if (found.length === 0) return { paths: [], replaced: [] };
 
   const committed = await listCommittedEntries(dir, signal);
   const projectDirectories = [...ancestorsOf(project), project];
-  const linked = dataFilesOf(pinned).flatMap(({ file, isLinked }) => (isLinked ? [file] : []));
   const written = new Map<string, boolean>();
   for (const mount of mounts) {
     const pathToProtect = createProtectablePathFinder({
@@ -80,14 +84,15 @@ export async function findReleaseWrites(
       mount,
     });
     for (const file of found.filter(({ path }) => isWithinPath(path, mount))) {
-      const path = pathToProtect(file.path);
+      const stored = linked.find((each) => each.file === databaseOfCompanion(file.path));
+      const path = stored?.file ?? pathToProtect(file.path);
       // `--data` finds a path through the mount that contains it.
       const spelled = normalizeMountPath(
         `${posix.relative(`/${project}`, `/${mount}`) || '.'}/${posix.relative(`/${mount}`, `/${path}`)}`,
       );
       if (written.size < MAX_WRITTEN_PATHS && !written.has(spelled))
         if (await hasChanged(dir, file, committed, checkedOut.mtimeMs))
-          written.set(spelled, linked.includes(path));
+          written.set(spelled, stored !== undefined);
     }
   }
   const paths = [...written.keys()].sort();

@@ -23,6 +23,8 @@ interface WatcherDeps extends FactPublisher {
   node: string;
   deployRoot: string;
   view: () => ClusterView | undefined;
+  /** Returns the data files of an app whose current content is not in their volumes. */
+  uncopiedFiles: (app: string) => readonly string[];
   logger: Pick<Logger, 'warn'>;
 }
 
@@ -31,7 +33,7 @@ interface WatcherDeps extends FactPublisher {
  * their writes together with the node's directories in `.written`.
  */
 export function createWritesWatcher(
-  { node, deployRoot, view, publish, logger }: WatcherDeps,
+  { node, deployRoot, view, uncopiedFiles, publish, logger }: WatcherDeps,
   now: () => number = () => performance.now(),
 ): (signal: AbortSignal) => Promise<void> {
   let searches = new Map<string, { writes: ReleaseWrites | undefined; dueAt: number }>();
@@ -63,8 +65,10 @@ export function createWritesWatcher(
       const dir = deployDirectory(deployRoot, app, record);
       const result = await search(app, dir, signal);
       next.set(dir, result);
-      if (result.writes?.paths.length)
-        facts.set(app, { app, deployId: record.deploy_id ?? '', ...result.writes });
+      const withUncopied = (paths: readonly string[] = []) => [...new Set([...paths, ...uncopiedFiles(app)])];
+      const paths = withUncopied(result.writes?.paths);
+      const replaced = withUncopied(result.writes?.replaced);
+      if (paths.length > 0) facts.set(app, { app, deployId: record.deploy_id ?? '', paths, replaced });
     }
     searches = next;
     publish('writes', facts);

@@ -1,4 +1,17 @@
-import { chown, mkdir, mkdtemp, readdir, readlink, rm, symlink, utimes, writeFile } from 'node:fs/promises';
+import {
+  chown,
+  lstat,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  readlink,
+  rename,
+  rm,
+  symlink,
+  utimes,
+  writeFile,
+} from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -10,8 +23,14 @@ import { writePinnedModel } from '../../../src/docker/compose/release-files.ts';
 import { writeReleaseSettings } from '../../../src/docker/compose/release-settings.ts';
 import { listSourceFiles } from '../../../src/docker/compose/settings/source-files.ts';
 import { linkDataFiles, prepareMountedFiles } from '../../../src/docker/data-file-links.ts';
+import type { Container } from '../../../src/docker/engine.ts';
 import { removeAbandonedRelease } from '../../../src/docker/release-cleanup.ts';
 import { findReleaseWrites } from '../../../src/docker/release-writes.ts';
+import type { Action } from '../../../src/engine/plan.ts';
+import {
+  createReplacedFileCopier,
+  type ReplacedFileCopier,
+} from '../../../src/handlers/release-writes/replaced-file-copier.ts';
 import { createWritesWatcher } from '../../../src/handlers/release-writes/watcher.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
@@ -164,6 +183,109 @@ describe('a linked data file', () => {
   });
 });
 
+describe('a data file whose link the app has replaced', () => {
+  const path = './db.json';
+  const mandate = { app: 'shop', operation: '1' };
+  const snapshot: Action = { kind: 'snapshot', volumes: ['shop_db'], project: 'shop' };
+  const stored = (suffix = '') => readFile(join(root, `shop_db/db.json${suffix}`), 'utf8');
+  const isLink = async () => (await lstat(join(dir, path))).isSymbolicLink();
+  let state = '';
+  let copier: ReplacedFileCopier;
+
+  async function save(text: string): Promise<void> {
+    await write('.db.json.tmp', text);
+    await rename(join(dir, '.db.json.tmp'), join(dir, path));
+  }
+  const runStep = (action: Action, undoes = false) =>
+    copier.aroundStep({ ...mandate, action, undoes }, stored);
+
+  beforeEach(async () => {
+    const file = { format: 'other', isLinked: true, isMounted: false };
+    const summary = { path, protection: 'replicated', unprotected: false, volume: 'shop_db', file };
+    await pinRelease(['.'], {}, [{ ...summary, seed: 'db.json' }]);
+    await linkDataFiles(dir, (volume) => join(root, volume));
+    await write('../shop_db/db.json', 'seed');
+    const record = { repo_url: 'r', branch: 'b', master: 'n1', deploy_id: '1', volumes: ['shop_db'] };
+    const apps = [readApp('shop', JSON.stringify({ ...record, settings: {} }), 1)];
+    state = 'running';
+    copier = createReplacedFileCopier({
+      node: 'n1',
+      deployRoot: root,
+      view: () => ({ apps, maintenance: new Set<string>(), members: [] }),
+      engine: {
+        containers: async () => [{ id: 'web', service: 'web', state, dependsOn: [] } as unknown as Container],
+        stopContainer: async () => {
+          await save('at exit');
+          state = 'exited';
+        },
+      },
+      store: { volumePath: (volume) => join(root, volume) },
+      logger: createLogger({ level: 'silent' }),
+    });
+    await save('one');
+  });
+
+  it('is no unprotected write, and is copied with its owner whenever it has changed', async () => {
+    expect(await writtenPaths()).toEqual([]);
+    await chown(join(dir, path), 1000, 1000);
+    await copier.copyAll();
+    const { ino, uid } = await lstat(join(root, 'shop_db/db.json'));
+    await copier.copyAll();
+    expect(await lstat(join(root, 'shop_db/db.json'))).toMatchObject({ ino });
+    expect([await stored(), uid, copier.uncopiedFiles('shop')]).toEqual(['one', 1000, []]);
+    await save('another');
+    expect([await runStep({ kind: 'keep', volumes: ['shop_db'] }), await isLink()]).toEqual([
+      'another',
+      false,
+    ]);
+  });
+
+  it('is a link again after a stop, so that restored data is not overwritten', async () => {
+    state = 'exited';
+    await runStep({ kind: 'stop', folder: dir, project: 'shop', images: {}, running: true });
+    expect([await stored(), await isLink()]).toEqual(['one', true]);
+    await write('../shop_db/db.json', 'restored');
+    await copier.copyAll();
+    expect(await stored()).toBe('restored');
+    expect(await removeAbandonedRelease(root, dir, signal)).toBeUndefined();
+  });
+
+  it('is a link again before an undo reverts the volume, even if the app still runs', async () => {
+    expect([await runStep(snapshot, true), await isLink()]).toEqual(['at exit', true]);
+  });
+
+  it('is reported while it has a journal, and is stored with that journal after a stop', async () => {
+    await write('db.json-wal', 'log');
+    await write('../shop_db/db.json-journal', 'outdated');
+    await copier.copyAll();
+    expect([await stored(), copier.uncopiedFiles('shop')]).toEqual(['seed', [path]]);
+    expect(await findReleaseWrites(dir, [], signal)).toEqual({ paths: [path], replaced: [path] });
+    state = 'exited';
+    await runStep(snapshot);
+    expect([await stored(), await stored('-wal'), await writtenPaths()]).toEqual(['one', 'log', []]);
+    expect((await readdir(join(root, 'shop_db'))).sort()).toEqual(['db.json', 'db.json-wal']);
+  });
+
+  it('is reported if the copy fails', async () => {
+    await rm(join(root, 'shop_db'), { recursive: true });
+    await copier.copyAll();
+    expect(copier.uncopiedFiles('shop')).toEqual([path]);
+  });
+
+  it('is neither read nor written through a link of the app', async () => {
+    for (const name of ['db.json', 'db.json.covey.tmp']) {
+      await rm(join(root, 'shop_db', name), { force: true });
+      await symlink(join(dir, 'main.py'), join(root, 'shop_db', name));
+    }
+    await copier.copyAll();
+    expect(await readFile(join(dir, 'main.py'), 'utf8')).toBe('main.py');
+    await rm(join(dir, path));
+    await symlink(join(dir, 'main.py'), join(dir, path));
+    await copier.copyAll();
+    expect(await stored()).toBe('one');
+  });
+});
+
 it('the master publishes the writes to a running release, and then the files saved from it', async () => {
   await pinRelease(['.']);
   await write('orders.txt');
@@ -175,10 +297,17 @@ it('the master publishes the writes to a running release, and then the files sav
     value ? facts.set(key, JSON.parse(value)) : facts.delete(key),
   );
   const logger = createLogger({ level: 'silent' });
-  const scan = createWritesWatcher({ node: 'n1', deployRoot: root, view: () => view, publish, logger });
+  const scan = createWritesWatcher({
+    node: 'n1',
+    deployRoot: root,
+    view: () => view,
+    uncopiedFiles: () => ['./db.json'],
+    publish,
+    logger,
+  });
   await scan(signal);
   expect([...facts.values()]).toEqual([
-    { app: 'shop', deployId: '1', paths: ['./orders.txt'], replaced: [] },
+    { app: 'shop', deployId: '1', paths: ['./orders.txt', './db.json'], replaced: ['./db.json'] },
   ]);
   view.apps = [];
   await removeAbandonedRelease(root, dir, signal);

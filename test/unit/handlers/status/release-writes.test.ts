@@ -36,9 +36,9 @@ it('the writes of an app without settings are a notice, and do not change its fa
   expect(risks).toMatchObject([{ failover: 'automatic', unreplicated: ['./app.db'] }]);
 });
 
-it('a file whose link the app has replaced gets no command that cannot protect it', async () => {
+it('a file whose link the app has replaced gets the command that stores it again', async () => {
   const { details } = await statusWith({ writes: writes.map((each) => ({ ...each, replaced: each.paths })) });
-  expect(details?.[0]?.fix).toMatch(/^The app replaces \.\/app\.db/);
+  expect(details?.[0]?.fix).toMatch(/^The app has replaced \.\/app\.db .*`covey snapshot shop --stop`/);
 });
 
 it('files that were saved from earlier releases are listed, even for a destroyed app', async () => {
