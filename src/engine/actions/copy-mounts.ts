@@ -6,7 +6,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { createFilledVolume, filledVolumeSchema, removeFilledVolumes } from './filled-volumes.ts';
 import { defineNodeStep } from './kind.ts';
 import { copyDataFile } from './seed-data-file.ts';
-import { copySeed } from './seed-files.ts';
+import { copySeed, giveCopyToUser } from './seed-files.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
 interface CopyDeps extends VolumeDeps {
@@ -70,8 +70,10 @@ export const copyStep = defineNodeStep({
                 ),
               )
             : await mountAccess.read(from, extract(into), { name: readerNameOf(name), image, signal });
-        if (!exists && seed !== undefined)
-          await copySeed({ folder, seed, file, volume: name, isTenant, mountAccess }, into, signal);
+        if (seed === undefined) return;
+        const request = { folder, seed, file, volume: name, isTenant, mountAccess };
+        if (!exists) await copySeed(request, into, signal);
+        else if (from.type === 'bind') await giveCopyToUser(request, into, signal);
       };
       await createFilledVolume(store, volume, fill, signal);
     }

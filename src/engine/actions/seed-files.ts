@@ -56,12 +56,7 @@ export async function copySeed(request: SeedRequest, into: string, signal: Abort
   const hasOwners = entries.some(({ uid }) => uid !== undefined);
   const users = hasOwners ? [] : await usersOfVolume(request, signal);
   const user = users.find(({ uid }) => uid !== 0);
-  if (user)
-    await runCommand(
-      'chown',
-      ['--recursive', '--no-dereference', `+${user.uid}:+${user.gid}`, into],
-      options,
-    );
+  if (user) await changeOwner(into, user, [], signal);
   // PostgreSQL does not initialize a directory that contains a `.gitkeep`.
   const names = await readdir(into);
   if (names.every(isPlaceholderFile))
@@ -74,6 +69,26 @@ export async function copySeed(request: SeedRequest, into: string, signal: Abort
   });
   if (request.file) await completeDataFile({ ...request, file: request.file }, into);
 }
+
+/**
+ * Gives root's files in a copy from a release to the user of the service, who could not write to
+ * them otherwise. They stay root's if the upload has owners and a service writes as root.
+ */
+export async function giveCopyToUser(request: SeedRequest, into: string, signal: AbortSignal): Promise<void> {
+  const users = await usersOfVolume(request, signal);
+  const user = users.find(({ uid }) => uid !== 0);
+  if (user === undefined) return;
+  const hasOwners = (await manifestEntriesIn(request.folder, request.seed)).some(
+    ({ uid }) => uid !== undefined,
+  );
+  if (!hasOwners || users.every(({ uid }) => uid !== 0)) await changeOwner(into, user, ['--from=+0'], signal);
+}
+
+const changeOwner = (root: string, { uid, gid }: NumericUser, flags: string[], signal: AbortSignal) =>
+  runCommand('chown', ['--recursive', '--no-dereference', ...flags, `+${uid}:+${gid}`, root], {
+    signal,
+    timeoutMs: 0,
+  });
 
 /** Returns the real path of the directory relative to the release, or undefined if it is missing. */
 async function resolveSeed(folder: string, seed: string): Promise<string | undefined> {

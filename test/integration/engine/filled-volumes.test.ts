@@ -133,6 +133,35 @@ describe('the seed step', () => {
   });
 });
 
+it("the copy step gives root's files from a release to the service's user, but not those of a host path", async () => {
+  for (const name of ['old/state.json', 'old/exports/a', 'old/exports/b']) await write(name, 'from git');
+  await chown(path.join(dir, 'old/exports/b'), 33, 34);
+  const mounts = 'volumes: [data:/a, file:/b, host:/c]\nvolumes: {data: {}, file: {}, host: {}}';
+  await write('compose.yml', service(`    user: "1000:50"\n    ${mounts}\n`));
+  await compose.pin(dir, project, { images: {}, logLimits: undefined });
+  const image = TINY_IMAGE;
+  const from = { type: 'bind', source: path.join(dir, 'old'), subpath: 'exports' } as const;
+  const name = `${project}-old`;
+  await runCommand('docker', ['create', '--name', name, '--volume', `${from.source}:/app`, image, 'none']);
+  onTestFinished(async () => void (await runCommand('docker', ['rm', name])));
+  const file = { format: 'other', isLinked: true, isMounted: false } as const;
+  const inContainer = { name, path: '/app/state.json' };
+  const volumes = [
+    { ...volume(), image, from, seed: 'exports' },
+    { ...volume('file'), image, from, seed: 'state.json', file, inContainer },
+    { ...volume('host'), image, from },
+  ];
+  await actions().run(
+    { kind: 'copy', folder: dir, project, isTenant: false, volumes, anonymous: [] },
+    options,
+  );
+  const files = [inVolume(''), inVolume('a'), inVolume('', 'file'), inVolume('state.json', 'file')];
+  const owners = await Promise.all(
+    [...files, inVolume('b'), inVolume('a', 'host')].map((each) => lstat(each)),
+  );
+  expect(owners.map(({ uid }) => uid)).toEqual([1000, 1000, 1000, 1000, 33, 0]);
+});
+
 it('the copy step fills volumes from mounts, and its undo returns the anonymous volume to the app', async () => {
   const web = (volumes: string) =>
     service(
