@@ -41,6 +41,7 @@ export const WARNING_REASONS = {
     'release-directory-kept',
     'unprotected-writes',
     'database-file-mounted',
+    'database-read-only',
     'volume-removed',
     'volume-not-moved',
     'volume-deleted',

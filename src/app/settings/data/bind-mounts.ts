@@ -91,7 +91,7 @@ function inferInnerData(draft: DataDraft): void {
 /** The volume of a data file needs links out of the release, which a tenant must not have. */
 function warnAboutTenantFile(draft: DataDraft, path: string): void {
   draft.warnings.push(
-    createWarning('differs-from-compose', {
+    createWarning('database-read-only', {
       subject: path,
       message: `${path} seems to be a database, but the app cannot write to it, because a tenant's project files are read-only.`,
       fix: `Move it into a directory without code, such as ./data, and mount that directory. If the app only reads it, use \`--release-path ${shellQuote(path)}\`.`,

@@ -136,7 +136,7 @@ describe('a mounted file', () => {
 
 describe("a tenant's data", () => {
   const readOnlyPaths = ({ summary }: ReturnType<typeof protect>) =>
-    summary.warnings.flatMap(({ reason, subject }) => (reason === 'differs-from-compose' ? [subject] : []));
+    summary.warnings.flatMap(({ reason, subject }) => (reason === 'database-read-only' ? [subject] : []));
 
   it('is replicated if it is a directory inside a mount of code', () => {
     const result = protect(['.:/app'], ['main.py', 'uploads/a.png', 'instance/app.db'], {}, 'acme');
