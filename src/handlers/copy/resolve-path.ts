@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { FILE_VOLUMES_TARGET } from '../../app/settings/data/file-volumes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { ExistingFile } from '../../lib/file-copy/directory.ts';
 import { type ByteString, pathNames, quotePath, toByteString } from '../../lib/file-copy/entries.ts';
@@ -31,7 +32,9 @@ export async function resolveContainerPath(
     remaining = remaining.slice(count);
     const file = await inspect(next);
     const isLast = remaining.length === 0;
-    if (file?.kind === 'SYMLINK' && (followsLastLink || !isLast)) {
+    // To the user, covey's link to a data file is the file itself.
+    const isDataFile = file?.linkTarget.startsWith(`${FILE_VOLUMES_TARGET}/`);
+    if (file?.kind === 'SYMLINK' && (followsLastLink || !isLast || isDataFile)) {
       if (++links > MAX_LINKS)
         throw new CoveyError('invalid', `${JSON.stringify(typed)} has too many levels of symbolic links.`, {
           hint: 'Check the links for a loop.',

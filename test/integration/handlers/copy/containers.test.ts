@@ -47,3 +47,16 @@ test('a full bind mount retains the old file, and files below a tmpfs stay hidde
   await download('/app', 'back');
   expect(await readFiles(`${local}/back`)).toEqual({ a: 'good', '.git': '/' });
 });
+
+test("a data file is downloaded through covey's link", async () => {
+  const { local, download } = await startCopyCluster();
+  await writeFiles(local, { 'volume/app.db': 'rows', 'release/main.py': '' });
+  await symlink('/.covey/app-db/app.db', `${local}/release/app.db`);
+  const mounts = ['release:/app', 'volume/app.db:/.covey/app-db/app.db', 'volume/app.db:/srv/app.db'];
+  const flags = ['--network', 'none', ...mounts.flatMap((mount) => ['--volume', `${local}/${mount}`])];
+  await startContainer('node2', 'web', 'exec sleep 600', flags);
+
+  await mkdir(`${local}/back`);
+  await download('/app/app.db', 'back');
+  expect(await readFiles(`${local}/back`)).toEqual({ 'app.db': 'rows' });
+});
