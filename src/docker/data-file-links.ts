@@ -84,6 +84,16 @@ async function replaceByLink(dir: string, dataFile: DataFile): Promise<void> {
   await symlink(linkTargetOf(dataFile), path);
 }
 
+/** Omits the paths through which a pinned release mounts the files in its own volumes. */
+export async function withoutDataFileMounts(dir: string, paths: Iterable<string>): Promise<string[]> {
+  const own = dataFilesOf(await readPinnedModel(dir)).flatMap(({ key, file, format, isMounted }) =>
+    (isMounted ? mountedSuffixesOf(format) : []).map((suffix) =>
+      posix.join(dir, VOLUME_LINKS_DIRECTORY, key, posix.basename(file) + suffix),
+    ),
+  );
+  return [...paths].filter((path) => !own.includes(path));
+}
+
 /**
  * Prepares the volumes of a release's mounted data files for a start. Their data may come from a
  * release that reached the file only through a link. Errors: as `createMountedFiles`.

@@ -4,6 +4,7 @@ import { referencedHostPaths } from '../../app/tenant/policy.ts';
 import { findEscapingPaths } from '../../docker/compose/checkout.ts';
 import { readPreviewHosts } from '../../docker/compose/preview.ts';
 import { readReleaseFile } from '../../docker/compose/release-files.ts';
+import { withoutDataFileMounts } from '../../docker/data-file-links.ts';
 import { liveEndpoints } from '../../docker/preview/endpoints.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../../docker/preview/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -27,10 +28,13 @@ export async function checkPreview(options: {
   const model = previewModelSchema.parse(await config());
   if (model[PREVIEW_NOTES] === undefined) return [];
   const notes = previewNotesSchema.parse(model[PREVIEW_NOTES]);
-  const links = await findEscapingPaths(folder, referencedHostPaths(model));
+  const links = await withoutDataFileMounts(
+    folder,
+    await findEscapingPaths(folder, referencedHostPaths(model)),
+  );
   const refusals = [
     ...notes.refusals,
-    ...[...links].map((path) => `.${path.slice(folder.length)} is a symbolic link out of the repository`),
+    ...links.map((path) => `.${path.slice(folder.length)} is a symbolic link out of the repository`),
     ...liveEndpoints(model, notes, nodes),
     ...foreignUpstreams(release),
     ...(await scriptsUsing(folder, notes.liveNames)),

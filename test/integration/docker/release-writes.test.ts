@@ -19,10 +19,15 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generatedVolumeKey } from '../../../src/app/settings/data/mount-paths.ts';
 import { appSettingsSchema } from '../../../src/app/settings/settings.ts';
 import { readApp } from '../../../src/cluster/view.ts';
+import { findEscapingPaths } from '../../../src/docker/compose/checkout.ts';
 import { writePinnedModel } from '../../../src/docker/compose/release-files.ts';
 import { writeReleaseSettings } from '../../../src/docker/compose/release-settings.ts';
 import { listSourceFiles } from '../../../src/docker/compose/settings/source-files.ts';
-import { linkDataFiles, prepareMountedFiles } from '../../../src/docker/data-file-links.ts';
+import {
+  linkDataFiles,
+  prepareMountedFiles,
+  withoutDataFileMounts,
+} from '../../../src/docker/data-file-links.ts';
 import type { Container } from '../../../src/docker/engine.ts';
 import { removeAbandonedRelease } from '../../../src/docker/release-cleanup.ts';
 import { findReleaseWrites } from '../../../src/docker/release-writes.ts';
@@ -163,6 +168,15 @@ describe('a linked data file', () => {
     expect(await writtenPaths()).toEqual([]);
     expect(await removeAbandonedRelease(root, dir, signal)).toBeUndefined();
     expect(await readdir(root)).toEqual([]);
+  });
+
+  it("does not count as a preview's link to live data, unlike any other link", async () => {
+    await write('../shop_db/app.sqlite');
+    await symlink(root, join(dir, 'out'));
+    const own = join(dir, '.git/covey-volumes', generatedVolumeKey(path), 'app.sqlite');
+    const paths = [own, join(dir, 'out')];
+    expect([...(await findEscapingPaths(dir, paths))]).toEqual(paths);
+    expect(await withoutDataFileMounts(dir, paths)).toEqual([join(dir, 'out')]);
   });
 
   it('gets its missing companions before it is mounted, but no link in their place is accepted', async () => {
