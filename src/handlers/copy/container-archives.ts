@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import Docker from 'dockerode';
 import { callDocker, type DockerRequest, fetchDockerInfo } from '../../docker/docker-call.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type ByteString, quotePath, type TreeItem } from '../../lib/file-copy/entries.ts';
 import { ifExists } from '../../lib/files.ts';
 import { type DeclaredMounts, mountsOfContainer } from './mounts.ts';
@@ -31,10 +31,22 @@ export interface ContainerArchives {
 const INSPECT_TIMEOUT_MS = 30_000;
 const TRANSFER_TIMEOUT_MS = 60 * 60_000;
 
+/** Some Docker versions create every mount point again for a copy, which fails in a read-only mount. */
+function explainNestedMount(thrown: unknown): unknown {
+  const { code, message } = asCoveyError(thrown);
+  if (!/openat .*: read-only file system/.test(message)) return thrown;
+  return new CoveyError(code, message, {
+    cause: thrown,
+    hint: 'This version of Docker cannot copy while a file, such as an env file, is mounted inside a read-only mount. Paths in volumes can still be copied. For other paths, remove `:ro` from that mount, or pipe the file through `covey exec`.',
+  });
+}
+
 export function createContainerArchives(socket: string): ContainerArchives {
   const docker = new Docker({ socketPath: socket });
   const transfer = <T>(action: string, signal: AbortSignal, work: DockerRequest<T>) =>
-    callDocker(action, { socket, signal, timeoutMs: TRANSFER_TIMEOUT_MS }, work);
+    callDocker(action, { socket, signal, timeoutMs: TRANSFER_TIMEOUT_MS }, work).catch((thrown: unknown) =>
+      Promise.reject(explainNestedMount(thrown)),
+    );
 
   return {
     mounts: (container, signal) =>
