@@ -183,15 +183,21 @@ async function usesBaseImage(image: string, directory: string): Promise<boolean>
 
 function loadImage(tag: string, options: LabOptions): Promise<void> {
   return withLabLock(options, async () => {
-    const id = (await ensureImages(options.log, options.signal, tag)).get(tag);
-    for (const name of await machineNames()) {
-      const machine = names.machine(name);
-      const inspected = await execIn(machine, ['docker', 'image', 'inspect', '--format', '{{.Id}}', tag]);
-      if (inspected.stdout.trim() === id) continue;
-      const load = ['docker', 'exec', '-i', machine, 'docker', 'load', '--quiet'];
-      await pipe(['docker', 'save', tag], load, options.signal);
-    }
+    await ensureImages(options.log, options.signal, tag);
+    await copyImageToMachines(tag, options.signal);
   });
+}
+
+/** Copies an image of the host's engine to every machine that lacks this version of it. */
+export async function copyImageToMachines(tag: string, signal?: AbortSignal): Promise<void> {
+  const id = await inspect('image', tag, '{{.Id}}');
+  for (const name of await machineNames()) {
+    const machine = names.machine(name);
+    const inspected = await execIn(machine, ['docker', 'image', 'inspect', '--format', '{{.Id}}', tag]);
+    if (inspected.stdout.trim() === id) continue;
+    const load = ['docker', 'exec', '-i', machine, 'docker', 'load', '--quiet'];
+    await pipe(['docker', 'save', tag], load, signal);
+  }
 }
 
 /** Installs the peer that a commit's Dockerfile builds on one machine. `reload` replaces it. */
