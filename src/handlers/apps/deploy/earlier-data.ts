@@ -78,16 +78,23 @@ function earlierDataWarnings(input: DeployInput, states: readonly LastState[]): 
   if (!record.settings || record.importing || target || data.from !== 'volumes') return [];
   // A copy has newer data than any snapshot.
   const copied = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? volume.name : []));
-  return states
-    .filter(({ volume }) => !copied.includes(volume))
-    .map(({ node, volume, kind, name }) => {
-      const snapshot = kind === 'plain' ? removedSnapshotNameOf(name) : name;
-      return createWarning('volume-starts-empty', {
-        node,
-        volume,
-        subject: snapshot,
-        message: `${node} has the last state of an earlier volume ${volume}. The app starts without that data.`,
-        fix: `To get it back, run \`covey restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
-      });
-    });
+  const unused = states.filter(({ volume }) => !copied.includes(volume));
+  const [first] = unused;
+  if (first === undefined) return [];
+  const snapshots = unused.map(({ kind, name }) => (kind === 'plain' ? removedSnapshotNameOf(name) : name));
+  // One command restores all volumes. Separate ones would start the app with only a part of its data.
+  const flags = snapshots.map((snapshot) => `--snapshot ${snapshot}`).join(' ');
+  const { node, volume } = first;
+  const isSingle = unused.length === 1;
+  const found = isSingle
+    ? `${node} has the last state of an earlier volume ${volume}.`
+    : `The cluster has the last state of the earlier volumes ${unused.map((each) => each.volume).join(', ')}.`;
+  return [
+    createWarning('volume-starts-empty', {
+      ...(isSingle && { node, volume }),
+      subject: snapshots.join(', '),
+      message: `${found} The app starts without that data.`,
+      fix: `To get it back, run \`covey restore ${identity.name} ${flags}\` afterwards.`,
+    }),
+  ];
 }

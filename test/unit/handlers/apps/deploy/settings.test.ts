@@ -129,6 +129,16 @@ describe('the first deploy of an app with settings', () => {
     expect(plan?.steps.at(-1)).toMatchObject({ node: 'n1', action: { snapshots: [snapshots[1]] } });
   });
 
+  it('suggests one command that restores all volumes of a destroyed app of that name', async () => {
+    const volumes = ['db', 'files'];
+    const snapshots = volumes.map((volume) => `${full([volume])}@2026-01-01T00:00:00.000001@+removed`);
+    const { plan } = await deploy({ volumes, snapshots });
+    const command = `\`covey restore shop --snapshot ${snapshots[0]} --snapshot ${snapshots[1]}\``;
+    expect(plan?.warnings).toMatchObject([
+      { reason: 'volume-starts-empty', fix: expect.stringContaining(command) },
+    ]);
+  });
+
   it('checks both nodes for a project of the same name, but gets no images, in a dry run', async () => {
     const { steps } = await deploy({ dryRun: true, spec: { slave: 'n2' } });
     expect(steps).toEqual(['fetch@n1', ...admission, 'survey@n2 everything', 'undo fetch']);
