@@ -14,7 +14,7 @@ const pathOf = (url: string): string => {
  * WordPress. It is set up through its installation form, and posts are written through its REST
  * API.
  */
-export const wordpress: Application = {
+export const wordpress = {
   name: 'wordpress',
   updated: /The database schema is at version \d+\./,
 
@@ -73,7 +73,7 @@ export const wordpress: Application = {
     );
     return { text, page: pathOf(link), picture: pathOf(picture) };
   },
-};
+} satisfies Application;
 
 /** Returns the nonce that the REST API requires as CSRF protection. */
 async function nonceOf(site: Browser, node: Parameters<Browser['ask']>[0]): Promise<string> {

@@ -8,13 +8,13 @@ import { publishRetained, readRetained } from '../../real-apps/mosquitto/client.
 const APP = 'broker';
 const CONFIG = 'config/mosquitto.conf';
 const TOPIC = 'cellar/temperature';
+/** Causes a warning that applies to every release. */
+const OVERRIDE = 'services: {mqtt: {deploy: {placement: {constraints: [node.role == manager]}}}}\n';
+const WARNING = 'only takes effect in Docker Swarm';
 const WAIT = { timeout: 30_000, interval: 500 };
 let laptop: Laptop;
-let accepted: string[];
 
 const covey = (...args: string[]) => laptop.covey(APP, ...args);
-const warningsIn = (output: string): string[] => output.match(/warning: .*/g) ?? [];
-const repeatedIn = (output: string) => warningsIn(output).filter((warning) => accepted.includes(warning));
 
 beforeAll(async () => {
   laptop = await createLaptopWith('mosquitto', APP);
@@ -25,26 +25,24 @@ afterAll(async () => {
 });
 
 it("serves MQTT through another node, and does not call the broker's ports database ports", async () => {
-  // covey warns about this file, so the first deploy has a warning to accept.
-  await laptop.write(APP, { '.env.production': 'REGION=north\n' });
+  await laptop.write(APP, { 'compose.override.yaml': OVERRIDE });
   const output = await covey('up', '--master', 'node1', '--slave', 'node2', '--yes');
   expect(output).not.toContain('database');
-  accepted = warningsIn(output);
-  expect(accepted).not.toEqual([]);
+  expect(output).toContain(WARNING);
   await publishRetained('node3', TOPIC, '12.5');
   expect(await readRetained('node3', TOPIC)).toBe('12.5');
 });
 
-it('prints neither the accepted warnings nor a note about unchanged data in a later deploy', async () => {
+it('prints neither the accepted warning nor a note about unchanged data in a later deploy', async () => {
   await laptop.write(APP, { 'NOTES.md': 'The second release.\n' });
   const output = await covey('up');
   expect(output).not.toContain('Local changes');
-  expect(repeatedIn(output)).toEqual([]);
+  expect(output).not.toContain(WARNING);
 });
 
 it('keeps a retained message in a move', async () => {
   await publishRetained('node3', TOPIC, '13.0');
-  expect(repeatedIn(await covey('move', APP, '--to', 'node2'))).toEqual([]);
+  expect(await covey('move', APP, '--to', 'node2')).not.toContain(WARNING);
   expect(await readRetained('node3', TOPIC)).toBe('13.0');
 });
 
@@ -57,4 +55,8 @@ it('applies an edit in ./config with the command in the note', async () => {
   await covey('restart', APP);
   await expect.poll(readAnonymously, WAIT).toBe('13.0');
   expect(await covey('up', '--plan')).not.toContain('Local changes');
+});
+
+it('still lists the accepted warning in `up --plan`', async () => {
+  expect(await covey('up', '--plan')).toContain(WARNING);
 });

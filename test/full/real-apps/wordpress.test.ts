@@ -1,6 +1,6 @@
 // The tests run in order, on one app.
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { fetchPage, type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 import { createLaptopWith } from '../../real-apps/laptop.ts';
 import type { PublishedPage } from '../examples/application.ts';
 import { browser } from '../examples/browser.ts';
@@ -39,12 +39,11 @@ it('finds a new post with `covey exec APP db`', async () => {
   expect(await query('SELECT post_title FROM wp_posts')).toContain(post.text);
 });
 
-it('starts empty after a destroy, and restores the post and its upload with the suggested commands', async () => {
+it('starts empty after a destroy, and restores the post and its upload with the suggested command', async () => {
   await covey('destroy', APP, '--yes');
   const output = await covey(...UP);
   expect(await query('SHOW TABLES')).toBe('');
-  const commands = [...output.matchAll(/`(covey restore [^`]*)`/g)].map(([, command]) => command);
-  for (const command of commands) await laptop.paste(`${command} --yes`);
+  await laptop.paste(`${suggestionIn(output, 'restore')} --yes`);
   expect(await fetchPage('node3', HOST, post.page)).toContain(post.text);
   expect(await fetchPage('node3', HOST, post.picture)).toContain('PNG');
 });
