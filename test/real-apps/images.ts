@@ -49,13 +49,10 @@ async function ensureImage({ tag, context, base }: ImageRecipe): Promise<string>
   return recipe;
 }
 
-/** Builds the images of an app on the host if needed, and returns their tags. Does not need the lab. */
-export async function buildAppImages(app: RealApp): Promise<string[]> {
-  for (const recipe of RECIPES[app]) await ensureImage(recipe);
-  return RECIPES[app].map(({ tag }) => tag);
-}
-
 /** Provides the images of an app on every node. */
 export async function loadAppImages(app: RealApp): Promise<void> {
-  for (const tag of await buildAppImages(app)) await copyImageToMachines(tag);
+  for (const recipe of RECIPES[app]) {
+    await ensureImage(recipe);
+    await copyImageToMachines(recipe.tag);
+  }
 }
