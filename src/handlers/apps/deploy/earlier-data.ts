@@ -1,3 +1,4 @@
+import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Step } from '../../../engine/plan.ts';
 import type { DeployPlan } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
@@ -24,7 +25,7 @@ type LastState = SnapshotName & { node: string };
 export async function withEarlierData(
   deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
   { input, plan }: { input: DeployInput; plan: DeployPlan },
-  signal: AbortSignal,
+  { signal, dryRun }: Pick<AppOperation, 'signal' | 'dryRun'>,
 ): Promise<{ input: DeployInput; plan: DeployPlan }> {
   const states = await findLastStates(deps, input, signal);
   const plain = states.filter(({ kind }) => kind === 'plain');
@@ -46,7 +47,7 @@ export async function withEarlierData(
     plan: {
       ...plan,
       steps: [...plan.steps, ...steps],
-      warnings: [...plan.warnings, ...earlierDataWarnings(input, states)],
+      warnings: [...plan.warnings, ...earlierDataWarnings(input, states, dryRun)],
     },
   };
 }
@@ -72,7 +73,7 @@ async function findLastStates(
   return volumes.flatMap((volume) => lastVolumeStateOf(found.filter((each) => each.volume === volume)) ?? []);
 }
 
-function earlierDataWarnings(input: DeployInput, states: readonly LastState[]): Problem[] {
+function earlierDataWarnings(input: DeployInput, states: readonly LastState[], dryRun: boolean): Problem[] {
   const { identity, record, data, target } = input;
   // A rollback has its own warning, and an import or a restore brings its own data.
   if (!record.settings || record.importing || target || data.from !== 'volumes') return [];
@@ -89,12 +90,17 @@ function earlierDataWarnings(input: DeployInput, states: readonly LastState[]): 
   const found = isSingle
     ? `${node} has the last state of an earlier volume ${volume}.`
     : `The cluster has the last state of the earlier volumes ${unused.map((each) => each.volume).join(', ')}.`;
-  return [
-    createWarning('volume-starts-empty', {
-      ...(isSingle && { node, volume }),
-      subject: snapshots.join(', '),
-      message: `${found} The app starts without that data.`,
-      fix: `To get it back, run \`covey restore ${identity.name} ${flags}\` afterwards.`,
-    }),
-  ];
+  // A dry run gets no images, so its command would omit the volumes that only they declare. Its
+  // message and subject differ from the deploy's, because the CLI does not print a warning twice.
+  const texts = dryRun
+    ? {
+        message: `${found} The app would start without that data.`,
+        fix: 'The deploy prints the command that restores it.',
+      }
+    : {
+        subject: snapshots.join(', '),
+        message: `${found} The app starts without that data.`,
+        fix: `To get it back, run \`covey restore ${identity.name} ${flags}\` afterwards.`,
+      };
+  return [createWarning('volume-starts-empty', { ...(isSingle && { node, volume }), ...texts })];
 }

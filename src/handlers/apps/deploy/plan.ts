@@ -90,7 +90,7 @@ export async function planRelease(
     ],
     now: Date.now(),
   };
-  const planned = await withEarlierData(deps, { input, plan: planDeploy(input) }, signal);
+  const planned = await withEarlierData(deps, { input, plan: planDeploy(input) }, operation);
   if (!old || !deploy.oldSurvey || !operation.dryRun) return planned;
   return {
     input,

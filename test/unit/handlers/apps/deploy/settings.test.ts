@@ -4,6 +4,7 @@ import { recordSchema } from '../../../../../src/app/record.ts';
 import { withDefaultDomain } from '../../../../../src/app/settings/change.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { appSummarySchema } from '../../../../../src/app/settings/summary.ts';
+import { createWarningPrinter } from '../../../../../src/cli/warning-text.ts';
 import { recordUpdateOf } from '../../../../../src/engine/operations/change.ts';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
 import type { Action, Plan } from '../../../../../src/engine/plan.ts';
@@ -11,6 +12,7 @@ import { rollbackSettings } from '../../../../../src/handlers/apps/deploy/adopti
 import { deployRelease } from '../../../../../src/handlers/apps/deploy/deploy-release.ts';
 import type { DeployDeps, ReleaseSpec } from '../../../../../src/handlers/apps/deploy/stages.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import type { Problem } from '../../../../../src/lib/problem.ts';
 import { createWarning } from '../../../../../src/lib/warnings.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
@@ -137,6 +139,18 @@ describe('the first deploy of an app with settings', () => {
     expect(plan?.warnings).toMatchObject([
       { reason: 'volume-starts-empty', fix: expect.stringContaining(command) },
     ]);
+  });
+
+  it('prints the restore command only after the dry run, which lacks the volumes that images declare', async () => {
+    const snapshots = [`${full(['db'])}@2026-01-01T00:00:00.000001@+removed`];
+    const shown: Problem[] = [];
+    async function printedWarnings(dryRun: boolean): Promise<string> {
+      const { plan } = await deploy({ volumes: ['db'], snapshots, dryRun });
+      const warnings = (plan?.warnings ?? []).map((warning) => ({ ...warning, app: 'shop' }));
+      return createWarningPrinter(shown).list(warnings).join('\n');
+    }
+    expect(await printedWarnings(true)).toMatch(/earlier volume .*\n.*The deploy prints the command/);
+    expect(await printedWarnings(false)).toContain(`covey restore shop --snapshot ${snapshots[0]}`);
   });
 
   it('checks both nodes for a project of the same name, but gets no images, in a dry run', async () => {
