@@ -88,6 +88,10 @@ export async function describeLocalDataChanges(
       ...commands,
       ...(more > 0 ? [`At least ${more} more paths have changed.`] : []),
     );
+    if (file?.format !== 'sqlite')
+      notes.push(
+        `If ${place.service} reads files only when it starts, then run \`covey restart ${app} ${place.service}\`.`,
+      );
   }
   return notes.map(sanitizeText);
 }

@@ -51,8 +51,10 @@ it('applies an edit in ./config with the command in the note', async () => {
   await expect(readAnonymously()).rejects.toThrow('not authorised');
   const config = await readFile(laptop.pathOf(`${APP}/${CONFIG}`), 'utf8');
   await laptop.write(APP, { [CONFIG]: config.replace('allow_anonymous false', 'allow_anonymous true') });
-  await laptop.paste(`cd ${APP} && ${suggestionIn(await covey('up'), 'mosquitto.conf')}`);
-  await covey('restart', APP);
+  const note = await covey('up');
+  await laptop.paste(
+    `cd ${APP} && ${suggestionIn(note, 'mosquitto.conf')} && ${suggestionIn(note, 'restart')}`,
+  );
   await expect.poll(readAnonymously, WAIT).toBe('13.0');
   expect(await covey('up', '--plan')).not.toContain('Local changes');
 });

@@ -49,8 +49,10 @@ it('applies a local edit of homeserver.yaml with the command in the note', async
     laptop.pathOf(`${APP}/files/homeserver.yaml`),
     '\nenable_registration: true\nenable_registration_without_verification: true\n',
   );
-  await laptop.paste(`cd ${APP} && ${suggestionIn(await covey('up'), 'homeserver.yaml')}`);
-  await covey('restart', APP);
+  const note = await covey('up');
+  await laptop.paste(
+    `cd ${APP} && ${suggestionIn(note, 'homeserver.yaml')} && ${suggestionIn(note, 'restart')}`,
+  );
   expect(await register(site, 'node3', 'bob')).toMatchObject({ user_id: `@bob:${SYNAPSE_HOST}` });
   expect(await covey('up', '--plan')).not.toContain('Local changes');
 });

@@ -61,6 +61,7 @@ it('the note has a command for each edited or added path, through a writable mou
     `  \`covey cp ${local}/app.conf shop:web:/config/\``,
     `  \`covey cp ${local}/sub/b.conf shop:web:/config/sub/\``,
     `  \`covey cp '${local}/sub/my new' shop:web:/config/sub/\``,
+    expect.stringContaining('`covey restart shop web`'),
   ]);
 });
 
@@ -78,5 +79,6 @@ it.each([
   expect(await notes({}, inVolume)).toEqual([
     expect.stringContaining(`Local changes in ./config/${name}`),
     expect.stringContaining(`covey cp ${relative('', join(root, 'config', name))} shop:web:/app/${name}`),
+    ...(file.format === 'sqlite' ? [] : [expect.stringContaining('`covey restart shop web`')]),
   ]);
 });
