@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { deployCommandOf } from './deploy-command.ts';
 import { normaliseRepo } from './identity.ts';
 import { type AppSettings, gitSourceOf } from './settings/settings.ts';
+import { deployCommandOf } from './suggested-commands.ts';
 
 /** The record field of a preview, which is a copy of another app that runs a different branch. */
 export const previewSchema = z.looseObject({

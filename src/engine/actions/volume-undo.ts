@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { restoreCommandOf } from '../../app/suggested-commands.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -68,17 +69,17 @@ export async function revertVolumes(
 ): Promise<string[]> {
   const volumes = snapshots.map(([volume]) => volume);
   const remarks = await checkUsersBeforeUndo(deps, volumes, { signal, readersToo: false });
+  const saved = new Map<string, string>();
   for (const [volume, snapshot] of snapshots) {
-    const saved = await snapshotIfOnlyCopy(deps.store, volume, UNDONE_LABEL, { signal });
+    const name = await snapshotIfOnlyCopy(deps.store, volume, UNDONE_LABEL, { signal });
     await deps.store.restore(volume, snapshot, { keep: false, signal });
-    if (saved === null) continue;
-    remarks.push(
-      app === undefined
-        ? savedRemark(volume, saved)
-        : `saved volume ${volume} before the undo. To get that data back, run \`covey restore ${app} --snapshot ${saved}\``,
-    );
+    if (name !== null) saved.set(volume, name);
   }
-  return remarks;
+  if (app === undefined || saved.size === 0)
+    return [...remarks, ...[...saved].map(([volume, name]) => savedRemark(volume, name))];
+  const list = `${saved.size > 1 ? 'volumes' : 'volume'} ${[...saved.keys()].join(', ')}`;
+  const command = restoreCommandOf(app, [...saved.values()]);
+  return [...remarks, `saved ${list} before the undo. To get that data back, run \`${command}\``];
 }
 
 /**

@@ -1,7 +1,7 @@
 import { volumeCoOwners } from '../../app/claims.ts';
-import { deployCommandOf } from '../../app/deploy-command.ts';
 import { changeProtectionGoal, describeFailover, isTooSmallForFailover } from '../../app/protection-goal.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
+import { deployCommandOf } from '../../app/suggested-commands.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';

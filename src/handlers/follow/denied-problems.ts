@@ -1,6 +1,6 @@
 import type { Delegator } from '../../access/delegation.ts';
-import { deployCommandOf } from '../../app/deploy-command.ts';
 import { delegatorOfFollow, type Follow } from '../../app/follow.ts';
+import { deployCommandOf } from '../../app/suggested-commands.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { asCoveyError } from '../../lib/errors.ts';

@@ -1,6 +1,6 @@
 import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
-import { deployCommandOf } from '../../app/deploy-command.ts';
 import { isAppStopped } from '../../app/stopped.ts';
+import { deployCommandOf } from '../../app/suggested-commands.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { currentReportOf, memberStateOf, nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';

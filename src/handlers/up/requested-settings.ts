@@ -1,6 +1,6 @@
-import { deployCommandOf } from '../../app/deploy-command.ts';
 import { changeSettings } from '../../app/settings/change.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
+import { deployCommandOf } from '../../app/suggested-commands.ts';
 import { appNotFoundError, type ExistingRecord } from '../../cluster/records.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { assertBranch, assertCommit, assertRepo } from '../../git/names.ts';

@@ -1,10 +1,16 @@
+import { restoreCommandOf } from '../../app/suggested-commands.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
-import { BEFORE_ROLLBACK_LABEL, REMOVED_LABEL, UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
+import {
+  BEFORE_ROLLBACK_LABEL,
+  parseSnapshotName,
+  REMOVED_LABEL,
+  UNDONE_LABEL,
+} from '../../volumes/snapshot-name.ts';
 
 /** A node's report about one volume. */
 type VolumeReport = VolumeStatus & { node: string; volume: string };
@@ -28,6 +34,9 @@ const SAFETY_SNAPSHOTS = [
 /** The most snapshots that the command in one notice names. */
 const MAX_NAMED_SNAPSHOTS = 5;
 
+/** An operation saves its volumes one after another, within this time. */
+const SAME_OPERATION_MS = 15_000;
+
 /**
  * Returns a notice for each safety snapshot that may be the only copy of some data, however many
  * nodes have it, and for each volume that a master has lost.
@@ -36,8 +45,16 @@ export function safetySnapshotNotices(
   records: readonly ExistingRecord[],
   nodes: readonly NodeStatus[],
 ): Problem[] {
-  return reportedVolumes(records, nodes).flatMap((reported) => {
-    const notices = [...divergedNotices(reported), ...savedDataNotices(reported)];
+  const all = reportedVolumes(records, nodes);
+  const byApp = Map.groupBy(
+    all.filter(({ master }) => master !== undefined),
+    ({ app }) => app,
+  );
+  return all.flatMap((reported) => {
+    const notices = [
+      ...divergedNotices(reported),
+      ...savedDataNotices(reported, byApp.get(reported.app) ?? []),
+    ];
     const { volume, app, master, reports } = reported;
     const { node, live, trouble, newest = '' } = reports[0] ?? {};
     // An older snapshot is from an earlier volume of that name.
@@ -46,7 +63,7 @@ export function safetySnapshotNotices(
     );
     if (node !== master || live !== false || trouble || wasRemoved || newest === '') return notices;
     const message = `Volume ${volume} of ${app} is missing on its master ${node}.`;
-    const fix = recoveryFix(reported, newest);
+    const fix = recoveryFix(reported, [newest]);
     return [...notices, statusProblem('volume-missing', { app, node, volume, message, fix })];
   });
 }
@@ -99,7 +116,8 @@ function divergedNotices(reported: ReportedVolume): Problem[] {
   );
 }
 
-function savedDataNotices(reported: ReportedVolume): Problem[] {
+/** @param volumes the reported volumes that the same app declares */
+function savedDataNotices(reported: ReportedVolume, volumes: readonly ReportedVolume[]): Problem[] {
   const { app, volume, reports } = reported;
   const restored = reports.flatMap((report) => report.restored ?? []);
   const saved = withNodes(reports, 'kept').filter(({ snapshot }) => !restored.includes(snapshot));
@@ -120,16 +138,31 @@ function savedDataNotices(reported: ReportedVolume): Problem[] {
         volume,
         subject: snapshot,
         message: `Snapshot ${snapshot} on ${nodes.join(' and ')} has the data of volume ${volume}${app ? ` of ${app}` : ''} from ${event}.`,
-        fix: `${recoveryFix(reported, snapshot)} ${deletion}`,
+        fix: `${recoveryFix(reported, snapshotsSavedWith(snapshot, volumes))} ${deletion}`,
       });
     });
   });
 }
 
-const recoveryFix = ({ app = '', master }: ReportedVolume, snapshot: string): string =>
+/** Returns a safety snapshot, and those of the other volumes that the same operation has saved. */
+function snapshotsSavedWith(snapshot: string, volumes: readonly ReportedVolume[]): string[] {
+  const own = parseSnapshotName(snapshot);
+  if (own?.at == null) return [snapshot];
+  const { at, mark } = own;
+  return volumes.flatMap(({ reports }) => {
+    const [closest] = withNodes(reports, 'kept')
+      .flatMap((each) => parseSnapshotName(each.snapshot) ?? [])
+      .filter((each) => each.mark === mark)
+      .map((each) => ({ name: each.name, gapMs: Math.abs((each.at ?? 0) - at) / 1_000 }))
+      .sort((one, other) => one.gapMs - other.gapMs);
+    return closest && closest.gapMs <= SAME_OPERATION_MS ? [closest.name] : [];
+  });
+}
+
+const recoveryFix = ({ app = '', master }: ReportedVolume, snapshots: readonly string[]): string =>
   master === undefined
     ? 'To recover the data, see docs/guides/volumes.md.'
-    : `To restore the data, run \`covey restore ${shellQuote(app)} --snapshot ${shellQuote(snapshot)}\`.`;
+    : `To restore the data, run \`${restoreCommandOf(app, snapshots)}\`.`;
 
 const deletionFix = (snapshots: readonly string[]): string =>
   `To delete ${snapshots.length > 1 ? 'it and the earlier ones' : 'it'}, run \`covey snapshot delete ${snapshots.map(shellQuote).join(' ')}\`.`;

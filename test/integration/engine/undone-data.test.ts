@@ -70,6 +70,17 @@ describe('the undo of a redeploy', () => {
     ]);
   });
 
+  it('suggests one command that restores all changed volumes', async () => {
+    const { actions } = node();
+    const volumes = [DATA, 'shop_files'];
+    await store.create('shop_files');
+    const result = await actions.run({ ...snapshot, volumes }, options);
+    for (const volume of volumes) await writeFile(row(volume), 'order 4711');
+    const remarks = undoRemarksOf(await actions.undo({ ...snapshot, volumes }, result, options));
+    const flags = (await safetySnapshots()).map(({ name }) => `--snapshot ${name}`).sort();
+    expect(remarks).toEqual([expect.stringContaining(`\`covey restore ${APP} ${flags.join(' ')}\``)]);
+  });
+
   it('does not replace a volume that is unchanged since the snapshot', async () => {
     const { all, actions } = node();
     const result = await actions.run(snapshot, options);

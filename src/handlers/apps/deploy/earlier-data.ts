@@ -1,3 +1,4 @@
+import { restoreCommandOf } from '../../../app/suggested-commands.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Step } from '../../../engine/plan.ts';
 import type { DeployPlan } from '../../../engine/planner/deploy.ts';
@@ -83,8 +84,6 @@ function earlierDataWarnings(input: DeployInput, states: readonly LastState[], d
   const [first] = unused;
   if (first === undefined) return [];
   const snapshots = unused.map(({ kind, name }) => (kind === 'plain' ? removedSnapshotNameOf(name) : name));
-  // One command restores all volumes. Separate ones would start the app with only a part of its data.
-  const flags = snapshots.map((snapshot) => `--snapshot ${snapshot}`).join(' ');
   const { node, volume } = first;
   const isSingle = unused.length === 1;
   const found = isSingle
@@ -100,7 +99,7 @@ function earlierDataWarnings(input: DeployInput, states: readonly LastState[], d
     : {
         subject: snapshots.join(', '),
         message: `${found} The app starts without that data.`,
-        fix: `To get it back, run \`covey restore ${identity.name} ${flags}\` afterwards.`,
+        fix: `To get it back, run \`${restoreCommandOf(identity.name, snapshots)}\` afterwards.`,
       };
   return [createWarning('volume-starts-empty', { ...(isSingle && { node, volume }), ...texts })];
 }

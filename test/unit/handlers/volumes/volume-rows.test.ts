@@ -196,6 +196,26 @@ describe('a safety snapshot notice', () => {
     );
   });
 
+  it('restores all volumes that one operation has saved with a single command', () => {
+    const saved = (volume: string, time: string) => `${volume}@2026-03-01T${time}.000000@+undone`;
+    const volumes = [
+      { ...status, volume: 'db', kept: [saved('db', '09:00:00')] },
+      { ...status, volume: 'files', kept: [saved('files', '08:00:00'), saved('files', '09:00:02')] },
+      { ...status, volume: 'logs', kept: [saved('logs', '08:00:01')] },
+    ];
+    const shop = app();
+    const records = [{ ...shop, record: { ...shop.record, volumes: ['db', 'files', 'logs'] } }];
+    const commands = safetySnapshotNotices(records, [{ name: 'node1', reachable: true, volumes }]).map(
+      ({ fix = '' }) => /`(.*?)`/.exec(fix)?.[1],
+    );
+    const latest = `covey restore shop --snapshot ${saved('db', '09:00:00')} --snapshot ${saved('files', '09:00:02')}`;
+    expect(commands).toEqual([
+      latest,
+      latest,
+      `covey restore shop --snapshot ${saved('files', '08:00:00')} --snapshot ${saved('logs', '08:00:01')}`,
+    ]);
+  });
+
   it('offers to delete all snapshots of a volume that belongs to no app', () => {
     expect(safetySnapshotNotices([], [node('node1', { ...status, app: '', kept: [removed] })])).toMatchObject(
       [
