@@ -57,6 +57,8 @@ export interface Container {
   /** Network -> IPv4 address, for networks with an address. Empty for a stopped container. */
   networks: Record<string, string>;
   hostNetwork: boolean;
+  /** The TCP ports that the image or the service exposes. Absent if its command or variables change them. */
+  exposedPorts?: readonly number[] | undefined;
   /** Network -> additional names, such as that of a swarm service, for networks with an address. */
   aliases: Record<string, readonly string[]>;
   /** The `NAME:ALIAS` links through which the container resolves other containers. */
@@ -148,6 +150,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(PRE_STOP_LABEL in labels && { hasPreStop: true }),
     networks: Object.fromEntries(joined.map(([name, { IPAddress }]) => [name, IPAddress])),
     hostNetwork: info.HostConfig.NetworkMode === 'host',
+    exposedPorts: exposedPortsOf(info.Config),
     aliases: Object.fromEntries(joined.map(([name, network]) => [name, aliasesIn(network)])),
     links: [
       ...new Set(Object.values(info.NetworkSettings.Networks ?? {}).flatMap(({ Links }) => Links ?? [])),
@@ -172,6 +175,20 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
   };
 }
 
+/** The options and variables with which database servers select another port. */
+const PORT_SETTING = /(^|\s)(-p\s|(--)?port[\s=]|(PGPORT|MYSQL_TCP_PORT)=)/;
+
+function exposedPortsOf({
+  ExposedPorts,
+  Cmd,
+  Env,
+}: Docker.ContainerInspectInfo['Config']): number[] | undefined {
+  // Compose passes an entry of `expose` on without a protocol.
+  const ports = Object.keys(ExposedPorts ?? {}).filter((each) => /^\d+(\/tcp)?$/.test(each));
+  if (ports.length === 0 || PORT_SETTING.test([Cmd ?? [], Env ?? []].flat().join(' '))) return undefined;
+  return ports.map((each) => Number.parseInt(each, 10));
+}
+
 function lastHealthError(health: Docker.ContainerInspectInfo['State']['Health']): string | undefined {
   const check = health?.Log?.at(-1);
   if (check === undefined || check.ExitCode === 0 || health?.Status === 'healthy') return undefined;
@@ -180,7 +197,7 @@ function lastHealthError(health: Docker.ContainerInspectInfo['State']['Health'])
 }
 
 /** Parses `leader`, `replica` or `replica 1048576` in the last line of a health check's output. */
-function parseMember(check: { ExitCode: number; Output: string } | undefined): Member | undefined {
+export function parseMember(check: { ExitCode: number; Output: string } | undefined): Member | undefined {
   if (check?.ExitCode !== 0) return undefined;
   const [, role, lag = '0'] = /(?:^|\n)(leader|replica)(?: (\d{1,15}))?\s*$/.exec(check.Output) ?? [];
   return role === 'leader' || role === 'replica' ? { role, lag: Number(lag) } : undefined;
@@ -243,6 +260,8 @@ export async function* watchContainers(deps: {
   socket: string;
   /** Lists the containers. Those in `unchanged`, by ID, need not be inspected again. */
   list: (signal: AbortSignal, unchanged: ReadonlyMap<string, Container>) => Promise<Container[]>;
+  /** Calls the listener when a container changes without an event from Docker, until the signal aborts. */
+  onOtherChange?: (listener: () => void, signal: AbortSignal) => void;
   signal: AbortSignal;
   onError?: (error: CoveyError) => void;
 }): AsyncGenerator<Container[]> {
@@ -270,7 +289,9 @@ export async function* watchContainers(deps: {
       events
         .on('error', (error) => streamClosed.abort(error))
         .on('close', () => streamClosed.abort(closedError));
-      for await (const _ of changed.changes(AbortSignal.any([signal, streamClosed.signal]))) {
+      const watching = AbortSignal.any([signal, streamClosed.signal]);
+      deps.onOtherChange?.(() => changed.set(undefined), watching);
+      for await (const _ of changed.changes(watching)) {
         const changedIds = new Set(eventText.match(/[0-9a-f]{64}/g));
         eventText = eventText.slice(eventText.lastIndexOf('\n') + 1);
         // The output of a health check changes without an event.

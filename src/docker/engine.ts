@@ -10,6 +10,7 @@ import {
   ignoreDockerStatus,
   type RunDockerRequest,
 } from './docker-call.ts';
+import { createEarlyHealth, type EarlyHealthApi } from './early-health.ts';
 import { type ExecSettings, execInContainer, type InteractiveExec, openExec } from './exec.ts';
 import { createImageApi, type ImageApi } from './images/images.ts';
 import { type LogApi, streamLogLines } from './log-lines.ts';
@@ -29,6 +30,7 @@ export interface Engine
     InteractiveExec,
     ContainerControls,
     NetworkApi,
+    EarlyHealthApi,
     AttachedContainerApi {
   /** Returns containers in any state, sorted by name: all, or those of a project or a volume. */
   containers(options?: DockerCallOptions & { project?: string; volume?: string }): Promise<Container[]>;
@@ -96,8 +98,11 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
   const call: RunDockerRequest = (action, options, work, timeoutMs = 30_000) =>
     callDocker(action, { socket, signal: options?.signal, timeoutMs }, work);
 
+  const earlyHealth = createEarlyHealth(docker, call);
+  const list: typeof listContainers = async (...args) => earlyHealth.apply(await listContainers(...args));
+
   const containers: Engine['containers'] = (options = {}) =>
-    call('list containers', options, (abortSignal) => listContainers(docker, options, abortSignal));
+    call('list containers', options, (abortSignal) => list(docker, options, abortSignal));
 
   return {
     containers,
@@ -112,7 +117,7 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
     container: (name, options) =>
       call(`inspect container ${name}`, options, async (abortSignal) => {
         // Inspect treats an unknown name as an ID prefix, so "db" could match any container.
-        const [found] = await listContainers(docker, { name }, abortSignal);
+        const [found] = await list(docker, { name }, abortSignal);
         return found;
       }),
 
@@ -134,10 +139,13 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
         socket,
         list: (signal, unchanged) =>
           call('list containers', { signal }, (abortSignal) =>
-            listContainers(docker, project === undefined ? {} : { project }, abortSignal, unchanged),
+            list(docker, project === undefined ? {} : { project }, abortSignal, unchanged),
           ),
+        onOtherChange: earlyHealth.onPassed,
         ...options,
       }),
+
+    checkHealthNow: earlyHealth.checkHealthNow,
 
     openExec: (id, options) => openExec(docker, socket, id, options),
 

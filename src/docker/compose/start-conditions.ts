@@ -5,7 +5,9 @@ const modelSchema = z.object({
   services: z.record(
     z.string(),
     z.object({
-      depends_on: z.record(z.string(), z.object({ condition: z.string().optional() })).nullish(),
+      depends_on: z
+        .record(z.string(), z.object({ condition: z.string().optional(), required: z.boolean().optional() }))
+        .nullish(),
       post_start: list,
       secrets: list,
       configs: list,
@@ -21,17 +23,38 @@ export function awaitedServicesOf(model: unknown): string[] {
   return [...new Set(awaited.map(([name]) => name))].sort();
 }
 
-/**
- * Returns whether Compose does more to start existing containers than to start them in the order of
- * their dependencies. It also waits for conditions, runs hooks, and copies secrets and configs.
- */
-export function needsComposeToStart(model: unknown): boolean {
+/** An entry of `depends_on`. */
+export interface StartCondition {
+  service: string;
+  condition: string;
+  required: boolean;
+}
+
+/** Returns the conditions of each service, or undefined if none of them waits for a health check. */
+export function healthConditionsOf(model: unknown): Map<string, StartCondition[]> | undefined {
+  const entries = Object.entries(modelSchema.safeParse(model).data?.services ?? {}).map(([name, each]) => {
+    const conditions = Object.entries(each.depends_on ?? {}).map(
+      ([service, { condition = 'service_started', required = true }]) => ({ service, condition, required }),
+    );
+    return [name, conditions] as const;
+  });
+  const awaitsHealth = entries.some(([, all]) =>
+    all.some(({ condition }) => condition === 'service_healthy'),
+  );
+  return awaitsHealth ? new Map(entries) : undefined;
+}
+
+/** Returns whether Compose runs hooks, or copies secrets or configs, when it starts a container. */
+export function hasStartActions(model: unknown): boolean {
   const services = modelSchema.safeParse(model).data?.services;
   return (
     services === undefined ||
-    awaitedServicesOf(model).length > 0 ||
     Object.values(services).some(
       (each) => each.post_start?.length || each.secrets?.length || each.configs?.length,
     )
   );
 }
+
+/** Returns whether existing containers need more than a start in the order of their dependencies. */
+export const needsComposeToStart = (model: unknown): boolean =>
+  hasStartActions(model) || awaitedServicesOf(model).length > 0;

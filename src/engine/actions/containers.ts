@@ -3,9 +3,14 @@ import { z } from 'zod';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
 import { isPinnedRelease, readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
+import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
 import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
-import { awaitedServicesOf } from '../../docker/compose/start-conditions.ts';
+import {
+  awaitedServicesOf,
+  hasStartActions,
+  healthConditionsOf,
+} from '../../docker/compose/start-conditions.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
@@ -19,6 +24,7 @@ import { createLineReporter } from './action.ts';
 import { normalizeContainerNames } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { startWhenConditionsAreMet } from './start-conditions.ts';
 import { startCreatedContainers } from './start-created.ts';
 import { preStopWarningsOf, stopContainers, stopInDependencyOrder } from './stop-containers.ts';
 import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
@@ -262,7 +268,10 @@ export async function removeContainers(
 interface StartReleaseDeps {
   compose: Compose;
   regainImage: RegainImage;
-  engine: Pick<Engine, 'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage'>;
+  engine: Pick<
+    Engine,
+    'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage' | 'startContainer' | 'checkHealthNow'
+  >;
 }
 
 /** A release that has been fetched into its directory. */
@@ -295,20 +304,49 @@ export async function startRelease(
   const reusesContainers =
     !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
   const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
+  const model = await readPinnedModel(folder);
+  const mayCheckEarly = !options.noStart && !services && (await readReleaseSettings(folder)) !== undefined;
+  const conditions = mayCheckEarly ? healthConditionsOf(model) : undefined;
   await withFailedContainerLogs(engine, { project, signal }, async () => {
     // `compose start` would also start the dependencies of a service.
     if (reusesContainers && !only && !options.noStart)
       return compose.start(folder, project, { ...options, services });
     const selection = { services, only, forceRecreate, ...(reusesContainers && { noRecreate: true }) };
-    const up = () => compose.up(folder, project, { ...options, ...selection, underscores });
+    const up = () =>
+      compose.up(folder, project, {
+        ...options,
+        ...selection,
+        underscores,
+        ...(conditions && { noStart: true }),
+      });
     await up().catch(async (thrown) => {
       // Check for lost images only after a failure: it takes time, and requests are held.
       if (asCoveyError(thrown).code !== 'failed' || !(await regainImages(deps, release, signal)))
         throw thrown;
       await up();
     });
+    if (conditions === undefined) return;
+    const needsCompose = options.keepSecretFiles || hasStartActions(model);
+    const start = async (containers: readonly Container[]) => {
+      const names = [...new Set(containers.map(({ service }) => service))];
+      if (needsCompose)
+        return compose.up(folder, project, { ...options, only: names, noRecreate: true, underscores });
+      options.onLine?.(`starting ${names.join(', ')}`);
+      await compose.withSecrets(folder, project, () => startContainers(engine, containers), { signal });
+    };
+    await startWhenConditionsAreMet(engine, { project, only, conditions, start }, signal);
   });
   await normalizeContainerNames(engine, project, signal);
+}
+
+/** Docker completes a start even if its caller has gone, so an undo must not begin before all are done. */
+async function startContainers(
+  engine: Pick<Engine, 'startContainer'>,
+  containers: readonly Container[],
+): Promise<void> {
+  const stopped = containers.filter(({ state }) => state === 'created' || state === 'exited');
+  const outcomes = await Promise.allSettled(stopped.map(({ id }) => engine.startContainer(id)));
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
 }
 
 /**

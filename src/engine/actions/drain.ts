@@ -11,6 +11,7 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
 import { type CutoverTimes, type HealthDeps, siteUpstreamsSchema, waitUntilUp } from './health.ts';
 import { defineNodeStep, serviceSubsetSchema } from './kind.ts';
+import { baselineOf, measureBaseline } from './readiness/baseline.ts';
 
 /** Dependencies for waiting until Caddy has no requests in flight to an app. */
 export interface InFlightDeps {
@@ -51,6 +52,8 @@ export const createDrainStep = (network: string) =>
       flush: z.boolean().optional(),
       /** The sites neither check access nor buffer bodies before they proxy a request. */
       direct: z.boolean().optional(),
+      /** The app has settings, so the result has its `Baseline`. */
+      hasSettings: z.boolean().optional(),
       /** How long requests have been held, in ms. Coordinators after version 0.1.0 fill it in. */
       aside: z.number().nonnegative().optional(),
     }),
@@ -59,21 +62,29 @@ export const createDrainStep = (network: string) =>
     fill: (action, { heldFor }) => (heldFor === undefined ? undefined : { ...action, aside: heldFor }),
     run: async (
       deps: InFlightDeps & HealthDeps & { store: VolumeStore },
-      { project, flush, direct, aside: heldFor = 0 },
+      { project, sites, hasSettings, flush, direct, aside: heldFor = 0 },
       options,
     ) => {
       const finished = new AbortController();
       if (flush) flushInBackground(deps.store, options, finished.signal);
       try {
-        await waitForRequests(deps, { project, network, heldFor, direct }, options);
+        const { signal } = options;
+        const measure = async () =>
+          measureBaseline(await deps.engine.containers({ project, signal }), { sites, network }, signal);
+        const [baseline] = await Promise.all([
+          hasSettings ? measure() : undefined,
+          waitForRequests(deps, { project, network, heldFor, direct }, options),
+        ]);
+        return baseline && { baseline };
       } finally {
         finished.abort();
       }
     },
-    undo: async (deps, action, _result, options) => {
+    undo: async (deps, action, result, options) => {
       try {
         // These same containers were running before.
-        await waitUntilUp(deps, { ...action, isKnown: () => true, isUrgent: true }, options, network);
+        const target = { ...action, baseline: baselineOf(result), isKnown: () => true, isUrgent: true };
+        await waitUntilUp(deps, target, options, network);
       } catch (thrown) {
         options.signal.throwIfAborted();
         // The held requests must be released even if the app is down.

@@ -1,20 +1,20 @@
-import { once } from 'node:events';
-import { request } from 'node:http';
-import { connect } from 'node:net';
 import { z } from 'zod';
-import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
+import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
+import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
-import { type AppDelay, delayField, NOTABLE_DELAY_MS } from '../delays.ts';
+import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
 import type { ActionOptions } from './action.ts';
-import { canonicalContainerName } from './container-names.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { type Baseline, baselineOf, baselineSchema, sitesOf } from './readiness/baseline.ts';
+import { checkReadiness, type PendingContainer, pendingFor } from './readiness/container-readiness.ts';
+import { createStartupChecks } from './readiness/startup-checks.ts';
 
 /** The durations for readiness checks, in milliseconds. */
 export interface HealthTimes {
@@ -46,6 +46,9 @@ const MAX_RESTARTS = 5;
 /** The shorter wait for a container that has run before. An immediate crash happens within it. */
 const KNOWN_STEADY_MS = 300;
 
+/** How long a site may return server errors after all other containers are up. It must leave time for an undo. */
+const SERVER_ERROR_WAIT_MS = 10_000;
+
 /** The containers and ports to which the app's sites send requests. */
 export const siteUpstreamsSchema = z.array(upstreamSchema);
 
@@ -74,9 +77,15 @@ export const healthStep = defineNodeStep({
     known: knownImagesSchema.optional(),
     /** How long requests have been held, in milliseconds. The coordinator fills it in. */
     waited: z.number().nonnegative().optional(),
+    /** The result of the operation's `drain` step. The coordinator fills it in. */
+    baseline: baselineSchema.optional(),
   }),
   light: true,
-  fill: (action, { waited }) => (waited === undefined ? action : { ...action, waited }),
+  fill: (action, { waited, results }) => {
+    if (waited === undefined) return action;
+    const baseline = [...results.values()].map(baselineOf).find(Boolean);
+    return { ...action, waited, ...(baseline && { baseline }) };
+  },
   run: async (
     deps: HealthDeps & { cutover: CutoverTimes },
     { waited, known: knownImages = {}, ...action },
@@ -92,7 +101,9 @@ export const healthStep = defineNodeStep({
     const onPending = (pending: PendingContainer) => {
       last = pending;
     };
-    const up = await waitUntilUp(deps, { ...action, isKnown, hangTimeoutMs, holdEnds, onPending }, options);
+    const hasSettings = (await readReleaseSettings(action.folder)) !== undefined;
+    const target = { ...action, hasSettings, isKnown, hangTimeoutMs, holdEnds, onPending };
+    const up = await waitUntilUp(deps, target, options);
     const delay = last && delayField(last.reason, [last.service], performance.now() - startedAt);
     return { unnamed: writableAnonymousVolumes(up), ...delay };
   },
@@ -131,7 +142,11 @@ export async function waitUntilUp(
       () => undefined, // The watch is aborted when this function returns.
     );
   }
+  const { baseline } = target;
+  const startupChecks = target.hasSettings ? createStartupChecks(engine, baseline, signal) : undefined;
   let lastMessage = '';
+  let lastWaiting: readonly PendingContainer[] = [];
+  let failingSince: number | undefined;
   try {
     for (;;) {
       signal.throwIfAborted();
@@ -149,7 +164,15 @@ export async function waitUntilUp(
         });
       const steadyOf = (container: Container) =>
         isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
-      const options = { sites, network, steadyOf, silent: unresponsive, signal: probeSignal };
+      const options = {
+        sites,
+        network,
+        steadyOf,
+        silent: unresponsive,
+        startupChecks,
+        baseline,
+        signal: probeSignal,
+      };
       const check = async (container: Container) => {
         const checkedAt = performance.now();
         const pending = await checkReadiness(container, options);
@@ -165,12 +188,22 @@ export async function waitUntilUp(
         return [...containers, ...all.filter((each) => !isAwaited(each) && !replaced.has(each.service))];
       }
       signal.throwIfAborted();
-      const names = waiting.map(({ container }) => container).join(', ') || 'the first container';
-      const notResponding = waiting.find(({ port }) => port !== undefined);
       if (expired.aborted) {
+        // The expiry aborts all probes, including those of containers that have responded until now.
+        const late = lastWaiting.filter((last) => waiting.some((each) => each.container === last.container));
         const after = timedOut.aborted ? deadline.totalMs() : performance.now() - waitStartedAt;
-        throw timeoutError(names, notResponding, { after, isEarly: !timedOut.aborted, containers });
+        const details = { after, isEarly: !timedOut.aborted, containers };
+        throw await timeoutError(engine, late.length > 0 ? late : waiting, { ...details, signal });
       }
+      // Status 503 announces that the app is starting. Other errors are final once nothing else is.
+      const isFailing = waiting.length > 0 && waiting.every(({ status }) => status && status !== 503);
+      failingSince = isFailing ? (failingSince ?? performance.now()) : undefined;
+      if (failingSince !== undefined && performance.now() - failingSince >= SERVER_ERROR_WAIT_MS) {
+        const after = performance.now() - waitStartedAt;
+        throw await timeoutError(engine, waiting, { after, isEarly: true, containers, signal });
+      }
+      lastWaiting = waiting;
+      const names = namesOf(waiting);
       const hasHoldEnded = target.holdEnds !== undefined && performance.now() >= target.holdEnds;
       const message = `waiting for ${names}${hasHoldEnded ? HOLD_EXPIRED_SUFFIX : ''}`;
       if (message !== lastMessage) report(-1, message);
@@ -203,48 +236,13 @@ interface ReadinessTarget {
    */
   hangTimeoutMs?: number | undefined;
   holdEnds?: number | undefined;
+  /** The app has settings, so covey runs its health checks early and waits for its databases. */
+  hasSettings?: boolean | undefined;
+  baseline?: Baseline | undefined;
   /** Time out after `health.timeout`, even if a healthcheck allows more. */
   isUrgent?: boolean;
   /** Called whenever a container delays the result. */
   onPending?: (pending: PendingContainer) => void;
-}
-
-async function checkReadiness(
-  container: Container,
-  options: {
-    sites: readonly Upstream[];
-    network: string;
-    /** Returns how long a container must have been running, in milliseconds. */
-    steadyOf: (container: Container) => number;
-    /** The IDs of the containers that were probed and have not responded. */
-    silent: Set<string>;
-    signal: AbortSignal;
-  },
-): Promise<PendingContainer | undefined> {
-  const { id, state, health: healthStatus, networks, startedAt, exitCode } = container;
-  const pending = pendingFor(container, 'slow-start');
-  const ownSites = sitesOf(container, options.sites);
-  if (state === 'exited' && exitCode === 0) return undefined; // A task that has completed.
-  if (state !== 'running') return pending;
-  if (healthStatus !== 'none')
-    return healthStatus === 'healthy' ? undefined : pendingFor(container, 'healthcheck');
-  if (ownSites.length === 0)
-    return Date.now() - startedAt.getTime() >= options.steadyOf(container)
-      ? undefined
-      : pendingFor(container, 'no-healthcheck');
-  const address = networks[proxyNetworkOf(networks, options.network)];
-  options.silent.add(id);
-  for (const { port, http } of ownSites) {
-    const isUp = address !== undefined && (await responds({ address, port, http }, options.signal));
-    if (!isUp) return { ...pending, port };
-  }
-  options.silent.delete(id);
-  return undefined;
-}
-
-/** Returns the sites that send requests to the container. */
-function sitesOf(container: Container, sites: readonly Upstream[]): Upstream[] {
-  return sites.filter((site) => site.container === canonicalContainerName(container));
 }
 
 function isBroken(container: Container, sites: readonly Upstream[]): boolean {
@@ -252,33 +250,6 @@ function isBroken(container: Container, sites: readonly Upstream[]): boolean {
   // Exit status 0 is a failure only if a site needs the container.
   if (hasExited(container)) return exitCode !== 0 || state === 'dead' || sitesOf(container, sites).length > 0;
   return restarts > MAX_RESTARTS;
-}
-
-/** A probe is repeated after this time, because one that was sent too early may get no response. */
-const PROBE_TIMEOUT_MS = 30_000;
-
-/** With `http`, the target must respond with any status. Otherwise it must accept a connection. */
-interface ProbeTarget {
-  address: string;
-  port: number;
-  http: boolean;
-}
-
-/** Returns whether the target responds. Also returns false if `signal` aborts the probe. */
-async function responds({ address: host, port, http }: ProbeTarget, signal: AbortSignal): Promise<boolean> {
-  // Use no agent: a keep-alive connection to the container would look like traffic in flight.
-  const probe = http ? request({ host, port, path: '/', agent: false }).end() : connect({ host, port });
-  // The first error rejects `once` below. Later ones only come from discarding the response.
-  probe.on('error', () => undefined);
-  try {
-    const withDeadline = AbortSignal.any([signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
-    await once(probe, http ? 'response' : 'connect', { signal: withDeadline });
-    return true;
-  } catch {
-    return false; // The reason does not matter: refused, reset or timed out.
-  } finally {
-    probe.destroy();
-  }
 }
 
 /** The deadline for the containers to be up. */
@@ -328,19 +299,8 @@ function createDeadline(timeoutMs: number): ReadinessDeadline {
   };
 }
 
-/** A container that is not up yet. `port` is set if it runs but does not respond on that port. */
-interface PendingContainer {
-  container: string;
-  service: string;
-  reason: AppDelay['reason'];
-  port?: number;
-}
-
-const pendingFor = ({ name, service }: Container, reason: AppDelay['reason']): PendingContainer => ({
-  container: name,
-  service,
-  reason,
-});
+const namesOf = (waiting: readonly PendingContainer[]): string =>
+  waiting.map(({ container }) => container).join(', ') || 'the first container';
 
 const hasExited = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
 
@@ -368,12 +328,29 @@ async function containerFailedError(
  * Returns the error for containers that are not up after `after` milliseconds. `isEarly` is true if
  * the release hangs while requests are held.
  */
-function timeoutError(
-  names: string,
-  unresponsive: PendingContainer | undefined,
-  { after, isEarly, containers }: { after: number; isEarly: boolean; containers: readonly Container[] },
-): CoveyError {
+async function timeoutError(
+  engine: Pick<Engine, 'logs'>,
+  waiting: readonly PendingContainer[],
+  {
+    after,
+    isEarly,
+    containers,
+    signal,
+  }: { after: number; isEarly: boolean; containers: readonly Container[]; signal: AbortSignal },
+): Promise<CoveyError> {
   const seconds = isEarly ? Math.round(after / 1000) : Math.round(after / 100) / 10;
+  const failing = waiting.find(({ isDatabase }) => isDatabase) ?? waiting.find(({ status }) => status);
+  if (failing) {
+    const { container, port, status } = failing;
+    const message = status
+      ? `Container ${container} still responds to GET / on port ${port} with status ${status} after ${seconds} s. It had no such error before it was stopped.`
+      : `Container ${container} did not accept database connections within ${seconds} s.`;
+    return new CoveyError('failed', withOutput(message, await logTail(engine, container, { signal })), {
+      hint: 'Fix the cause and try again. To skip this check, stop the app first with `covey stop APP`, and start it afterwards.',
+    });
+  }
+  const names = namesOf(waiting);
+  const unresponsive = waiting.find(({ port }) => port !== undefined);
   if (unresponsive === undefined) {
     const message =
       containers.length === 0

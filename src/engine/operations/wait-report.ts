@@ -14,7 +14,7 @@ export interface HeldStep {
 type Explanation = Pick<RequestWait, 'reason' | 'cause' | 'fix'>;
 
 const HEALTHCHECK_FIX =
-  'Docker runs the first health check only after `interval`. Shorten it, or set `start_interval: 1s` and a `start_period`.';
+  'Shorten the startup. For an app from `covey deploy` or `covey push`, also shorten the `interval` of the health check, or set `start_interval: 1s` and a `start_period`.';
 
 const APP_DELAYS: Record<AppDelay['reason'], { cause: (services: string) => string; fix: string }> = {
   'stop-signal-ignored': {
@@ -36,7 +36,7 @@ const APP_DELAYS: Record<AppDelay['reason'], { cause: (services: string) => stri
   },
   'no-healthcheck': {
     cause: (services) => `watching ${services} for an early crash`,
-    fix: 'Add a `healthcheck` with a short `interval`, so that covey can tell when the service is ready.',
+    fix: 'Add a `healthcheck`, so that covey can tell when the service is ready.',
   },
 };
 

@@ -36,6 +36,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     project,
     sites: upstreamsOf(old),
     ...onlyRunningField(old),
+    ...(old.settings && { hasSettings: true }),
     ...(old.volumes.length > 0 && { flush: true }),
     ...(!old.protection?.length && !old.trial && proxiesDirectly(old.caddyfile) && { direct: true }),
   });

@@ -1,10 +1,12 @@
-// The tests run in order, on one app. Each start waits 30 s for the image's first health check.
+// The tests run in order, on one app.
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { record } from '../../e2e/support.ts';
 import { type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { createLaptopWith } from '../../real-apps/laptop.ts';
 import { deployGreeting, loginHeader, NODE_RED_HOST, readGreeting } from '../../real-apps/node-red/client.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
 import { type Browser, browser } from '../examples/browser.ts';
 
 const APP = 'flows';
@@ -52,6 +54,11 @@ it('lets user 1000 save a flow in a ./data that belonged to user 501', async () 
   await expectGreeting('first release');
   const owners = await covey('exec', APP, '--', 'stat', '-c', '%u', '/data', '/data/settings.js');
   expect(owners).toBe('1000\n1000');
+});
+
+it("fails no request in a restart, although the image's health check has an interval of 30 s", async () => {
+  const visit = async () => expect(await readGreeting(site, 'node3')).toBe('first release');
+  expect(await failuresDuring(() => covey('restart', APP), visit)).toEqual([]);
 });
 
 it('keeps a flow and the password in a move', async () => {

@@ -1,7 +1,9 @@
 // The tests run in order, on one app.
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetchPage, type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 import { createLaptopWith } from '../../real-apps/laptop.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
 import type { PublishedPage } from '../examples/application.ts';
 import { browser } from '../examples/browser.ts';
 import { wordpress } from '../examples/wordpress.ts';
@@ -37,6 +39,15 @@ it('finds a new post with `covey exec APP db`', async () => {
   await wordpress.logIn(site, 'node3');
   post = await wordpress.write(site, 'node3', 'Before the destroy');
   expect(await query('SELECT post_title FROM wp_posts')).toContain(post.text);
+});
+
+it.each([
+  ['a restart', ['restart', APP]],
+  ['a move', ['move', APP, '--to', 'node2', '--slave', 'node1']],
+])('fails no request in %s, although no service has a health check', async (_, args) => {
+  const site = await browser(HOST);
+  const visit = async () => expect((await site.ask('node3', post.page)).body).toContain(post.text);
+  expect(await failuresDuring(() => covey(...args), visit)).toEqual([]);
 });
 
 it('starts empty after a destroy, and restores the post and its upload with the suggested command', async () => {

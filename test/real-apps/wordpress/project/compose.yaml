@@ -9,19 +9,12 @@ services:
       - SITE=press.apps.lab
     volumes:
       - secret:/secret
-    depends_on:
-      db:
-        condition: service_healthy
   db:
     image: mariadb:covey-lab
     restart: always
     volumes:
       - db_data:/var/lib/mysql
       - secret:/secret
-    healthcheck:
-      test: ["CMD", "mariadb-admin", "ping", "--silent"]
-      interval: 2s
-      retries: 60
 volumes:
   db_data:
   secret:

@@ -1,0 +1,64 @@
+import { z } from 'zod';
+import { proxyNetworkOf } from '../../../access/people.ts';
+import type { Upstream } from '../../../app/definition/sites.ts';
+import { isDatabasePort } from '../../../app/settings/routes/known-images.ts';
+import type { Container } from '../../../docker/engine.ts';
+import { canonicalContainerName } from '../container-names.ts';
+import { acceptsClients, type ProbeTarget, requestStatus } from './probes.ts';
+
+/** How an app behaved just before it was stopped. It is not ready again until it does as well. */
+export const baselineSchema = z.object({
+  /** The upstreams that responded with a status below 500, as `CONTAINER:PORT`. */
+  serving: z.array(z.string()),
+  /** Service -> whether it accepted clients on its database port. */
+  databases: z.record(z.string(), z.boolean()),
+});
+export type Baseline = z.output<typeof baselineSchema>;
+
+const resultSchema = z.object({ baseline: baselineSchema });
+
+/** Returns the baseline in the result of a `drain` step. Peers before version 0.4.0 report none. */
+export const baselineOf = (result: unknown): Baseline | undefined =>
+  resultSchema.safeParse(result).data?.baseline;
+
+export const upstreamKeyOf = ({ container, port }: Upstream): string => `${container}:${port}`;
+
+export const isServerError = (status: number): boolean => status >= 500;
+
+/** Returns the sites that send requests to the container. */
+export function sitesOf(container: Container, sites: readonly Upstream[]): Upstream[] {
+  return sites.filter((site) => site.container === canonicalContainerName(container));
+}
+
+/** Returns the address at which a container should accept database clients, if there is one. */
+export function databaseOf({ exposedPorts = [], networks }: Container): ProbeTarget | undefined {
+  // MySQL also exposes its optional port 33060.
+  const [port] = exposedPorts.filter(isDatabasePort).sort((one, other) => one - other);
+  const [host] = port === undefined ? [] : Object.values(networks);
+  return host === undefined || port === undefined ? undefined : { host, port };
+}
+
+/** Requests are held meanwhile, so an upstream that takes longer is left out. */
+const BASELINE_TIMEOUT_MS = 1_000;
+
+export async function measureBaseline(
+  containers: readonly Container[],
+  { sites, network }: { sites: readonly Upstream[]; network: string },
+  stepSignal: AbortSignal,
+): Promise<Baseline> {
+  const signal = AbortSignal.any([stepSignal, AbortSignal.timeout(BASELINE_TIMEOUT_MS)]);
+  const running = containers.filter(({ state, oneOff }) => state === 'running' && !oneOff);
+  const serving = running.flatMap((container) => {
+    const host = container.networks[proxyNetworkOf(container.networks, network)];
+    return sitesOf(container, sites).map(async (site) => {
+      const status = host && site.http ? await requestStatus({ host, port: site.port }, signal) : undefined;
+      return status === undefined || isServerError(status) ? [] : [upstreamKeyOf(site)];
+    });
+  });
+  const databases = running.map(async (container) => {
+    const database = databaseOf(container);
+    return database ? [[container.service, await acceptsClients(database, signal)] as const] : [];
+  });
+  const [keys, entries] = await Promise.all([Promise.all(serving), Promise.all(databases)]);
+  return { serving: keys.flat(), databases: Object.fromEntries(entries.flat()) };
+}

@@ -1,0 +1,56 @@
+import type { Container, Engine } from '../../../docker/engine.ts';
+import { type Baseline, databaseOf } from './baseline.ts';
+import { acceptsClients } from './probes.ts';
+
+/** Returns the check that a running container has yet to pass, or undefined if there is none. */
+export type StartupChecks = (container: Container) => Promise<'database' | 'healthcheck' | undefined>;
+
+/** The pause after a failed check is at least as long as the check, which competes with the startup. */
+const MIN_PAUSE_MS = 100;
+
+/** After this time, a quick result no longer matters. */
+const SLOW_START_MS = 30_000;
+const SLOW_START_PAUSE_MS = 1_000;
+
+/**
+ * Returns the checks for the containers of an app with settings. The database port comes first,
+ * because a health check over a socket also passes for the temporary server that initializes the data.
+ */
+export function createStartupChecks(
+  engine: Pick<Engine, 'checkHealthNow'>,
+  baseline: Baseline | undefined,
+  signal: AbortSignal,
+): StartupChecks {
+  const failures = new Map<string, { check: 'database' | 'healthcheck'; retryAt: number }>();
+  // Databases log each probe, so an accepted one is not repeated.
+  const accepting = new Set<string>();
+
+  async function runChecks(container: Container, run: string): ReturnType<StartupChecks> {
+    const database = databaseOf(container);
+    const { service, health } = container;
+    // A backup job may use a database's image, so without a baseline, Docker's own result ends the wait.
+    const isExpected = baseline?.databases[service] ?? health === 'starting';
+    if (database && isExpected && !accepting.has(run)) {
+      if (!(await acceptsClients(database, signal))) return 'database';
+      accepting.add(run);
+    }
+    if (health === 'none' || health === 'healthy') return undefined;
+    const isHealthy = health === 'starting' && (await engine.checkHealthNow(container, { signal }));
+    return isHealthy ? undefined : 'healthcheck';
+  }
+
+  return async (container) => {
+    const run = `${container.id} ${container.startedAt.getTime()}`;
+    const failure = failures.get(run);
+    const startedAt = performance.now();
+    if (failure && startedAt < failure.retryAt) return failure.check;
+    const ageMs = Date.now() - container.startedAt.getTime();
+    const check = await runChecks(container, run);
+    const pauseMs = Math.max(
+      Math.min(performance.now() - startedAt, SLOW_START_PAUSE_MS),
+      ageMs < SLOW_START_MS ? MIN_PAUSE_MS : SLOW_START_PAUSE_MS,
+    );
+    if (check) failures.set(run, { check, retryAt: performance.now() + pauseMs });
+    return check;
+  };
+}

@@ -1,0 +1,75 @@
+import type { StartCondition } from '../../docker/compose/start-conditions.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
+import { createStartupChecks, type StartupChecks } from './readiness/startup-checks.ts';
+
+const POLL_INTERVAL_MS = 50;
+
+interface ConditionalStart {
+  project: string;
+  /** The services to start. Absent means all that have a container. */
+  only: readonly string[] | undefined;
+  conditions: ReadonlyMap<string, readonly StartCondition[]>;
+  /** Starts those of the containers that are not running. */
+  start(containers: readonly Container[]): Promise<void>;
+}
+
+/**
+ * Starts existing containers as soon as their `depends_on` conditions are met. Compose does the same,
+ * but waits for Docker's next health check.
+ * @throws CoveyError `failed` if a required dependency exits or becomes unhealthy
+ */
+export async function startWhenConditionsAreMet(
+  engine: Pick<Engine, 'containers' | 'checkHealthNow'>,
+  { project, only, conditions, start }: ConditionalStart,
+  signal: AbortSignal,
+): Promise<void> {
+  const checks = createStartupChecks(engine, undefined, signal);
+  const started = new Set<string>();
+  for (;;) {
+    const containers = (await engine.containers({ project, signal })).filter(
+      ({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true),
+    );
+    const isMet = async (condition: StartCondition): Promise<boolean> => {
+      const awaited = containers.filter(({ service }) => service === condition.service);
+      if (awaited.length > 0 && !started.has(condition.service)) return false;
+      return (await Promise.all(awaited.map((each) => meetsCondition(each, condition, checks)))).every(
+        Boolean,
+      );
+    };
+    const waiting = containers.filter(({ service }) => !started.has(service));
+    const next: Container[] = [];
+    for (const container of waiting) {
+      const results = await Promise.all((conditions.get(container.service) ?? []).map(isMet));
+      if (results.every(Boolean)) next.push(container);
+    }
+    // All containers of a service start together.
+    const services = new Set(next.map(({ service }) => service));
+    const starting = waiting.filter(({ service }) => services.has(service));
+    if (starting.length > 0) await start(starting);
+    if (starting.length === waiting.length) return;
+    for (const service of services) started.add(service);
+    if (starting.length === 0) await sleepOrThrow(POLL_INTERVAL_MS, signal);
+  }
+}
+
+async function meetsCondition(
+  container: Container,
+  { service, condition, required }: StartCondition,
+  checks: StartupChecks,
+): Promise<boolean> {
+  const { state, health, exitCode } = container;
+  const fail = (reason: string): true => {
+    if (required) throw new CoveyError('failed', `Service ${service}, on which others depend, ${reason}.`);
+    return true;
+  };
+  const hasExited = state === 'exited' || state === 'dead';
+  if (condition === 'service_completed_successfully')
+    return hasExited && (exitCode === 0 || fail(`exited with status ${exitCode}`));
+  if (condition !== 'service_healthy') return true;
+  if (hasExited) return fail(`exited with status ${exitCode}`);
+  if (health === 'none') return fail('has no health check');
+  if (health === 'unhealthy') return fail('is unhealthy');
+  return state === 'running' && (await checks(container)) === undefined;
+}

@@ -1,0 +1,65 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Container, Engine } from '../../../../../src/docker/engine.ts';
+import { waitUntilUp } from '../../../../../src/engine/actions/health.ts';
+import { requestStatus } from '../../../../../src/engine/actions/readiness/probes.ts';
+
+const { signal } = new AbortController();
+const options = { signal, report: () => undefined };
+
+/** Starts a server that passes each request's text to `respond`. */
+async function listen(respond: (request: string, socket: Socket) => void) {
+  const server = createServer((socket) =>
+    socket.on('error', () => undefined).once('data', (data) => respond(`${data}`, socket)),
+  );
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+}
+
+const reply = (status: number) => `HTTP/1.1 ${status} Status\r\nContent-Length: 0\r\n\r\n`;
+
+function depsWith(names: readonly string[], timeout = 60_000) {
+  const containers = names.map((name) => ({
+    ...{ id: name, name, service: name, state: 'running', health: 'none', startedAt: new Date() },
+    networks: { cluster_default: '127.0.0.1' },
+  }));
+  const engine = { containers: async () => containers as unknown as Container[], logs: async () => 'log\n' };
+  return { engine: engine as unknown as Engine, health: { timeout, steady: 0 } };
+}
+
+it('a port that accepts only WebSockets responds, and one that closes every connection does not', async () => {
+  const switching = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n';
+  const broker = await listen((request, socket) => socket.end(/websocket/.test(request) ? switching : ''));
+  expect(await requestStatus(broker, signal)).toBe(101);
+  expect(await requestStatus(await listen((_, socket) => socket.end()), signal)).toBeUndefined();
+});
+
+it.each([
+  ['waits until a site that had no server error has none again', true, 0],
+  ['accepts a server error from a site that had one before', false, 2],
+])('the health step %s', async (_, wasServing, remaining) => {
+  const statuses = [500, 503, 404];
+  const { port } = await listen((_, socket) => socket.end(reply(statuses.shift() ?? 200)));
+  const baseline = { serving: wasServing ? [`web:${port}`] : [], databases: {} };
+  const sites = [{ container: 'web', port, http: true }];
+  await waitUntilUp(depsWith(['web']), { project: 'shop', sites, baseline }, options);
+  expect(statuses).toHaveLength(remaining);
+});
+
+it('a timeout names the container that does not respond, and not one whose last probe it aborted', async () => {
+  let hasResponded = false;
+  const auth = await listen((_, socket) => {
+    if (!hasResponded) socket.end(reply(200));
+    hasResponded = true;
+  });
+  const web = await listen((_, socket) => socket.end());
+  const sites = [
+    { container: 'auth', port: auth.port, http: true },
+    { container: 'web', port: web.port, http: true },
+  ];
+  await expect(
+    waitUntilUp(depsWith(['auth', 'web'], 2_000), { project: 'shop', sites }, options),
+  ).rejects.toThrow(`Container web did not respond on port ${web.port}`);
+});
