@@ -74,3 +74,16 @@ it('undoes a release that keeps returning a server error, and serves the held re
   };
   expect(await failuresDuring(deploy, visit)).toEqual([]);
 });
+
+it('still runs the hooks and copies the configs of services that it starts by their conditions', async () => {
+  const additions = `    post_start: [{command: touch /started}]
+    configs: [greeting]
+configs: {greeting: {content: hello}}
+`;
+  await laptop.write(APP, { 'compose.yaml': COMPOSE + additions });
+  expect(await failuresDuring(() => covey('up', '--yes'), visit)).toEqual([]);
+  expect(await covey('exec', APP, 'web', '--', 'cat', '/started', '/greeting')).toBe('hello');
+  await covey('stop', APP, 'web');
+  await covey('start', APP, 'web');
+  expect(await fetchPage('node3', HOST, '/')).toBe('served');
+});
