@@ -2,10 +2,9 @@
  * The `keep_alive` option of a proxy that has none. Caddy's default is 32 idle connections per
  * upstream, so a busier site keeps closing connections, resolving the container and reconnecting.
  * The limit stays below the 150 workers of Apache's prefork MPM on Debian, where each idle
- * connection occupies a worker. Idle connections close quickly, because a graceful stop, such as
- * Apache's, waits for them while requests are held. A busy site still reuses them.
+ * connection occupies a worker.
  */
-export const DEFAULT_UPSTREAM_POOL = { max_idle_conns_per_host: 100, idle_timeout: '250ms' } as const;
+export const DEFAULT_UPSTREAM_POOL = { max_idle_conns_per_host: 100 } as const;
 
 /**
  * The `dial_timeout` of a proxy that has no other upstream to try. A burst, such as the end of a
