@@ -51,7 +51,7 @@ import {
 import type { VariableStore } from './settings/value-files.ts';
 import { loadOnce } from './source-cache.ts';
 import { buildStrictly } from './strict-build.ts';
-import { totalHealthTimeoutMs } from './timeouts.ts';
+import { startTimeoutMs } from './timeouts.ts';
 import { type UpOptions, upArguments } from './up-arguments.ts';
 
 export interface ComposeSettings {
@@ -419,7 +419,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
     if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
     await settings.createNetworks?.(plainNetworksOf(model, project), signal);
-    return 15 * MINUTE_MS + totalHealthTimeoutMs(model);
+    return startTimeoutMs(model);
   }
 
   /** Provides the release's files. `work` gets the model if the release has settings. */

@@ -67,6 +67,9 @@ const healthchecks = z.looseObject({
   ),
 });
 
+/** Returns how long a start of a release may take, including the waits for its dependencies. */
+export const startTimeoutMs = (config: unknown): number => 15 * 60_000 + totalHealthTimeoutMs(config);
+
 /** Returns how long compose may wait for healthy services if it starts them one after another. */
 export function totalHealthTimeoutMs(config: unknown): number {
   const { data } = healthchecks.safeParse(config);

@@ -11,6 +11,7 @@ import {
   hasStartActions,
   healthConditionsOf,
 } from '../../docker/compose/start-conditions.ts';
+import { startTimeoutMs } from '../../docker/compose/timeouts.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
@@ -334,7 +335,8 @@ export async function startRelease(
       options.onLine?.(`starting ${names.join(', ')}`);
       await compose.withSecrets(folder, project, () => startContainers(engine, containers), { signal });
     };
-    await startWhenConditionsAreMet(engine, { project, only, conditions, start }, signal);
+    const timeoutMs = startTimeoutMs(model);
+    await startWhenConditionsAreMet(engine, { project, only, conditions, timeoutMs, start }, signal);
   });
   await normalizeContainerNames(engine, project, signal);
 }

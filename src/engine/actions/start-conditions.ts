@@ -11,6 +11,7 @@ interface ConditionalStart {
   /** The services to start. Absent means all that have a container. */
   only: readonly string[] | undefined;
   conditions: ReadonlyMap<string, readonly StartCondition[]>;
+  timeoutMs: number;
   /** Starts those of the containers that are not running. */
   start(containers: readonly Container[]): Promise<void>;
 }
@@ -18,15 +19,16 @@ interface ConditionalStart {
 /**
  * Starts existing containers as soon as their `depends_on` conditions are met. Compose does the same,
  * but waits for Docker's next health check.
- * @throws CoveyError `failed` if a required dependency exits or becomes unhealthy
+ * @throws CoveyError `failed` if a required dependency exits or becomes unhealthy, or after `timeoutMs`
  */
 export async function startWhenConditionsAreMet(
   engine: Pick<Engine, 'containers' | 'checkHealthNow'>,
-  { project, only, conditions, start }: ConditionalStart,
+  { project, only, conditions, timeoutMs, start }: ConditionalStart,
   signal: AbortSignal,
 ): Promise<void> {
   const checks = createStartupChecks(engine, undefined, signal);
   const started = new Set<string>();
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
     const containers = (await engine.containers({ project, signal })).filter(
       ({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true),
@@ -50,7 +52,14 @@ export async function startWhenConditionsAreMet(
     if (starting.length > 0) await start(starting);
     if (starting.length === waiting.length) return;
     for (const service of services) started.add(service);
-    if (starting.length === 0) await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    if (starting.length > 0) continue;
+    if (performance.now() > deadline) {
+      const names = [...new Set(waiting.map(({ service }) => service))].join(', ');
+      throw new CoveyError('failed', `The conditions in \`depends_on\` of ${names} were not met in time.`, {
+        hint: 'Check the logs of the services that they name. A one-shot task must exit.',
+      });
+    }
+    await sleepOrThrow(POLL_INTERVAL_MS, signal);
   }
 }
 

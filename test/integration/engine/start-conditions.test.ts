@@ -13,7 +13,7 @@ const COMMON = `image: ${TINY_IMAGE}, network_mode: none, stop_grace_period: 0s`
 const IDLE = 'command: [sh, -c, "sleep 99"]';
 
 /** Starts a project in which `web` depends on `db`. Returns the services in the order of their starts. */
-async function start(db: string, dependency: string, others = ''): Promise<string[]> {
+async function start(db: string, dependency: string, others = '', timeoutMs = 60_000): Promise<string[]> {
   const web = `{${COMMON}, ${IDLE}, depends_on: {${dependency}}}`;
   await write('compose.yaml', `services:\n  db: {${COMMON}, ${db}}\n  web: ${web}\n${others}`);
   await compose.up(dir, project, { noStart: true });
@@ -26,7 +26,11 @@ async function start(db: string, dependency: string, others = ''): Promise<strin
     }
   };
   const signal = AbortSignal.timeout(100_000);
-  await startWhenConditionsAreMet(engine, { project, only: undefined, conditions, start: startAll }, signal);
+  await startWhenConditionsAreMet(
+    engine,
+    { project, only: undefined, conditions, timeoutMs, start: startAll },
+    signal,
+  );
   return order;
 }
 
@@ -60,4 +64,15 @@ it.each([
 
 it('starts a service whose optional dependency is unhealthy', async () => {
   expect(await start(UNHEALTHY, 'db: {condition: service_healthy, required: false}')).toEqual(['db', 'web']);
+});
+
+it('fails at the timeout if a task that another service waits for never exits', async () => {
+  const dependencies = `${HEALTHY}, task: {condition: service_completed_successfully}`;
+  const starting = start(
+    `${IDLE}, healthcheck: {test: "true"}`,
+    dependencies,
+    `  task: {${COMMON}, ${IDLE}}`,
+    500,
+  );
+  await expect(starting).rejects.toThrow('The conditions in `depends_on` of web were not met in time.');
 });

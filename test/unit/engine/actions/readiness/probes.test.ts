@@ -22,7 +22,12 @@ const reply = (status: number) => `HTTP/1.1 ${status} Status\r\nContent-Length: 
 
 function depsWith(names: readonly string[], timeout = 60_000) {
   const containers = names.map((name) => ({
-    ...{ id: name, name, service: name, state: 'running', health: 'none', startedAt: new Date() },
+    id: name,
+    name,
+    service: name,
+    state: 'running',
+    health: 'none',
+    startedAt: new Date(),
     networks: { cluster_default: '127.0.0.1' },
   }));
   const engine = { containers: async () => containers as unknown as Container[], logs: async () => 'log\n' };
