@@ -1,3 +1,6 @@
+import { readFile } from 'node:fs/promises';
+import { ifExists } from '../lib/files.ts';
+
 /** The state codes of `/proc/net/tcp` and `udp` for established and listening sockets. */
 const ESTABLISHED = '01';
 const LISTENING: Record<string, string> = { tcp: '0A', udp: '07' };
@@ -38,6 +41,12 @@ export function blocksBindAddress(
   if (bindAddress === '0.0.0.0')
     return address.length <= IPV4_HEX_LENGTH || address.startsWith(IPV4_MAPPED_PREFIX);
   return address === '' || bindAddress === '' || toKernelFormats(bindAddress).includes(address);
+}
+
+/** Returns the node's TCP connections, which include those of HAProxy and of Docker's port proxy. */
+export async function readNodeConnections(): Promise<string> {
+  const tables = ['tcp', 'tcp6'].map((name) => ifExists(readFile(`/proc/net/${name}`, 'utf8')));
+  return (await Promise.all(tables)).join('\n');
 }
 
 /** Counts the connections in `/proc/net/tcp` or `tcp6` that lead to one of the IPv4 addresses. */

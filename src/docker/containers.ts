@@ -1,10 +1,11 @@
+import { posix } from 'node:path';
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
-import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/pinned.ts';
+import { DEPENDS_ON_LABEL, IMAGE_LABEL, PRE_STOP_LABEL } from './compose/pinned.ts';
 import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/timeouts.ts';
 import { abortableUntilStarted, callDocker } from './docker-call.ts';
 import { retainedImageId } from './images/image-name.ts';
@@ -57,6 +58,8 @@ export interface Container {
   /** Network -> IPv4 address, for networks with an address. Empty for a stopped container. */
   networks: Record<string, string>;
   hostNetwork: boolean;
+  /** The file name in the first word of its command. Absent if it has only an entrypoint. */
+  program?: string;
   /** The TCP ports that the image or the service exposes. Absent if its command or variables change them. */
   exposedPorts?: readonly number[] | undefined;
   /** Network -> additional names, such as that of a swarm service, for networks with an address. */
@@ -137,7 +140,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     service: labels['com.docker.compose.service'] ?? '',
     number: Number(labels['com.docker.compose.container-number'] ?? 0),
     workingDir: labels['com.docker.compose.project.working_dir'] ?? '',
-    dependsOn: parseDependsOn(labels['com.docker.compose.depends_on'] ?? ''),
+    dependsOn: parseDependsOn(labels[DEPENDS_ON_LABEL] ?? labels['com.docker.compose.depends_on'] ?? ''),
     oneOff,
     // A service's container could inherit the label from its image.
     ...(oneOff && TEMPORARY_LABEL in labels && { temporaryOn: labels[TEMPORARY_LABEL] }),
@@ -150,6 +153,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(PRE_STOP_LABEL in labels && { hasPreStop: true }),
     networks: Object.fromEntries(joined.map(([name, { IPAddress }]) => [name, IPAddress])),
     hostNetwork: info.HostConfig.NetworkMode === 'host',
+    ...(info.Config.Cmd?.[0] && { program: posix.basename(info.Config.Cmd[0]) }),
     exposedPorts: exposedPortsOf(info.Config),
     aliases: Object.fromEntries(joined.map(([name, network]) => [name, aliasesIn(network)])),
     links: [
@@ -202,6 +206,10 @@ export function parseMember(check: { ExitCode: number; Output: string } | undefi
   const [, role, lag = '0'] = /(?:^|\n)(leader|replica)(?: (\d{1,15}))?\s*$/.exec(check.Output) ?? [];
   return role === 'leader' || role === 'replica' ? { role, lag: Number(lag) } : undefined;
 }
+
+/** Whether the container is a task that has exited with status 0, and that Docker does not restart. */
+export const isCompletedTask = ({ state, exitCode, alwaysRestarted, oneOff }: Container): boolean =>
+  state === 'exited' && exitCode === 0 && !alwaysRestarted && !oneOff;
 
 /** Matches the name that Docker generates for an anonymous volume. */
 const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;

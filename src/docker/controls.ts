@@ -41,6 +41,8 @@ export interface ContainerControls {
    * would make the container unhealthy.
    */
   isCriticalHealthCheckDue(id: string, options?: DockerCallOptions): Promise<boolean>;
+  /** Returns the container's command with its arguments, which may contain secrets. */
+  commandOf(id: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
   usage(id: string, options?: DockerCallOptions): Promise<ContainerUsage | undefined>;
 }
@@ -184,6 +186,12 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
         return (
           Date.parse(last.End) + intervalMs - Date.now() < Math.min(HEALTH_CHECK_MARGIN_MS, intervalMs / 2)
         );
+      }),
+
+    commandOf: (id, options) =>
+      call(`inspect container ${id}`, options, async (abortSignal) => {
+        const { Path, Args } = await docker.getContainer(id).inspect({ abortSignal });
+        return [Path, ...Args];
       }),
 
     usage: (id, options) =>

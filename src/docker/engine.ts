@@ -57,7 +57,7 @@ export interface Engine
    */
   writtenBytes(project: string, options?: DockerCallOptions & { timeoutMs?: number }): Promise<number>;
   /** Returns the last lines of a container's log, with stdout and stderr combined. */
-  logs(id: string, options: DockerCallOptions & { lines: number }): Promise<string>;
+  logs(id: string, options: DockerCallOptions & { lines: number; since?: Date }): Promise<string>;
   /**
    * Runs a command in a container. Without `tailBytes`, its output is limited to 16 MiB. An abort
    * only stops waiting, because Docker cannot terminate the command.
@@ -151,11 +151,10 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
 
     logLines: (id, options) => streamLogLines(docker, socket, id, options),
 
-    logs: (id, { lines, ...options }) =>
+    logs: (id, { lines, since, ...options }) =>
       call(`read the log of container ${id}`, options, async (signal) => {
-        const found = await Array.fromAsync(
-          streamLogLines(docker, socket, id, { signal, tail: lines, follow: false }),
-        );
+        const range = { tail: lines, since: since && since.getTime() * 1_000, follow: false };
+        const found = await Array.fromAsync(streamLogLines(docker, socket, id, { signal, ...range }));
         return found.map(({ line, partial }) => `${line}${partial ? '' : '\n'}`).join('');
       }),
 

@@ -26,19 +26,19 @@ export interface ReleaseLeftovers {
 }
 
 /**
- * Removes all release directories of an app except `keep`. Archives the `.git` of those listed in
+ * Removes all release directories of an app except `keep` and those in use. Archives the `.git` of those listed in
  * `past` (all if null), and deletes the other archives. Returns where files written by the app are.
  */
 export async function removeOldReleaseDirs(
   root: string,
   name: string,
-  { keep, past }: { keep: string; past: readonly string[] | null },
+  { keep, past, isInUse }: { keep: string; past: readonly string[] | null; isInUse?(dir: string): boolean },
   signal: AbortSignal,
 ): Promise<ReleaseLeftovers[]> {
   const leftovers: ReleaseLeftovers[] = [];
   const isPast = (dir: string) => past?.includes(path.basename(dir)) ?? true;
   for (const dir of await listReleaseDirs(root, name)) {
-    if (dir === keep) continue;
+    if (dir === keep || isInUse?.(dir)) continue;
     const leftover = await cleanUpRelease(root, dir, isPast(dir), signal);
     if (leftover) leftovers.push(leftover);
   }

@@ -23,6 +23,7 @@ import { runCommand } from '../lib/command.ts';
 import { MINUTE_MS } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
+import { readKeptMounts } from './compose/kept-mounts.ts';
 import { PINNED_FILE, writableMounts } from './compose/pinned.ts';
 import { ENV_FILE, readPinnedModel, VALUES_LINK } from './compose/release-files.ts';
 import { readReleaseSettings } from './compose/release-settings.ts';
@@ -47,21 +48,44 @@ interface FoundFile {
  * if they cannot write there. Empty and disposable files do not count. Nothing is read but the
  * directories, unless a file has changed since the checkout.
  * @param except further paths to ignore, as `--data` spells them
+ * @param exceptServices services whose mounts are ignored
  */
 export async function findReleaseWrites(
   dir: string,
   except: readonly string[],
   signal: AbortSignal,
+  exceptServices: readonly string[] = [],
 ): Promise<ReleaseWrites | undefined> {
-  const pinned = await readPinnedModel(dir);
-  const mounts = await writableMountsIn(dir, pinned);
-  if (mounts.length === 0) return undefined;
-  const { path: project = '', paths: chosen = [] } = (await readReleaseSettings(dir))?.settings ?? {};
+  const kept = await readKeptMounts(dir);
+  const chosen = (await readReleaseSettings(dir))?.settings.paths ?? [];
   const ignored = [
     ...except,
     ...chosen.flatMap(({ path, use }) => (use === 'release' ? [path] : [])),
-    ...(summaryOf(pinned)?.disposablePaths ?? []).map(unescapeText),
-  ].map((path) => posix.join(project, path));
+    ...(summaryOf(await readPinnedModel(dir))?.disposablePaths ?? []).map(unescapeText),
+  ];
+  const found: ReleaseWrites[] = [];
+  for (const each of new Set([dir, ...kept.values()])) {
+    const mountsIt = (service: string) =>
+      (kept.get(service) ?? dir) === each && !exceptServices.includes(service);
+    const writes = await findWritesIn(each, { ignored, mountsIt }, signal);
+    if (writes) found.push(writes);
+  }
+  if (found.length === 0) return undefined;
+  const paths = [...new Set(found.flatMap((each) => each.paths))].sort().slice(0, MAX_WRITTEN_PATHS);
+  return { paths, replaced: paths.filter((path) => found.some(({ replaced }) => replaced.includes(path))) };
+}
+
+/** Searches one directory, in the mounts of the services that `mountsIt` selects. */
+async function findWritesIn(
+  dir: string,
+  search: { ignored: readonly string[]; mountsIt: (service: string) => boolean },
+  signal: AbortSignal,
+): Promise<ReleaseWrites | undefined> {
+  const pinned = await readPinnedModel(dir);
+  const mounts = await writableMountsIn(dir, writableMounts(pinned, search.mountsIt) ?? []);
+  if (mounts.length === 0) return undefined;
+  const project = (await readReleaseSettings(dir))?.settings.path ?? '';
+  const ignored = search.ignored.map((path) => posix.join(project, path));
   const linked = dataFilesOf(pinned).filter(({ isLinked }) => isLinked);
   // Both files are written after the checkout and before the start. The first is never written again.
   const checkedOut =
@@ -109,9 +133,9 @@ export async function hasSavedData(
 }
 
 /** Returns the outermost writable mounts inside a release, relative to it. */
-async function writableMountsIn(dir: string, pinned: unknown): Promise<string[]> {
+async function writableMountsIn(dir: string, sources: readonly string[]): Promise<string[]> {
   const mounts = new Set<string>();
-  for (const source of writableMounts(pinned) ?? []) {
+  for (const source of sources) {
     const isInRelease = !posix.relative(dir, unescapeText(source)).startsWith('../');
     const real = isInRelease ? await ifExists(realpath(unescapeText(source))) : undefined;
     const relative = real && (posix.relative(await realpath(dir), real) || '.');

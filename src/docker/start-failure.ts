@@ -10,18 +10,35 @@ const MAX_CONTAINERS = 3;
 
 const HEALTH_CHECK_CHARACTERS = 200;
 
+interface LogTailOptions {
+  signal: AbortSignal;
+  characters?: number;
+}
+
 /** Returns the end of a container's log, or why Docker cannot read it. */
 export async function logTail(
   engine: Pick<Engine, 'logs'>,
   id: string,
-  { signal, characters = LOG_CHARACTERS }: { signal: AbortSignal; characters?: number },
+  { signal, characters = LOG_CHARACTERS, since }: LogTailOptions & { since?: Date },
 ): Promise<string> {
   try {
-    return lastLines(await engine.logs(id, { lines: 20, signal }), characters);
+    return lastLines(await engine.logs(id, { lines: 20, signal, ...(since && { since }) }), characters);
   } catch (thrown) {
     signal.throwIfAborted();
     return `(unavailable: ${asCoveyError(thrown).message})`;
   }
+}
+
+/** Like `logTail`, but for a container that Docker restarts, it returns the output of one run only. */
+export async function lastRunLogTail(
+  engine: Pick<Engine, 'logs'>,
+  { id, state, restarts, startedAt }: Container,
+  options: LogTailOptions,
+): Promise<string> {
+  // A run that is in progress may not have printed its error yet.
+  const isBetweenRuns = restarts > 0 && state !== 'running';
+  const lastRun = isBetweenRuns ? await logTail(engine, id, { ...options, since: startedAt }) : '';
+  return lastRun.trim() === '' ? logTail(engine, id, options) : lastRun;
 }
 
 /**
@@ -47,7 +64,7 @@ export async function withFailedContainerLogs(
     if (failed.length === 0) throw thrown;
     const characters = Math.floor(LOG_CHARACTERS / failed.length);
     const reports = failed.map(async (each) => {
-      const log = await logTail(engine, each.id, { signal, characters });
+      const log = await lastRunLogTail(engine, each, { signal, characters });
       return joinSentences([withOutput(`${each.name} ${failureOf(each)}.`, log), healthCheckReport(each)]);
     });
     // Compose prints its progress first, and its error last.

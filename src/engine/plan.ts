@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { ServiceChange } from '../app/changes/service-change.ts';
 import { appChecksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { UndecidedLabel } from '../app/settings/routes/labels/undecided.ts';
@@ -61,6 +62,10 @@ export interface Plan {
   /** For a rollback: the deploy ID of the current release. */
   readonly current?: string;
   readonly expected?: MoveEstimate;
+  /** For a new release of an app with settings on its master: the effect on each service. */
+  readonly services?: readonly (ServiceChange & { startFirst: boolean })[] | undefined;
+  /** The services for which `--start-first` would avoid the hold of this plan. */
+  readonly startFirstCandidates?: readonly string[];
   /** For a release of an app with settings. */
   readonly summary?: AppSummary &
     Pick<AppRecord, 'master' | 'slave'> & {

@@ -83,6 +83,8 @@ export async function removeCommittedFiles(
 /** A file or a submodule of a commit. */
 export interface CommittedEntry {
   id: string;
+  /** In git's octal notation, which includes the type. */
+  mode: string;
   /** NaN for a submodule. */
   size: number;
 }
@@ -100,8 +102,8 @@ export async function listCommittedEntries(
   });
   const entries = new Map<string, CommittedEntry>();
   for (const line of stdout.split('\0')) {
-    const [, id = '', size, name] = /^\d+ \w+ (\w+) +(\S+)\t(.+)$/s.exec(line) ?? [];
-    if (name !== undefined) entries.set(name, { id, size: Number(size) });
+    const [, mode = '', id = '', size, name] = /^(\d+) \w+ (\w+) +(\S+)\t(.+)$/s.exec(line) ?? [];
+    if (name !== undefined) entries.set(name, { id, mode, size: Number(size) });
   }
   return entries;
 }

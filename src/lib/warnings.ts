@@ -40,6 +40,7 @@ export const WARNING_REASONS = {
     'release-directory-writable',
     'release-directory-kept',
     'unprotected-writes',
+    'data-not-restored',
     'database-file-mounted',
     'database-read-only',
     'volume-removed',

@@ -114,6 +114,8 @@ function hostsOf(
   { name, isShared }: { name: string; isShared: boolean },
 ): string[] {
   const [only] = containers;
+  // A deploy renames a new container before it starts it. Following that would reload Caddy twice.
+  if (only?.state === 'created' && containers.length === 1 && !isShared) return [name];
   // The container is about to be renamed, or its name is ambiguous. Its ID is stable and unique.
   if (only && containers.length === 1 && (isShared || only.name !== name))
     return [hasUpstreamName(only.id) ? upstreamName(only.id) : only.name];

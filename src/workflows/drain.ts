@@ -181,6 +181,7 @@ export async function planDrainOperation(
       from: '',
       expected: null,
       summary: null,
+      services: [],
       steps: [{ ...preparationStep(node), afterCommit: false }, ...steps],
       ...planWarningFields(warnings),
     },

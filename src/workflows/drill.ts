@@ -101,6 +101,7 @@ export async function planDrillOperation(
     from: '',
     expected: null,
     summary: null,
+    services: [],
     ...planWarningFields([createWarning('drill-load', { app: name, message })]),
   };
   return { plan, drill, app, targets: drillTargetsOf(drill, sites, nodes) };

@@ -148,7 +148,12 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   ];
   if (problems.length > 0) return { problems, warnings };
   const balancing = parseBalanceSpec(config, { project, sites, ports, volumes });
-  const startFirst = findStartFirstSwap(config, { folder, now: source.config, before });
+  const startFirst = findStartFirstSwap(config, {
+    folder,
+    now: source.config,
+    before,
+    marked: summary?.startFirst,
+  });
   problems.push(...balancing.problems, ...startFirst.problems, ...sharingProblems);
   if (problems.length > 0) return { problems, warnings };
   const addresses = siteAddresses(readCaddyfile(caddyfile));

@@ -19,6 +19,8 @@ interface SwapContext {
    */
   now: unknown;
   before: unknown;
+  /** The services that `--start-first` has marked. The setting has the same effect as the label. */
+  marked?: readonly string[] | undefined;
 }
 
 /**
@@ -31,12 +33,16 @@ export function findStartFirstSwap(
   context: SwapContext,
 ): { swap: StartFirstSwap | null; problems: string[] } {
   const all = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
-  const problems = all.flatMap(([name, service]) =>
-    faultOf(service, context.folder).map((fault) => `service ${name}: ${fault}`),
-  );
+  const { marked = [] } = context;
+  const problems = [
+    ...all.flatMap(([name, service]) =>
+      faultOf(service, context.folder).map((fault) => `service ${name}: ${fault}`),
+    ),
+    ...marked.flatMap((name) => settingFaultOf(name, config, context.folder) ?? []),
+  ];
   if (problems.length > 0) return { swap: null, problems };
   const eligible = all.filter(([, service]) => findObstacle(service, context.folder) === undefined);
-  const optedIn = eligible.filter(([, service]) => labelOf(service) === 'true');
+  const optedIn = eligible.filter(([name, service]) => labelOf(service) === 'true' || marked.includes(name));
   const canSwapAll = eligible.length === all.length && areIsolated(all);
   const services = (canSwapAll ? all : optedIn).map(([name]) => name);
   if (services.length === 0) return { swap: null, problems };
@@ -72,6 +78,25 @@ function faultOf(service: ComposeService, folder: string | undefined): string[] 
         `\`${START_FIRST_LABEL}: "true"\` cannot be used with ${blocker}, because start-first briefly runs two containers of the service`,
       ];
 }
+
+function settingFaultOf(
+  name: string,
+  { services }: ComposeConfig,
+  folder: string | undefined,
+): string | undefined {
+  const reset = 'To clear the setting, add `--start-first ""`';
+  const service = Object.hasOwn(services, name) ? services[name] : undefined;
+  if (service === undefined) return `\`--start-first\` names ${name}, but there is no such service. ${reset}`;
+  const blocker = findObstacle(service, folder);
+  return (
+    blocker &&
+    `\`--start-first ${name}\` cannot be used with ${blocker}, because start-first briefly runs two containers of the service. ${reset}`
+  );
+}
+
+/** Whether nothing in its configuration keeps two containers of the service from running side by side. */
+export const canRunTwice = (service: ComposeService, folder: string): boolean =>
+  findObstacle(service, folder) === undefined;
 
 /** Returns why two containers of the service cannot run side by side, or undefined if they can. */
 function findObstacle(service: ComposeService, folder: string | undefined): string | undefined {

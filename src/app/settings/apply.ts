@@ -33,7 +33,11 @@ export function applySettings(model: unknown, context: SettingsContext): unknown
     ports: routesSummary.ports,
     context,
   });
-  const summary = mergeSummaries([routesSummary, data.summary, { differences }]);
+  const summary = mergeSummaries([
+    routesSummary,
+    data.summary,
+    { differences, startFirst: context.settings.start_first ?? [] },
+  ]);
   const final = withPrebuiltImages({ model: data.model, summary }, source, context);
   return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };
 }

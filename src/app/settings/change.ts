@@ -23,6 +23,7 @@ export interface SettingsChange {
   unpublish?: readonly number[] | undefined;
   publish?: readonly number[] | undefined;
   ignoreLabels?: readonly string[] | undefined;
+  startFirst?: readonly string[] | undefined;
 }
 
 interface SourceFields {
@@ -54,10 +55,12 @@ const MAX_COUNTS = {
   paths: 200,
   'closed ports': 200,
   'ignored labels': 200,
+  'start-first services': 50,
 } as const;
 const MAX_PATH_CHARS = 500;
 
 const COMMIT = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
+const SERVICE_NAME = /^[\w.-]{1,200}$/;
 /** Compose's rule for profile names, which also accepts `*` for all profiles. */
 const PROFILE = /^([A-Za-z0-9][\w.-]{0,99}|\*)$/;
 
@@ -79,6 +82,7 @@ export function changeSettings(current: AppSettings | undefined, change: Setting
     paths: changePaths(before.paths, change.paths ?? []),
     unpublished: changeClosedPorts(before.unpublished, change),
     ...(change.ignoreLabels?.length && { ignored_labels: changeIgnoredLabels(before, change.ignoreLabels) }),
+    ...(change.startFirst?.length && { start_first: changeStartFirst(before, change.startFirst) }),
   };
 }
 
@@ -92,6 +96,7 @@ interface SettingsFields extends Pick<SettingsChange, 'source' | 'project' | 'pa
   imageVolumes?: readonly { service?: string | undefined; target?: string | undefined }[] | undefined;
   adopted?: boolean | undefined;
   ignoredLabels?: readonly string[] | undefined;
+  startFirst?: readonly string[] | undefined;
 }
 
 /** Returns the settings that a reply to the `Settings` call describes. */
@@ -114,6 +119,7 @@ export function settingsOfReply(reply: SettingsFields): AppSettings {
     image_volumes: reply.imageVolumes,
     ...(variablesVersion && { variables: { version: variablesVersion, names: variables } }),
     ...(reply.ignoredLabels?.length && { ignored_labels: reply.ignoredLabels }),
+    ...(reply.startFirst?.length && { start_first: reply.startFirst }),
     ...(reply.adopted && { adopted: true }),
   });
 }
@@ -299,6 +305,19 @@ function changeIgnoredLabels(
   const names = added.filter((name) => name !== '');
   for (const name of names) assertPathText('label', name);
   return assertCount('ignored labels', [...new Set([...(added.includes('') ? [] : current), ...names])]);
+}
+
+/** An empty name resets the list. */
+function changeStartFirst({ start_first: current = [] }: AppSettings, added: readonly string[]): string[] {
+  const names = added.filter((name) => name !== '');
+  const other = names.find((name) => !SERVICE_NAME.test(name));
+  if (other !== undefined)
+    throw invalid(
+      `${quote(other)} is not a valid service name.`,
+      'Give `--start-first` one service of the compose file.',
+    );
+  const all = [...new Set([...(added.includes('') ? [] : current), ...names])];
+  return assertCount('start-first services', all).sort();
 }
 
 /** Rejects a request that gives one key two different values. */

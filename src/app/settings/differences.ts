@@ -25,7 +25,6 @@ export const COMPOSE_DIFFERENCES = {
   'build-without-git': 'differences',
   'secret-file': 'differences',
   'node-variable': 'differences',
-  'full-restart': 'differences',
   'stop-hook': 'differences',
   'log-rotation': 'differences',
   'docker-api': 'differences',

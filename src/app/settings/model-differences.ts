@@ -207,13 +207,7 @@ function runtimeDifferences(project: ChangedProject): SummaryDifference[] {
   const started = startedServices(model).map(([, service]) => service);
   const forProject = (applies: boolean, difference: Omit<SummaryDifference, 'subjects'>) =>
     applies ? [{ ...difference, subjects: [] }] : [];
-  const isStartFirst = ({ labels }: ProjectService) => labels?.['covey.beside']?.toLowerCase() === 'true';
   return [
-    ...forProject(started.length > 1 && !started.some(isStartFirst), {
-      id: 'full-restart',
-      message: 'A deploy also restarts unchanged services.',
-      fix: 'To replace a stateless service alone, label it `covey.beside: "true"`.',
-    }),
     ...differenceFor(
       'stop-hook',
       servicesWhere(project, ({ pre_stop: hooks }) => Array.isArray(hooks) && hooks.length > 0),

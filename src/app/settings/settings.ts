@@ -86,6 +86,8 @@ export const appSettingsSchema = z.looseObject({
   unpublished: z.array(z.int()).default([]),
   /** The labels of other proxies that the app's sites do without. */
   ignored_labels: z.array(z.string()).optional(),
+  /** The services that may briefly run twice, as with the label `covey.beside: "true"`. */
+  start_first: z.array(z.string()).optional(),
   /** The user's choices, and every path that an earlier release stored as data. */
   paths: z.array(pathSettingSchema).default([]),
   /**

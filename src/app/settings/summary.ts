@@ -117,6 +117,8 @@ export const appSummarySchema = z.object({
   warnings: warningDetailsSchema,
   /** The paths that the user has assigned to the release or to a cache. */
   disposablePaths: listOf(z.string()),
+  /** The services that the settings mark for start-first. */
+  startFirst: listOf(z.string()),
   /** The value of `paths` in the settings from this release on. */
   resolvedPaths: listOf(pathSettingSchema),
 });

@@ -42,6 +42,7 @@ function settingsFields({
   unpublished,
   variables,
   ignoredLabels,
+  startFirst,
 }: SettingsReply): AppField[] {
   const pathsFor = (use: string) => paths.flatMap((each) => (each.use === use ? [each.path] : [])).join(' ');
   return [
@@ -51,6 +52,7 @@ function settingsFields({
     ['domains', domains.join(' ')],
     ['unpublished', unpublished.join(' ')],
     ['ignored labels', ignoredLabels.join(' ')],
+    ['start-first', startFirst.join(' ')],
     ['data', pathsFor('data')],
     ['caches', pathsFor('cache')],
     ['host paths', pathsFor('host')],

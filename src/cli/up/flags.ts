@@ -32,6 +32,7 @@ export interface SettingsFlags extends PathFlags, PortFlags, VariableFlags, Proj
   domain?: string[];
   protect?: string[];
   ignoreLabel?: string[];
+  startFirst?: string[];
 }
 
 const SETTINGS_FLAGS = [
@@ -39,6 +40,7 @@ const SETTINGS_FLAGS = [
   'domain',
   'protect',
   'ignoreLabel',
+  'startFirst',
   'data',
   'hostPath',
   'cache',
@@ -60,7 +62,11 @@ export const DOMAIN_SYNTAX = 'HOST[/PATH][=SERVICE:PORT]';
 
 export function addSettingsFlags(command: Command): Command {
   command.option('--name <name>', "name the app (default: `x-covey.name`, or the directory's name)");
-  return addVariableFlags(addProjectFlags(addRouteAndPathFlags(command)));
+  return addVariableFlags(addProjectFlags(addRouteAndPathFlags(command))).option(
+    '--start-first <service>',
+    'start a new container of this service before the old one stops; "" for none (repeatable)',
+    collectRepeatedOption,
+  );
 }
 
 /** Adds the flags for domains, ports and paths. */

@@ -104,6 +104,7 @@ export async function upFromDirectory(
       paths: pathChoicesOf(analysis),
       variables: variables.changes,
       update: flags.update ?? false,
+      ...(flags.forceRecreate && { forceRecreate: true }),
       share: flags.share ?? [],
     };
     const { storage = [], folders = [] } = analysis.result.release?.outside ?? {};

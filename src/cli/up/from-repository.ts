@@ -58,6 +58,7 @@ export async function upFromRepository(command: Command, repo: string, flags: Up
       project,
       variables: await variableChangesOfFlags(flags, signal),
       update: flags.update ?? false,
+      ...(flags.forceRecreate && { forceRecreate: true }),
       share: flags.share ?? [],
     };
     changeSettings(stored && settingsOfReply(stored), request); // validates the flags

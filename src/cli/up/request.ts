@@ -11,6 +11,7 @@ export interface RouteAndPathChanges {
   publish: number[];
   protect?: string[];
   ignoreLabels?: string[];
+  startFirst?: string[];
 }
 
 const PATH_FLAGS = [
@@ -22,7 +23,7 @@ const PATH_FLAGS = [
 
 /** @throws CoveyError `invalid` if two flags contradict each other */
 export function routeAndPathChangesOf(
-  flags: PathFlags & PortFlags & LabelFlags & { domain?: string[] },
+  flags: PathFlags & PortFlags & LabelFlags & { domain?: string[]; startFirst?: string[] },
 ): RouteAndPathChanges {
   const { domain: addDomains = [], unpublish = [], publish = [] } = flags;
   const choices = PATH_FLAGS.flatMap(({ key, flag, use }) =>
@@ -40,6 +41,7 @@ export function routeAndPathChangesOf(
     unpublish,
     publish,
     ...labelChangesOf(flags),
+    ...(flags.startFirst && { startFirst: flags.startFirst }),
   };
 }
 

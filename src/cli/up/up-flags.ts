@@ -9,4 +9,5 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   failover?: boolean;
   share?: string[];
   update?: boolean;
+  forceRecreate?: boolean;
 }

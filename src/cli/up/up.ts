@@ -47,6 +47,7 @@ export function upCommand(): Command {
       'fail over only on request, so that the app also runs without a majority of the nodes',
     )
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
+    .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')
     .option('--no-start', 'leave the app stopped, or stop it, so that setup commands can run first');
   return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))

@@ -52,7 +52,7 @@ import type { VariableStore } from './settings/value-files.ts';
 import { loadOnce } from './source-cache.ts';
 import { buildStrictly } from './strict-build.ts';
 import { startTimeoutMs } from './timeouts.ts';
-import { type UpOptions, upArguments } from './up-arguments.ts';
+import { scaleArguments, type UpOptions, upArguments } from './up-arguments.ts';
 
 export interface ComposeSettings {
   /** The directory with the operator's `config.json`, for private images. */
@@ -184,8 +184,11 @@ export interface Compose {
     project: string,
     options: DockerCallOptions & { before: string },
   ): Promise<string[]>;
-  /** Creates networks, volumes and containers without starting them. Docker mounts the volumes. */
-  create: ComposeCommand;
+  /**
+   * Creates networks, volumes and containers without starting them. Docker mounts the volumes. With
+   * `scale`, existing containers are left as they are.
+   */
+  create: ComposeCommand<Pick<UpOptions, 'scale'>>;
   /** Starts existing containers, dependencies first. Errors: also `failed` if one is missing. */
   start: ComposeCommand<ServiceSelection>;
   /**
@@ -620,9 +623,10 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       );
     },
 
-    async create(dir, project, options = {}) {
+    async create(dir, project, { scale, ...options } = {}) {
       await prepareStart(dir, project, options);
-      await composeWithSecrets(dir, project, ['create', '--no-build'], {
+      const scaling = scale ? ['--no-recreate', ...scaleArguments(scale)] : [];
+      await composeWithSecrets(dir, project, ['create', '--no-build', ...scaling], {
         ...options,
         timeoutMs: 15 * MINUTE_MS,
       });
@@ -655,8 +659,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     async scaleUp(dir, project, { scale, retained, ...options }) {
       const model = await readPinnedModel(dir);
       if (model) await writePinnedModel(dir, project, withContainerLinks(model, retained));
-      const counts = Object.entries(scale).flatMap(([service, count]) => ['--scale', `${service}=${count}`]);
-      const args = ['up', '--detach', '--no-build', '--no-recreate', ...counts];
+      const args = ['up', '--detach', '--no-build', '--no-recreate', ...scaleArguments(scale)];
       await composeWithSecrets(dir, project, args, {
         ...options,
         timeoutMs: await prepareStart(dir, project, options),

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { SUMMARY_KEY } from '../../app/settings/summary.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { builtImageName } from '../images/image-name.ts';
 import {
@@ -38,6 +39,12 @@ export const PRE_STOP_LABEL = 'covey.pre-stop';
  * release, and would get no requests.
  */
 const SCALE_LABEL = 'covey.scale';
+
+/**
+ * Container label with the services in `depends_on`, for an app with settings. Compose's own label
+ * omits those that were not created by the same command, and the stop order needs all of them.
+ */
+export const DEPENDS_ON_LABEL = 'covey.depends-on';
 
 /** Size limits of a container's log. Both are options of Docker's `json-file` driver. */
 export interface ContainerLogLimits {
@@ -86,6 +93,7 @@ const config = z.looseObject({
         build: z.unknown().optional(),
         logging: z.unknown().optional(),
         platform: z.string().optional(),
+        depends_on: z.record(z.string(), z.unknown()).nullish(),
         pre_stop: z.array(z.unknown()).nullish(),
         labels: z.record(z.string(), z.string()).optional(),
         profiles: z.array(z.string()).nullish(),
@@ -140,7 +148,8 @@ export function pinModel(
   const withoutLogging = logging ? Object.keys(services).filter((name) => !services[name]?.logging) : [];
   const replacedImages: Record<string, z.output<typeof replaced>> = {};
   const pinnedServices = Object.entries(services).map(([name, declared]) => {
-    const hooked = withPreStopLabel(withScaleLabel(declared), tenant !== undefined);
+    const ordered = SUMMARY_KEY in rest ? withDependsOnLabel(declared) : declared;
+    const hooked = withPreStopLabel(withScaleLabel(ordered), tenant !== undefined);
     const placed = members?.services.includes(name) ? withMembers(hooked, members) : hooked;
     const limited = {
       ...placed,
@@ -185,7 +194,7 @@ export function unpinModel(model: unknown): unknown {
   const { services, [SOURCE]: source, ...rest } = data;
   const declaredServices = Object.entries(services).map(([name, service]) => {
     const nameOptions = { project: `${rest.name}`, empty: source.empty };
-    const unlabelled = withoutLabel(withoutLabel(service, PRE_STOP_LABEL), SCALE_LABEL);
+    const unlabelled = [PRE_STOP_LABEL, SCALE_LABEL, DEPENDS_ON_LABEL].reduce(withoutLabel, service);
     const { logging, ...withoutNames } = withoutScopedNames(name, unlabelled, nameOptions);
     const withoutPlacement = source.members.includes(name) ? withoutMembers(withoutNames) : withoutNames;
     const withoutPriority = source.trial ? withoutLowestPriority(withoutPlacement) : withoutPlacement;
@@ -219,6 +228,11 @@ function withPreStopLabel(service: Service, isTenant: boolean): Service {
 function withScaleLabel(service: Service): Service {
   const count = service.scale ?? service.deploy?.replicas ?? 1;
   return count > 1 ? { ...service, labels: { ...service.labels, [SCALE_LABEL]: String(count) } } : service;
+}
+
+function withDependsOnLabel(service: Service): Service {
+  const names = Object.keys(service.depends_on ?? {}).join(',');
+  return names === '' ? service : { ...service, labels: { ...service.labels, [DEPENDS_ON_LABEL]: names } };
 }
 
 function withoutLabel(service: Service, label: string): Service {
@@ -283,11 +297,19 @@ export function servicesWithoutProfile(model: unknown): string[] {
   return Object.entries(data.services).flatMap(([name, { profiles }]) => (profiles?.length ? [] : [name]));
 }
 
-/** Returns the host paths that a pinned release can write to, or undefined if it is not pinned. */
-export function writableMounts(model: unknown): string[] | undefined {
+/**
+ * Returns the host paths that a pinned release can write to, or undefined if it is not pinned.
+ * @param includes selects the services
+ */
+export function writableMounts(
+  model: unknown,
+  includes: (service: string) => boolean = () => true,
+): string[] | undefined {
   const { data } = config.safeParse(model);
   if (data?.[SOURCE] === undefined) return undefined;
-  const mounts = Object.values(data.services).flatMap(({ volumes }) => volumes ?? []);
+  const mounts = Object.entries(data.services).flatMap(
+    ([name, { volumes }]) => (includes(name) && volumes) || [],
+  );
   return mounts.flatMap(({ type, source, read_only: readOnly }) =>
     type === 'bind' && source !== undefined && !readOnly ? [source] : [],
   );

@@ -30,31 +30,24 @@ export interface StartCondition {
   required: boolean;
 }
 
-/** Returns the conditions of each service, or undefined if none of them waits for a health check. */
-export function healthConditionsOf(model: unknown): Map<string, StartCondition[]> | undefined {
+/** Returns the conditions of each service. */
+export function startConditionsOf(model: unknown): Map<string, StartCondition[]> {
   const entries = Object.entries(modelSchema.safeParse(model).data?.services ?? {}).map(([name, each]) => {
     const conditions = Object.entries(each.depends_on ?? {}).map(
       ([service, { condition = 'service_started', required = true }]) => ({ service, condition, required }),
     );
     return [name, conditions] as const;
   });
-  const awaitsHealth = entries.some(([, all]) =>
-    all.some(({ condition }) => condition === 'service_healthy'),
-  );
-  return awaitsHealth ? new Map(entries) : undefined;
+  return new Map(entries);
 }
 
-/** Returns whether Compose runs hooks, or copies secrets or configs, when it starts a container. */
-export function hasStartActions(model: unknown): boolean {
-  const services = modelSchema.safeParse(model).data?.services;
-  return (
-    services === undefined ||
-    Object.values(services).some(
-      (each) => each.post_start?.length || each.secrets?.length || each.configs?.length,
-    )
-  );
-}
+/** Returns whether any service waits for the health check of another one. */
+export const awaitsHealthChecks = (model: unknown): boolean =>
+  [...startConditionsOf(model).values()].flat().some(({ condition }) => condition === 'service_healthy');
 
-/** Returns whether existing containers need more than a start in the order of their dependencies. */
-export const needsComposeToStart = (model: unknown): boolean =>
-  hasStartActions(model) || awaitedServicesOf(model).length > 0;
+/** Returns the services for which Compose runs hooks, or may copy secrets or configs, at the start. */
+export function servicesWithStartActions(model: unknown): string[] {
+  return Object.entries(modelSchema.safeParse(model).data?.services ?? {})
+    .filter(([, each]) => each.post_start?.length || each.secrets?.length || each.configs?.length)
+    .map(([name]) => name);
+}

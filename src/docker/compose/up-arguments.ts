@@ -11,11 +11,16 @@ export interface UpOptions {
    * other services are left alone. The list must not be empty.
    */
   only?: readonly string[] | undefined;
+  /** Service -> its number of containers, instead of the declared one. */
+  scale?: Readonly<Record<string, number>> | undefined;
   /** Uses the secret files as they are, instead of writing the current values to them. */
   keepSecretFiles?: boolean | undefined;
 }
 
-export function upArguments({ forceRecreate, noRecreate, noStart, only }: UpOptions): string[] {
+export const scaleArguments = (scale: UpOptions['scale'] = {}): string[] =>
+  Object.entries(scale).flatMap(([service, count]) => ['--scale', `${service}=${count}`]);
+
+export function upArguments({ forceRecreate, noRecreate, noStart, scale, only }: UpOptions): string[] {
   return [
     'up',
     noStart ? '--no-start' : '--detach',
@@ -23,6 +28,7 @@ export function upArguments({ forceRecreate, noRecreate, noStart, only }: UpOpti
     '--remove-orphans',
     ...(forceRecreate ? ['--force-recreate'] : []),
     ...(noRecreate && !forceRecreate ? ['--no-recreate'] : []),
+    ...scaleArguments(scale),
     ...(only ? ['--no-deps', '--', ...only] : []),
   ];
 }

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { hasSnapshotsOff } from '../../app/definition/schedules.ts';
 import { isManagedContainer } from '../../app/plain-project.ts';
 import type { ServiceRegistry } from '../../consul/registration.ts';
+import { mountsDirectory } from '../../docker/compose/kept-mounts.ts';
 import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
 import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../docker/release-cleanup.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -126,7 +127,9 @@ export const clearStep = defineNodeStep({
     if (discardsSince !== undefined)
       await discardPreviewSnapshots(store, { project, volumes, spared, since: discardsSince }, signal);
     report(-1, 'removing old release directories');
-    const leftovers = await removeOldReleaseDirs(deployRoot, name, { keep: folder, past }, signal);
+    const staying = everything || folder === '' ? [] : await engine.containers({ project, signal });
+    const isInUse = (dir: string) => staying.some((each) => !each.oneOff && mountsDirectory(each, dir));
+    const leftovers = await removeOldReleaseDirs(deployRoot, name, { keep: folder, past, isInUse }, signal);
     return {
       left: leftovers,
       local: local.map(problemText),

@@ -2,36 +2,35 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
-import { isPinnedRelease, readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
-import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
 import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
 import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
-import {
-  awaitedServicesOf,
-  hasStartActions,
-  healthConditionsOf,
-} from '../../docker/compose/start-conditions.ts';
-import { startTimeoutMs } from '../../docker/compose/timeouts.ts';
-import type { UpOptions } from '../../docker/compose/up-arguments.ts';
+import { awaitedServicesOf } from '../../docker/compose/start-conditions.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { retainedImageId } from '../../docker/images/image-name.ts';
-import { withFailedContainerLogs } from '../../docker/start-failure.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { exists } from '../../lib/release-dirs.ts';
 import { delayField } from '../delays.ts';
 import { imageIdsSchema } from '../results.ts';
-import { createLineReporter } from './action.ts';
-import { normalizeContainerNames } from './container-names.ts';
-import { falseIfNotFound } from './images.ts';
+import { type ActionOptions, createLineReporter } from './action.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
-import { startWhenConditionsAreMet } from './start-conditions.ts';
+import {
+  partialStartSchema,
+  partialStopSchema,
+  removeReleaseContainers,
+  restoreReplaced,
+  startReplacements,
+  stopReplaced,
+} from './partial/replacement.ts';
 import { startCreatedContainers } from './start-created.ts';
-import { preStopWarningsOf, stopContainers, stopInDependencyOrder } from './stop-containers.ts';
+import { type RegainImage, startRelease } from './start-release.ts';
+import {
+  preStopWarningsOf,
+  stopContainers,
+  stopInDependencyOrder,
+  UNDO_GRACE_SECONDS,
+} from './stop-containers.ts';
 import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
-
-/** Fetches a release's lost image from any node that has it. Returns false if none does. */
-export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean>;
 
 export interface ComposeDeps {
   compose: Compose;
@@ -69,11 +68,16 @@ export const stopStep = defineNodeStep({
     only: serviceSubsetSchema,
     underscores,
     services: serviceSubsetSchema,
+    /** Set if the other services keep running. */
+    partial: partialStopSchema.optional(),
   }),
-  run: ({ engine }: StartDeps, { project }, options) => stopContainers(engine, project, options),
+  run: ({ engine }: StartDeps, { project, partial }, options) =>
+    partial ? stopReplaced(engine, project, partial, options) : stopContainers(engine, project, options),
   warnings: preStopWarningsOf,
-  undo: async (deps, action, _result, { signal, report }) => {
-    const { folder, project, running, underscores, services, only } = action;
+  undo: async (deps, action, _result, options) => {
+    const { folder, project, running, underscores, services, only, partial } = action;
+    if (partial) return restoreReplaced(deps, { folder, project }, partial, options);
+    const { signal, report } = options;
     if (!running) return;
     const { engine } = deps;
     // A container that is still stopping would not be started. Stopping it again waits for it.
@@ -104,27 +108,39 @@ export const startStep = defineNodeStep({
     created: z.boolean().optional(),
     /** The app is a preview, so an undo does not save its new volumes. */
     isPreview: z.boolean().optional(),
+    /** Set if the other services keep running. */
+    partial: partialStartSchema.optional(),
   }),
   app: 'starts',
-  run: async (
-    deps: StartDeps,
-    { kind: _, newVolumes: __, inherits: ___, isPreview: ____, created, ...release },
-    stepOptions,
-  ) => {
-    if (created && !release.only && (await startCreatedContainers(deps, release, stepOptions)))
-      return undefined;
-    const { signal, report } = stepOptions;
+  run: async (deps: StartDeps, action, options) => {
+    const { folder, project, only, underscores, services, created, partial } = action;
     const startedAt = performance.now();
-    await removeDroppedServices(deps, release, signal);
-    const options = { signal, onLine: createLineReporter(report) };
-    const { only, ...allServices } = release;
-    if (only) await startRelease(deps, allServices, { ...options, noStart: true });
-    await startRelease(deps, release, options);
-    const awaited = awaitedServicesOf(await readPinnedModel(release.folder));
-    return delayField('dependencies', awaited, performance.now() - startedAt);
+    if (partial) await startReplacements(deps, { folder, project }, partial, options);
+    else if (!created || only || !(await startCreatedContainers(deps, { folder, project }, options)))
+      await startAllServices(deps, { folder, project, only, underscores, services }, options);
+    const awaited = awaitedServicesOf(await readPinnedModel(folder));
+    const started = awaited.filter((service) => partial?.services.includes(service) ?? true);
+    return delayField('dependencies', started, performance.now() - startedAt);
   },
-  undo: async (deps, action, _result, { signal }) => undoReleaseStart(deps, action, signal),
+  undo: async (deps, action, _result, { signal }) => {
+    const { partial, newVolumes, isPreview } = action;
+    if (!partial) return undoReleaseStart(deps, action, signal);
+    await removeReleaseContainers(deps.engine, { ...action, replaced: partial.stopped }, signal);
+    return removeAddedVolumes(deps, newVolumes, await deps.engine.volumes({ signal }), signal, isPreview);
+  },
 });
+
+async function startAllServices(
+  deps: StartDeps,
+  release: Parameters<typeof startRelease>[1],
+  { signal, report }: ActionOptions,
+): Promise<void> {
+  await removeDroppedServices(deps, release, signal);
+  const options = { signal, onLine: createLineReporter(report) };
+  const { only, ...allServices } = release;
+  if (only) await startRelease(deps, allServices, { ...options, noStart: true });
+  await startRelease(deps, release, options);
+}
 
 /**
  * Runs a release's script if it exists. Undo: removes the containers and the new volumes. The
@@ -215,9 +231,6 @@ async function removeDroppedServices(
     if (!(service in declared)) await engine.removeContainer(id, { signal });
 }
 
-/** The stop timeout during an undo. It is short because clients wait for the previous release. */
-const UNDO_GRACE_SECONDS = 2;
-
 /**
  * Removes a release's containers and new volumes, and returns remarks for `undoRemarksOf`.
  *
@@ -263,147 +276,4 @@ export async function removeContainers(
   await stopInDependencyOrder(engine, containers, { signal });
   for (const container of containers)
     if (!stays(container)) await engine.removeContainer(container.id, { signal });
-}
-
-/** The dependencies for starting a release. */
-interface StartReleaseDeps {
-  compose: Compose;
-  regainImage: RegainImage;
-  engine: Pick<
-    Engine,
-    'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage' | 'startContainer' | 'checkHealthNow'
-  >;
-}
-
-/** A release that has been fetched into its directory. */
-interface FetchedRelease {
-  folder: string;
-  project: string;
-  /** Containers and images are named in the style of Compose v1. */
-  underscores?: boolean | undefined;
-  /** The services to start. Absent means all. */
-  services?: readonly string[] | undefined;
-  /** Starts only these, and leaves the containers of the other services as they are. */
-  only?: readonly string[] | undefined;
-}
-
-/**
- * Starts the services of a release that are not running, with the images of its deploy.
- *
- * Releases of version 0.1.0 refer to images by name, and those names may point to other images by
- * now. Their existing containers are therefore started as they are, unless one is missing.
- */
-export async function startRelease(
-  deps: StartReleaseDeps,
-  release: FetchedRelease,
-  options: { signal: AbortSignal; onLine?: (line: string) => void } & UpOptions,
-): Promise<void> {
-  const { compose, engine } = deps;
-  const { folder, project, services, underscores, only } = release;
-  if (only?.length === 0) return;
-  const { signal } = options;
-  const reusesContainers =
-    !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
-  const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
-  const model = await readPinnedModel(folder);
-  const mayCheckEarly = !options.noStart && !services && (await readReleaseSettings(folder)) !== undefined;
-  const conditions = mayCheckEarly ? healthConditionsOf(model) : undefined;
-  await withFailedContainerLogs(engine, { project, signal }, async () => {
-    // `compose start` would also start the dependencies of a service.
-    if (reusesContainers && !only && !options.noStart)
-      return compose.start(folder, project, { ...options, services });
-    const selection = { services, only, forceRecreate, ...(reusesContainers && { noRecreate: true }) };
-    const up = () =>
-      compose.up(folder, project, {
-        ...options,
-        ...selection,
-        underscores,
-        ...(conditions && { noStart: true }),
-      });
-    await up().catch(async (thrown) => {
-      // Check for lost images only after a failure: it takes time, and requests are held.
-      if (asCoveyError(thrown).code !== 'failed' || !(await regainImages(deps, release, signal)))
-        throw thrown;
-      await up();
-    });
-    if (conditions === undefined) return;
-    const needsCompose = options.keepSecretFiles || hasStartActions(model);
-    const start = async (containers: readonly Container[]) => {
-      const names = [...new Set(containers.map(({ service }) => service))];
-      if (needsCompose)
-        return compose.up(folder, project, { ...options, only: names, noRecreate: true, underscores });
-      options.onLine?.(`starting ${names.join(', ')}`);
-      await compose.withSecrets(folder, project, () => startContainers(engine, containers), { signal });
-    };
-    const timeoutMs = startTimeoutMs(model);
-    await startWhenConditionsAreMet(engine, { project, only, conditions, timeoutMs, start }, signal);
-  });
-  await normalizeContainerNames(engine, project, signal);
-}
-
-/** Docker completes a start even if its caller has gone, so an undo must not begin before all are done. */
-async function startContainers(
-  engine: Pick<Engine, 'startContainer'>,
-  containers: readonly Container[],
-): Promise<void> {
-  const stopped = containers.filter(({ state }) => state === 'created' || state === 'exited');
-  const outcomes = await Promise.allSettled(stopped.map(({ id }) => engine.startContainer(id)));
-  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-}
-
-/**
- * Returns whether the selected services have containers of another release. On nodes other than the
- * master, covey identifies the running release by the containers' working directory, and Compose
- * would not recreate them for the same commit.
- */
-async function hasContainersOfOtherRelease(
-  engine: Pick<Engine, 'containers'>,
-  { folder, project, services }: FetchedRelease,
-  signal: AbortSignal,
-): Promise<boolean> {
-  if (services === undefined) return false;
-  const containers = await engine.containers({ project, signal });
-  return containers.some(
-    (container) => services.includes(container.service) && container.workingDir !== folder,
-  );
-}
-
-/**
- * Recovers the release's images that were removed while unused, and returns whether any were
- * missing. Errors: `not-found` if no node has one of them.
- */
-async function regainImages(
-  { compose, engine, regainImage }: StartReleaseDeps,
-  { folder, project, services }: FetchedRelease,
-  signal: AbortSignal,
-): Promise<boolean> {
-  let wasLost = false;
-  const declared = await compose.images(folder, project, { signal });
-  for (const [service, { pinned: name }] of Object.entries(declared)) {
-    const isSelected = services?.includes(service) ?? true;
-    if (!name || !isSelected || (await engine.imageId(name, { signal })) !== undefined) continue;
-    wasLost = true;
-    // The image may still exist and have lost only its tag.
-    const isRetagged = await engine
-      .tagImage(retainedImageId(name) ?? name, name, { signal })
-      .then(() => true, falseIfNotFound);
-    if (isRetagged || (await regainImage(name, signal))) continue;
-    const message = `Image ${name} of service ${service} is missing on this node, and no other node can send it.`;
-    const hint =
-      'Deploy the app again, or run `covey rollback APP`. Avoid `docker image prune -a`, which removes the images of stopped apps.';
-    throw new CoveyError('not-found', message, { hint });
-  }
-  return wasLost;
-}
-
-async function hasAllContainers(
-  { compose, engine }: { compose: Compose; engine: Pick<Engine, 'containers'> },
-  { folder, project, services }: FetchedRelease,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const containers = await engine.containers({ project, signal });
-  const own = containers.filter(({ workingDir, oneOff }) => workingDir === folder && !oneOff);
-  if (own.length === 0) return false;
-  const declared = services ?? Object.keys(await compose.images(folder, project, { signal }));
-  return declared.every((name) => own.some(({ service }) => service === name));
 }

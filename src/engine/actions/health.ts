@@ -4,15 +4,16 @@ import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
 import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
+import { healthCheckReport, lastRunLogTail, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
 import type { ActionOptions } from './action.ts';
+import { createCrashLoopFinder, findLongCrashLoop } from './crash-loops.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
-import { type Baseline, baselineOf, baselineSchema, sitesOf } from './readiness/baseline.ts';
+import { type Baseline, baselineOf, baselineSchema, measureBaseline, sitesOf } from './readiness/baseline.ts';
 import { checkReadiness, type PendingContainer, pendingFor } from './readiness/container-readiness.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 
@@ -39,9 +40,6 @@ export interface HealthDeps {
 
 /** The interval for polling Docker. It grows, so that it adds at most a tenth to the wait. */
 const pollIntervalAfter = (waitedMs: number): number => Math.min(100, Math.max(25, waitedMs / 10));
-
-/** A service may exit a few times until a service that it needs is up. */
-const MAX_RESTARTS = 5;
 
 /** The shorter wait for a container that has run before. An immediate crash happens within it. */
 const KNOWN_STEADY_MS = 300;
@@ -73,6 +71,8 @@ export const healthStep = defineNodeStep({
     except: z.array(z.string()).optional(),
     /** The services to wait for. Absent means all. */
     only: serviceSubsetSchema,
+    /** The services that a partial deploy has left running. */
+    kept: serviceSubsetSchema,
     /** Services that have run before. Without a healthcheck, they get a shorter wait. */
     known: knownImagesSchema.optional(),
     /** How long requests have been held, in milliseconds. The coordinator fills it in. */
@@ -102,13 +102,26 @@ export const healthStep = defineNodeStep({
       last = pending;
     };
     const hasSettings = (await readReleaseSettings(action.folder)) !== undefined;
-    const target = { ...action, hasSettings, isKnown, hangTimeoutMs, holdEnds, onPending };
+    const baseline =
+      action.baseline ?? (hasSettings ? await baselineOfReplaced(deps, action, options) : undefined);
+    const target = { ...action, baseline, hasSettings, isKnown, hangTimeoutMs, holdEnds, onPending };
     const up = await waitUntilUp(deps, target, options);
     const delay = last && delayField(last.reason, [last.service], performance.now() - startedAt);
     return { unnamed: writableAnonymousVolumes(up), ...delay };
   },
   undo: null,
 });
+
+/** Measures the containers that a start-first deploy replaces. No `drain` step has done that. */
+async function baselineOfReplaced(
+  { engine }: HealthDeps,
+  { project, sites, except = [] }: Pick<ReadinessTarget, 'project' | 'sites' | 'except'>,
+  { signal }: ActionOptions,
+): Promise<Baseline | undefined> {
+  if (except.length === 0) return undefined;
+  const old = (await engine.containers({ project, signal })).filter(({ id }) => except.includes(id));
+  return measureBaseline(old, { sites, network: CLUSTER_NETWORK }, signal);
+}
 
 /**
  * Waits until all containers of a project are up. A container is up if its healthcheck passes.
@@ -144,6 +157,7 @@ export async function waitUntilUp(
   }
   const { baseline } = target;
   const startupChecks = target.hasSettings ? createStartupChecks(engine, baseline, signal) : undefined;
+  const findCrashLoop = target.hasSettings ? createCrashLoopFinder(target.kept ?? []) : findLongCrashLoop;
   let lastMessage = '';
   let lastWaiting: readonly PendingContainer[] = [];
   let failingSince: number | undefined;
@@ -152,16 +166,15 @@ export async function waitUntilUp(
       signal.throwIfAborted();
       // The outcome of a one-off container (`docker compose run`) is irrelevant to the release.
       const all = (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
-      const isAwaited = ({ id, service }: Container) =>
-        !except.includes(id) && (only?.includes(service) ?? true);
+      // An undo does not start the containers that the new release has created in advance.
+      const isAwaited = ({ id, service, state }: Container) =>
+        !except.includes(id) && (only?.includes(service) ?? true) && !(isUrgent && state === 'created');
       const containers = all.filter(isAwaited);
       if (!isUrgent) deadline.extend(containers);
-      const broken = containers.find((each) => isBroken(each, sites));
-      if (broken)
-        throw await containerFailedError(engine, broken, {
-          isAsked: sitesOf(broken, sites).length > 0,
-          signal,
-        });
+      const failedError = (container: Container) =>
+        containerFailedError(engine, container, { isAsked: sitesOf(container, sites).length > 0, signal });
+      const exited = containers.find((each) => hasFailed(each, sites));
+      if (exited) throw await failedError(exited);
       const steadyOf = (container: Container) =>
         isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
       const options = {
@@ -183,7 +196,12 @@ export async function waitUntilUp(
       };
       const results = await Promise.all(containers.map(check));
       const waiting = results.flatMap((pending) => pending ?? []);
-      if (containers.length > 0 && waiting.length === 0) {
+      const looping = findCrashLoop(
+        containers,
+        waiting.map(({ container }) => container),
+      );
+      if (looping) throw await failedError(looping);
+      if ((containers.length > 0 || only?.length === 0) && waiting.length === 0) {
         const replaced = new Set(containers.map(({ service }) => service));
         return [...containers, ...all.filter((each) => !isAwaited(each) && !replaced.has(each.service))];
       }
@@ -226,6 +244,8 @@ interface ReadinessTarget {
   except?: readonly string[] | undefined;
   /** The services to wait for. Absent means all. */
   only?: readonly string[] | undefined;
+  /** The services that have been running since an earlier release. */
+  kept?: readonly string[] | undefined;
   /**
    * Returns whether a container has run before, and so is expected to work. Absent means none has.
    */
@@ -245,11 +265,10 @@ interface ReadinessTarget {
   onPending?: (pending: PendingContainer) => void;
 }
 
-function isBroken(container: Container, sites: readonly Upstream[]): boolean {
-  const { state, exitCode, restarts } = container;
-  // Exit status 0 is a failure only if a site needs the container.
-  if (hasExited(container)) return exitCode !== 0 || state === 'dead' || sitesOf(container, sites).length > 0;
-  return restarts > MAX_RESTARTS;
+/** Exit status 0 is a failure only if a site needs the container. */
+function hasFailed(container: Container, sites: readonly Upstream[]): boolean {
+  const { state, exitCode } = container;
+  return hasExited(container) && (exitCode !== 0 || state === 'dead' || sitesOf(container, sites).length > 0);
 }
 
 /** The deadline for the containers to be up. */
@@ -310,8 +329,8 @@ async function containerFailedError(
   container: Container,
   { isAsked, signal }: { isAsked: boolean; signal: AbortSignal },
 ): Promise<CoveyError> {
-  const { id, name, exitCode, restarts } = container;
-  const logs = await logTail(engine, id, { signal });
+  const { name, exitCode, restarts } = container;
+  const logs = await lastRunLogTail(engine, container, { signal });
   const how = hasExited(container)
     ? `exited with status ${exitCode}`
     : `keeps exiting (Docker restarted it ${restarts} times)`;

@@ -9,10 +9,11 @@ import {
 import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
-import { type ComposeDeps, type RegainImage, startRelease } from './containers.ts';
+import type { ComposeDeps } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
+import { type RegainImage, startRelease } from './start-release.ts';
 import { preStopWarningsOf, stopGracefully, stopInDependencyOrder } from './stop-containers.ts';
 
 interface ResumeDeps extends ComposeDeps {

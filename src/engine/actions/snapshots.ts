@@ -1,11 +1,20 @@
 import { z } from 'zod';
+import { restoreCommandOf } from '../../app/suggested-commands.ts';
+import type { Container } from '../../docker/engine.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
-import type { ReportStepProgress } from './action.ts';
+import type { ActionOptions, ReportStepProgress } from './action.ts';
 import { defineNodeStep } from './kind.ts';
-import { stopContainers } from './stop-containers.ts';
+import {
+  type KeptData,
+  type KeptDataDeps,
+  keptDataSchema,
+  keptServicesSchema,
+  prepareKeptData,
+} from './partial/kept-data.ts';
+import { stopContainers, stopInDependencyOrder } from './stop-containers.ts';
 import { revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
 /** Snapshots all volumes of an app at the same instant. See volumes/sets.ts. */
@@ -30,7 +39,7 @@ export interface SnapshotSetDeps {
 
 /**
  * Takes a snapshot of each existing volume, or a safety snapshot if `label` is set. The app is
- * stopped, so nothing writes to the volumes meanwhile. Result: `snapshotResult`.
+ * stopped except for the `kept` services, which are frozen for that instant. Result: `snapshotResult`.
  *
  * Undo: reverts the volumes to the snapshots, after saving the data written since. With `label`, it
  * reverts only volumes that have been replaced. It first stops the project's containers, because a
@@ -42,17 +51,26 @@ export const snapshotStep = defineNodeStep({
     volumes: z.array(z.string()),
     label: z.string().optional(),
     project: z.string().optional(),
+    kept: keptServicesSchema.optional(),
+    /** The plan has a `hold` step, which does nothing if the proxies are failing. */
+    needsHold: z.boolean().optional(),
   }),
   names: ({ label }) => Boolean(label),
+  fill: (action, { heldFor }) =>
+    action.kept && action.needsHold && heldFor === undefined
+      ? { ...action, kept: { ...action.kept, isHeld: false } }
+      : action,
   run: async (
-    { store, sets }: VolumeDeps & SnapshotSetDeps,
-    { volumes, label },
+    deps: VolumeDeps & SnapshotSetDeps & KeptDataDeps,
+    { volumes, label, project = '', kept },
     { signal, report, mandate },
   ) => {
+    const { store, sets } = deps;
+    const limits = kept && { keptData: await prepareKeptData(deps, { project, ...kept }, signal) };
     if (!label && sets?.isUsedBy(mandate.app)) {
       const live = await store.list();
       const existing = volumes.filter((volume) => live.includes(volume));
-      return { snapshots: await sets.create(mandate.app, existing, { signal, report }) };
+      return { snapshots: await sets.create(mandate.app, existing, { signal, report }), ...limits };
     }
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
@@ -60,13 +78,22 @@ export const snapshotStep = defineNodeStep({
       report(-1, volume);
       snapshots[volume] = await store.snapshot(volume, { signal, ...(label ? { label } : {}) });
     }
-    return { snapshots };
+    return { snapshots, ...limits };
   },
-  undo: async (deps, { project, label }, result, { signal, report, mandate }) => {
+  undo: async (deps, { project, label, kept }, result, options) => {
     const { engine, store } = deps;
+    const { signal, report, mandate } = options;
     // If there is no result, the step did not finish, so no later step has started.
     if (result === undefined) return [];
     const { snapshots } = snapshotResult.parse(result);
+    if (project && kept) {
+      const { keptData } = z.object({ keptData: keptDataSchema }).parse(result);
+      return revertAroundKeptServices(
+        deps,
+        { project, snapshots, kept: kept.services, ...keptData },
+        options,
+      );
+    }
     // A container that has a volume mounted would keep writing to the replaced data.
     if (project) await stopContainers(engine, project, { signal, report });
     const changed: [string, string][] = [];
@@ -83,6 +110,58 @@ export const snapshotStep = defineNodeStep({
     return revertVolumes(deps, changed, { signal, app: mandate.app });
   },
 });
+
+/**
+ * Reverts the volumes of a partial deploy that have changed, except the spared ones. The kept services
+ * are stopped only if one of them uses such a volume. Returns remarks for the user.
+ */
+async function revertAroundKeptServices(
+  deps: VolumeDeps,
+  undo: { project: string; snapshots: Record<string, string>; kept: readonly string[] } & KeptData,
+  { signal, mandate }: ActionOptions,
+): Promise<string[]> {
+  const { engine, store } = deps;
+  const { project, snapshots, kept, spared, buffering, reachable } = undo;
+  const findChanged = async (isSpared: boolean) => {
+    const changed: [string, string][] = [];
+    for (const [volume, name] of Object.entries(snapshots))
+      if (
+        spared.includes(volume) === isSpared &&
+        !(await isVolumeAtSnapshot(store, volume, name, { signal }))
+      )
+        changed.push([volume, name]);
+    return changed;
+  };
+  const containers = await engine.containers({ project, signal });
+  const isKept = ({ service, oneOff }: Container) => kept.includes(service) && !oneOff;
+  // A restarted peer may have started the replaced services.
+  await stopInDependencyOrder(
+    engine,
+    containers.filter((each) => !isKept(each)),
+    { signal },
+  );
+  const volumes = (await findChanged(false)).map(([volume]) => volume);
+  const usesChanged = ({ mounts }: Container) => mounts.some(({ name = '' }) => volumes.includes(name));
+  // The other services may have connections to the one that restarts, or caches of its data.
+  if (containers.filter(isKept).some(usesChanged)) {
+    const stopping = containers.filter((each) => usesChanged(each) || !buffering.includes(each.service));
+    await stopInDependencyOrder(engine, stopping, { signal });
+  }
+  // A service that has been stopped may have written to further volumes.
+  const remarks = await revertVolumes(deps, await findChanged(false), { signal, app: mandate.app });
+  const left = await findChanged(true);
+  if (left.length === 0) return remarks;
+  const reason =
+    reachable.length > 0
+      ? `clients could still reach ${reachable.join(', ')}`
+      : `the snapshot lacks the data that ${buffering.join(', ')} had in memory`;
+  const command = restoreCommandOf(mandate.app, Object.values(snapshots));
+  const names = left.map(([volume]) => volume).join(', ');
+  return [
+    ...remarks,
+    `did not restore ${names}, because ${reason}. To restore all data anyway, run \`${command}\``,
+  ];
+}
 
 /** Takes a snapshot of each volume at a user's request. Result: `snapshotResult`. */
 export const keepStep = defineNodeStep({

@@ -28,6 +28,10 @@ export async function startWhenConditionsAreMet(
 ): Promise<void> {
   const checks = createStartupChecks(engine, undefined, signal);
   const started = new Set<string>();
+  // A service that is already running cannot wait for its task, so the caller has to.
+  const tasks = [...conditions]
+    .flatMap(([service, all]) => (only === undefined || only.includes(service) ? [] : all))
+    .filter(({ condition }) => condition === 'service_completed_successfully');
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const containers = (await engine.containers({ project, signal })).filter(
@@ -50,11 +54,14 @@ export async function startWhenConditionsAreMet(
     const services = new Set(next.map(({ service }) => service));
     const starting = waiting.filter(({ service }) => services.has(service));
     if (starting.length > 0) await start(starting);
-    if (starting.length === waiting.length) return;
     for (const service of services) started.add(service);
+    const isLast = starting.length === waiting.length;
+    // The states in `containers` are from before this start.
+    const mayBeDone = isLast && !tasks.some(({ service }) => services.has(service));
+    if (mayBeDone && (await Promise.all(tasks.map(isMet))).every(Boolean)) return;
     if (starting.length > 0) continue;
     if (performance.now() > deadline) {
-      const names = [...new Set(waiting.map(({ service }) => service))].join(', ');
+      const names = [...new Set(waiting.map(({ service }) => service))].join(', ') || 'the running services';
       throw new CoveyError('failed', `The conditions in \`depends_on\` of ${names} were not met in time.`, {
         hint: 'Check the logs of the services that they name. A one-shot task must exit.',
       });

@@ -1,9 +1,11 @@
 import { z } from 'zod';
 import { hasUpstreamName, upstreamName } from '../../app/replace-upstreams.ts';
 import type { ContainerReplacements } from '../../cluster/view.ts';
+import { countConnectionsTo, readNodeConnections } from '../../docker/connections.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import type { SetReplacements } from '../../proxy/replacements.ts';
 import { createLineReporter } from './action.ts';
@@ -81,13 +83,19 @@ export const standInStep = defineNodeStep({
  * `stand-in`. It repeats the `stand-in` first, because a restarted peer has lost that state.
  */
 export const retireStep = defineNodeStep({
-  schema: z.object({ kind: z.literal('retire'), ...replacementFields }),
+  schema: z.object({
+    kind: z.literal('retire'),
+    ...replacementFields,
+    /** HAProxy may forward ports to the old containers. */
+    hasPorts: z.boolean().optional(),
+  }),
   run: async (deps: StandInDeps & InFlightDeps, action, options) => {
     const { engine } = deps;
     const { name, project, old } = action;
     const { signal } = options;
     await routeToReplacements(deps, action, signal);
     await waitUntilDrained(deps, { project, only: old }, options);
+    if (action.hasPorts) await waitForPortClients(deps, { project, old }, signal);
     const warnings: Problem[] = [];
     const beforeStop = async (container: Container) => {
       warnings.push(...(await runPreStopHooks(engine, container, options)));
@@ -100,6 +108,28 @@ export const retireStep = defineNodeStep({
   warnings: preStopWarningsOf,
   undo: null, // The step runs after the commit.
 });
+
+/** HAProxy resolves a container's name every 500 ms, and uses the old address until then. */
+const PORT_QUIET_MS = 1_200;
+const PORT_POLL_INTERVAL_MS = 100;
+
+/** Waits at most `cutover.drain` until HAProxy neither has nor opens connections to the containers. */
+async function waitForPortClients(
+  { engine, cutover }: InFlightDeps,
+  { project, old }: { project: string; old: readonly string[] },
+  signal: AbortSignal,
+): Promise<void> {
+  const containers = (await engine.containers({ project, signal })).filter(({ id }) => old.includes(id));
+  const addresses = containers.flatMap(({ networks }) => Object.values(networks));
+  const startedAt = performance.now();
+  for (;;) {
+    const waitedMs = performance.now() - startedAt;
+    const isIdle =
+      waitedMs >= PORT_QUIET_MS && countConnectionsTo(await readNodeConnections(), addresses) === 0;
+    if (isIdle || waitedMs >= cutover.drain) return;
+    await sleepOrThrow(PORT_POLL_INTERVAL_MS, signal);
+  }
+}
 
 async function routeToReplacements(
   deps: StandInDeps,

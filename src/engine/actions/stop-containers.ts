@@ -9,6 +9,9 @@ import type { ActionOptions } from './action.ts';
 
 type StopOptions = Pick<ActionOptions, 'signal' | 'report'>;
 
+/** The stop timeout during an undo. It is short because clients wait for the previous release. */
+export const UNDO_GRACE_SECONDS = 2;
+
 const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
 
 /** Returns the failed `pre_stop` hooks in the result of a step that stops containers. */

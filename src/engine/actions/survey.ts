@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { hostNeedsSchema, outsideResourceSchema } from '../../app/definition/host-needs.ts';
 import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
 import { normalizeMountPath } from '../../app/settings/data/mount-paths.ts';
-import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
+import { type Container, isCompletedTask, writableAnonymousVolumes } from '../../docker/containers.ts';
 import { scopedName } from '../../docker/scoped-names.ts';
 import { extraStopSeconds } from '../../docker/stop-order.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -208,7 +208,7 @@ export const surveyStep = defineNodeStep({
         spare: isSpare(container, deployRoot),
         lasting: isLasting(container, deployRoot),
         role: container.health === 'healthy' ? container.member?.role : undefined,
-        ...(isCompleted(container) && { completed: true }),
+        ...(isCompletedTask(container) && { completed: true }),
       })),
       running: containers.some(({ state, oneOff }) => !oneOff && ['running', 'restarting'].includes(state)),
       slowStop: extraStopSeconds(containers.filter(({ state }) => state === 'running')),
@@ -249,9 +249,6 @@ export const surveyStep = defineNodeStep({
     ];
   },
 });
-
-const isCompleted = ({ state, exitCode, alwaysRestarted, oneOff }: Container): boolean =>
-  state === 'exited' && exitCode === 0 && !alwaysRestarted && !oneOff;
 
 function mountsOf(containers: readonly Container[]): NodeSurvey['mounted'] {
   return containers

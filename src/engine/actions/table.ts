@@ -28,6 +28,8 @@ import { inspectStep } from './inspect.ts';
 import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
 import { saveLastStateStep } from './last-state.ts';
 import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
+import { compareStep } from './partial/compare.ts';
+import { detachStep, prepareStep } from './partial/prepare.ts';
 import { withRedactedOutput } from './redacted-output.ts';
 import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
 import { renameSecretsStep } from './rename-secrets.ts';
@@ -43,10 +45,12 @@ import { writesStep } from './writes.ts';
 
 export const checkoutSteps = stepGroup(fetchStep, inspectStep);
 export const surveySteps = stepGroup(surveyStep, writesStep);
-export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep);
+export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep, compareStep);
 export const containerSteps = stepGroup(
   stopStep,
   createStep,
+  prepareStep,
+  detachStep,
   startStep,
   startFirstStep,
   scriptStep,

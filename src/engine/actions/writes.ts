@@ -6,12 +6,13 @@ import { isSqliteName } from '../../app/settings/data/classify.ts';
 import { type DataFileFormat, dataFileFormatSchema } from '../../app/settings/settings.ts';
 import { unprotectedWritesError } from '../../cluster/release-writes.ts';
 import { escapesDirectory } from '../../docker/compose/checkout.ts';
+import { releaseDirsInUse } from '../../docker/compose/kept-mounts.ts';
 import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { readDatabaseFormat } from '../../docker/compose/settings/source-files.ts';
 import { findReleaseWrites } from '../../docker/release-writes.ts';
 import { ifExists } from '../../lib/files.ts';
 import { assertReleaseDir } from '../../lib/release-dirs.ts';
-import { defineNodeStep } from './kind.ts';
+import { defineNodeStep, serviceSubsetSchema } from './kind.ts';
 
 export const writesResult = z.object({
   /** Absent if no container can write to the release directory. */
@@ -30,14 +31,18 @@ export const writesStep = defineNodeStep({
     folder: z.string(),
     /** The paths that the operation copies into volumes, or that are disposable. */
     except: z.array(z.string()),
+    /** The services that keep running, and therefore keep their files. */
+    kept: serviceSubsetSchema,
     /** The name of the app. */
     rejectsFor: z.string().optional(),
   }),
-  run: async ({ deployRoot }: { deployRoot: string }, { folder, except, rejectsFor }, { signal }) => {
+  run: async ({ deployRoot }: { deployRoot: string }, { folder, except, kept, rejectsFor }, { signal }) => {
     assertReleaseDir(deployRoot, folder);
-    const writes = await findReleaseWrites(folder, except, signal);
+    const writes = await findReleaseWrites(folder, except, signal, kept);
     if (rejectsFor !== undefined && writes?.paths.length) throw unprotectedWritesError(rejectsFor, writes);
-    return { writes, files: await formatsOfFiles(folder, except) };
+    const files: Record<string, DataFileFormat> = {};
+    for (const dir of await releaseDirsInUse(folder)) Object.assign(files, await formatsOfFiles(dir, except));
+    return { writes, files };
   },
   undo: null,
 });

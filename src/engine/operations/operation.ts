@@ -23,6 +23,7 @@ import { assertTenantOwnsApp } from './ownership.ts';
 import { type EmitProgress, emitPlan, emitStep } from './progress.ts';
 import { recoverOperation } from './recover.ts';
 import type { OperationRequest } from './request.ts';
+import { withStartFirstAdvice } from './wait-report.ts';
 
 /** One operation on one app, from acquiring the lock to the outcome. */
 export interface AppOperation {
@@ -173,7 +174,7 @@ export async function runOperation(
             reportWarnings([createWarning('requests-waited', { message: waitText(wait), fix: wait.fix })]);
           throw error;
         });
-        const wait = coordinator.wait();
+        const wait = withStartFirstAdvice(coordinator.wait(), plan);
         if (wait) logger.info(joinSentences([waitText(wait), wait.fix]));
         log.committed(coordinator.generation(), wait?.heldMs);
         const volumeWarnings = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];

@@ -45,6 +45,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
           undecidedLabels: plan.summary.undecidedLabels ?? [],
         },
       }),
+      services: [...(plan.services ?? [])],
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),
     },
   });

@@ -1,7 +1,7 @@
 import type { RequestWait__Output as RequestWait } from '../../generated/covey/v1/RequestWait.ts';
 import { stepKindOf } from '../actions/table.ts';
 import { type AppDelay, delayOf, NOTABLE_DELAY_MS } from '../delays.ts';
-import type { Step } from '../plan.ts';
+import type { Plan, Step } from '../plan.ts';
 
 /** A step that ran while requests were held. */
 export interface HeldStep {
@@ -56,6 +56,17 @@ export function describeWait(heldMs: number, steps: readonly HeldStep[]): Reques
   const { cause, fix } = APP_DELAYS[reason];
   const named = `${services.length === 1 ? 'service' : 'services'} ${services.join(', ')}`;
   return { ...times, causeMs: Math.min(ms, times.causeMs), reason, services, cause: cause(named), fix };
+}
+
+/** Adds the flags with which the deploy would have held no requests, if there are any. */
+export function withStartFirstAdvice(
+  wait: RequestWait | undefined,
+  { startFirstCandidates: services = [] }: Pick<Plan, 'startFirstCandidates'>,
+): RequestWait | undefined {
+  if (wait === undefined || services.length === 0) return wait;
+  const flags = services.map((service) => `--start-first ${service}`).join(' ');
+  const advice = `If ${services.join(', ')} may briefly run twice, run \`covey up\` once with \`${flags}\`. Such deploys then hold no requests.`;
+  return { ...wait, fix: [wait.fix, advice].filter(Boolean).join(' ') };
 }
 
 function explainStep({ step: { action, title, node }, ms, result }: HeldStep): Explanation {

@@ -1,3 +1,4 @@
+import type { ReleaseComparison } from '../../app/changes/service-change.ts';
 import type { Identity } from '../../app/identity.ts';
 import type { ImageOrigins } from '../../app/origins.ts';
 import type { AppRecord } from '../../app/record.ts';
@@ -63,6 +64,8 @@ export interface DeployInput {
   oldSurvey: NodeSurvey | undefined;
   /** The surveys of the additional nodes that run or will run services, and that can take part. */
   additionalSurveys: Readonly<Record<string, NodeSurvey>>;
+  /** Set if an app with settings gets a new release on its master. */
+  comparison?: ReleaseComparison | undefined;
   update: boolean;
   inMaintenance: boolean;
   /** The app's list of releases. */

@@ -21,6 +21,8 @@ import {
   volumesToImport,
   withoutNamedMounts,
 } from './driver-change.ts';
+import { addDetach, addPartialDeploy, findPartialDeploy, serviceChangesOf } from './partial.ts';
+import { partialDeployWarnings } from './partial-warnings.ts';
 import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
   addAdmit,
@@ -58,7 +60,8 @@ export function planDeploy(input: DeployInput): DeployPlan {
   assertVolumeDrivers(input);
   assertCopiesStayOnNode(input);
   if (runsScript(input)) assertScriptCanRun({ name, record }, 'update.sh');
-  const startFirstOrReason = chooseStartFirst(input);
+  const partial = findPartialDeploy(input);
+  const startFirstOrReason = partial ? undefined : chooseStartFirst(input);
   const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
   const steps = createPlanBuilder(input.coordinator);
   addAdmit(steps, input, master);
@@ -74,9 +77,13 @@ export function planDeploy(input: DeployInput): DeployPlan {
   addVolumeImportCheck(steps, input);
   addSeed(steps, input);
   addAdditionalNodeSteps(steps, input, built);
-  const previousData = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
+  let previousData: ReleaseSources['data'];
+  if (partial) previousData = addPartialDeploy(steps, input, partial);
+  else previousData = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
   steps.commit('record the release in Consul');
-  if (startFirst) addRetire(steps, input, startFirst);
+  const sideBySide = startFirst ?? partial?.startFirst;
+  if (sideBySide) addRetire(steps, input, sideBySide);
+  if (partial) addDetach(steps, input, partial);
   if (data.from === 'snapshots') addSnapshotPromotion(steps, { ...input, choices: data.choices });
   steps.inParallel(() => {
     if (old) addCleanup(steps, input, old);
@@ -98,6 +105,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
       ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
       ...balanceWarnings(input),
       ...startFirstWarnings(input, startFirstOrReason),
+      ...(partial ? partialDeployWarnings(input, partial, steps.list) : []),
       ...volumeInUseWarnings(steps.list, survey),
       ...(input.warnings ?? []),
       ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
@@ -106,6 +114,8 @@ export function planDeploy(input: DeployInput): DeployPlan {
     ...(input.release.summary && {
       summary: { ...input.release.summary, master, slave: record.slave, failover: describeFailover(record) },
     }),
+    ...(input.comparison && { services: serviceChangesOf(input, sideBySide?.services) }),
+    ...(partial && { startFirstCandidates: partial.startFirstCandidates }),
     sources: { images: built, data: previousData },
   };
 }
@@ -168,6 +178,7 @@ function chooseStartFirst(input: DeployInput): ReturnType<typeof findStartFirstD
   const { data, survey, images, prepared, release } = input;
   const startFirstOrReason = findStartFirstDeploy(input);
   if (typeof startFirstOrReason !== 'object') return startFirstOrReason;
+  if (input.comparison && 'restartsAll' in input.comparison) return input.comparison.restartsAll;
   if (runsScript(input)) return 'update.sh runs';
   // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
   if (input.record.trial) return 'the app is a preview';

@@ -58,13 +58,18 @@ export function findStartFirstDeploy(input: DeployInput): StartFirstDeploy | str
 
 /** Explains why a deploy is not start-first although a label requests it. */
 export function startFirstWarnings(
-  { release: { swap } }: DeployInput,
+  input: DeployInput,
   startFirst: ReturnType<typeof findStartFirstDeploy>,
 ): Problem[] {
-  if (!swap?.asked || typeof startFirst !== 'string') return [];
-  const services = swap.services.join(', ');
-  const message = `The app is stopped for this deploy. Start-first is not possible for ${services}, because ${startFirst}.`;
-  return [createWarning('start-first-unavailable', { message })];
+  const isDenied = input.release.swap?.asked && typeof startFirst === 'string';
+  return isDenied ? [startFirstUnavailableWarning(input, startFirst)] : [];
+}
+
+export function startFirstUnavailableWarning({ release, comparison }: DeployInput, reason: string): Problem {
+  const isPartial = comparison !== undefined && 'services' in comparison;
+  const effect = isPartial ? 'The changed services are stopped' : 'The app is stopped';
+  const message = `${effect} for this deploy. Start-first is not possible for ${release.swap?.services.join(', ')}, because ${reason}.`;
+  return createWarning('start-first-unavailable', { message });
 }
 
 /** Returns whether the release neither creates nor drops a volume. */
@@ -101,7 +106,7 @@ export function addStartFirst(
   startFirst: StartFirstDeploy,
 ): ReleaseSources['data'] {
   const { identity, folder, record, survey } = input;
-  const { old, ct, before } = startFirst;
+  const { before } = startFirst;
   const { name, project } = identity;
   const { master, volumes } = record;
   const deployment = { folder, project };
@@ -129,10 +134,19 @@ export function addStartFirst(
     except: existingIds,
   });
   steps.add(master, 'register the Consul health checks', registerAction(name, record, before.record));
-  const { index } = before;
-  const reroute = { kind: 'stand-in', name, project, old, ct, index } as const;
-  steps.add(master, 'prepare to route requests to the new containers', reroute);
+  addStandIn(steps, input, startFirst);
   return { from: snapshotStep, snapshots: {} };
+}
+
+/** Adds the step that makes the commit switch the requests to the new containers. */
+export function addStandIn(
+  steps: PlanBuilder,
+  { identity, record }: DeployInput,
+  { old, ct, before }: StartFirstDeploy,
+): void {
+  const { name, project } = identity;
+  const reroute = { kind: 'stand-in', name, project, old, ct, index: before.index } as const;
+  steps.add(record.master, 'prepare to route requests to the new containers', reroute);
 }
 
 /** Adds the step that removes the old containers after the commit. */
@@ -142,6 +156,7 @@ export function addRetire(
   { old, ct, before }: StartFirstDeploy,
 ): void {
   const { name, project } = identity;
-  const retire = { kind: 'retire', name, project, old, ct, index: before.index } as const;
+  const ports = Object.keys(before.record.haproxy).length > 0 && { hasPorts: true };
+  const retire = { kind: 'retire', name, project, old, ct, index: before.index, ...ports } as const;
   steps.add(record.master, 'drain and remove the old containers', retire);
 }

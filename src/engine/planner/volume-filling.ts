@@ -9,6 +9,7 @@ import {
   subpathOf,
 } from '../../app/settings/data/mount-paths.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
+import { mountedReleaseOf } from '../../docker/compose/kept-mounts.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CopyAction } from '../actions/copy-mounts.ts';
@@ -95,16 +96,14 @@ function directorySources(
 ): Candidate[] {
   const { existing, record, root, identity } = input;
   if (existing === undefined || !isFilesystemPath(path)) return [];
-  const projectDir = posix.join(
-    deployDirectory(root, identity.name, existing.record),
-    record.settings?.path ?? '',
-  );
+  const running = deployDirectory(root, identity.name, existing.record);
   const isBindOf = ({ source, writable }: RunningMount, directory: string) => {
     if (directory.startsWith('~')) return directory !== '~' && source.endsWith(directory.slice(1));
+    if (isHostPath(directory)) return source === directory;
+    // A container that a deploy has kept mounts the directory of an earlier release.
+    const release = mountedReleaseOf({ mounts: [{ source }] }, running) ?? running;
     // The new source replaces the files that the previous release could only read.
-    return isHostPath(directory)
-      ? source === directory
-      : writable && source === posix.join(projectDir, directory);
+    return writable && source === posix.join(release, record.settings?.path ?? '', directory);
   };
   const names = path.split('/');
   return names.flatMap((_, index) => {

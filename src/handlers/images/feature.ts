@@ -1,8 +1,8 @@
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
-import type { RegainImage } from '../../engine/actions/containers.ts';
 import type { TrackPull } from '../../engine/actions/images.ts';
+import type { RegainImage } from '../../engine/actions/start-release.ts';
 import { imageSteps } from '../../engine/actions/table.ts';
 import type { AccessFeature } from '../access/feature.ts';
 import type { DisksFeature } from '../disks/feature.ts';

@@ -11,7 +11,7 @@ import type { TemporaryContainer, TemporaryContainers } from './temporary-contai
 const MAX_RUNS_PER_TENANT = 2;
 
 /** The steps that stop or replace an app's containers, or replace its data. */
-const REPLACING_STEPS: readonly string[] = ['stop', 'start', 'beside', 'restore', 'adopt'];
+const REPLACING_STEPS: readonly string[] = ['prepare', 'stop', 'start', 'beside', 'restore', 'adopt'];
 
 /**
  * In these operations, a snapshot or a transfer may be the last one, even without a `stop` step.

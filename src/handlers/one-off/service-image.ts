@@ -9,8 +9,8 @@ import { type DeclaredImage, declaredImagesOf } from '../../docker/compose/pinne
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { retainedImageRepository } from '../../docker/images/image-name.ts';
-import type { RegainImage } from '../../engine/actions/containers.ts';
 import type { TrackPull } from '../../engine/actions/images.ts';
+import type { RegainImage } from '../../engine/actions/start-release.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 export interface ServiceImageDeps {

@@ -27,7 +27,7 @@ export function releaseWritesFeature({ cluster, docker, gossip, store, watched }
     },
     aroundStep: copier.aroundStep,
     beforeStep: async (_app, action) => {
-      if (action.kind === 'start' || action.kind === 'resume')
+      if (action.kind === 'start' || action.kind === 'resume' || action.kind === 'prepare')
         await prepareMountedFiles(action.folder, (volume) => store.volumePath(volume));
     },
     problems: releaseWriteProblems,

@@ -1,7 +1,13 @@
 import { deployDirectory } from '../../app/record.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
+import { releaseDirsInUse } from '../../docker/compose/kept-mounts.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { copyReplacedFile, findReplacedFiles, restoreDataFileLink } from '../../docker/replaced-files.ts';
+import {
+  copyReplacedFile,
+  findReplacedFiles,
+  type ReplacedFile,
+  restoreDataFileLink,
+} from '../../docker/replaced-files.ts';
 import { stopInDependencyOrder } from '../../engine/actions/stop-containers.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
@@ -50,7 +56,11 @@ export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
   }
 
   const releaseOf = ({ name, record }: RecordedApp) => deployDirectory(deployRoot, name, record);
-  const replacedFilesIn = (dir: string) => findReplacedFiles(dir, (volume) => store.volumePath(volume));
+
+  async function replacedFilesIn(release: string): Promise<ReplacedFile[]> {
+    const find = (dir: string) => findReplacedFiles(dir, (volume) => store.volumePath(volume));
+    return (await Promise.all((await releaseDirsInUse(release)).map(find))).flat();
+  }
 
   /** Returns the paths that could not be copied. */
   async function copyFilesOf(app: RecordedApp): Promise<string[]> {
@@ -95,7 +105,7 @@ export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
       }
       if (action.kind !== 'snapshot' && action.kind !== 'keep' && action.kind !== 'send') return work();
       // This undo stops the app too, and then reverts the volumes.
-      const stopsApp = undoes && action.kind === 'snapshot' && action.project !== undefined;
+      const stopsApp = undoes && action.kind === 'snapshot' && action.project !== undefined && !action.kept;
       // The volumes may belong to another app than the operation does, as in a copy for a preview.
       for (const app of masteredApps())
         if (app.record.volumes.some((volume) => action.volumes.includes(volume)))

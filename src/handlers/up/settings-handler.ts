@@ -83,6 +83,7 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
     imageVolumes: settings.image_volumes.map(({ service, target }) => ({ service, target })),
     adopted: settings.adopted ?? false,
     ignoredLabels: settings.ignored_labels ?? [],
+    startFirst: settings.start_first ?? [],
     protectedSites: record.protection?.map(({ site }) => site) ?? [],
     volumes: record.volumes,
     urls: siteUrls(record),

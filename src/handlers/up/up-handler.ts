@@ -103,7 +103,7 @@ async function changesOnlyProtection(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (request.requestId === record.replica_request_id) return true;
-  if (request.protect.length > 0) return false;
+  if (request.protect.length > 0 || request.forceRecreate) return false;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
   if (spec.stopped !== undefined) return false;
   const source = record.settings?.source;
@@ -215,6 +215,7 @@ async function resolveUp(
       sharedStorage: request.share,
       listsProblems: request.listProblems,
       update: request.update,
+      forceRecreate: request.forceRecreate,
       images: null,
       refresh: Boolean(request.source),
       data: { from: 'volumes' },

@@ -60,6 +60,7 @@ export async function volumesFeature({
   guards,
   cluster,
   engine,
+  proxies,
 }: Core): Promise<VolumesFeature> {
   const { node, kv, members, logger } = cluster;
   const { mounts, fences } = guards;
@@ -129,6 +130,7 @@ export async function volumesFeature({
         store,
         mounts,
         mountAccess: createMountAccess({ socket: config.docker.socket }),
+        caddyRequests: proxies.requests,
       }),
       transferSteps.bind({ sets, store, handOff, isPinned }),
     ],

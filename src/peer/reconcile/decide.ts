@@ -3,6 +3,7 @@ import { hasPlainProject, isManagedContainer } from '../../app/plain-project.ts'
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import { isAppStopped, isBalancingSuspended, isServiceStopped } from '../../app/stopped.ts';
 import type { RecordedApp, ViewedApp } from '../../cluster/view.ts';
+import { mountsDirectory } from '../../docker/compose/kept-mounts.ts';
 import type { Container } from '../../docker/containers.ts';
 
 export interface ReconcileSituation {
@@ -315,7 +316,7 @@ function isAsRecorded(
 }
 
 /**
- * Returns true if directories of other releases exist, and no container was created from them.
+ * Returns true if directories of other releases exist, and no container comes from them or mounts them.
  * An operation removes its own directories, unless its journal was lost with Consul's data.
  */
 function hasUnusedReleaseDirs(situation: ReconcileSituation, { name, record }: RecordedApp): boolean {
@@ -325,7 +326,9 @@ function hasUnusedReleaseDirs(situation: ReconcileSituation, { name, record }: R
     return false;
   // Compose reuses an unchanged container in a redeploy, so its directory may no longer exist.
   const others = folders.filter((folder) => folder !== recordedDir);
-  return containers.length > 0 && !containers.some(({ workingDir }) => others.includes(workingDir));
+  const usesOther = (container: Container) =>
+    others.some((dir) => container.workingDir === dir || mountsDirectory(container, dir));
+  return containers.length > 0 && !containers.some(usesOther);
 }
 
 /** Returns true if there are directories to remove. A slave keeps its only one, of any release. */

@@ -3,7 +3,7 @@ import { deployDirectory, hasUnderscores } from '../../app/record.ts';
 import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
 import { appIn, type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { startRelease } from '../../engine/actions/containers.ts';
+import { startRelease } from '../../engine/actions/start-release.ts';
 import type { RestartApp } from '../../lease/keeper.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { retainedImageName } from '../../../src/docker/images/image-name.ts';
-import { startRelease } from '../../../src/engine/actions/containers.ts';
+import { startRelease } from '../../../src/engine/actions/start-release.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { compose, dir, project, service, useCompose, write } from './compose-fixture.ts';

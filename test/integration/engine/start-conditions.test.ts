@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import { healthConditionsOf } from '../../../src/docker/compose/start-conditions.ts';
+import { startConditionsOf } from '../../../src/docker/compose/start-conditions.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { startWhenConditionsAreMet } from '../../../src/engine/actions/start-conditions.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
@@ -17,7 +17,7 @@ async function start(db: string, dependency: string, others = '', timeoutMs = 60
   const web = `{${COMMON}, ${IDLE}, depends_on: {${dependency}}}`;
   await write('compose.yaml', `services:\n  db: {${COMMON}, ${db}}\n  web: ${web}\n${others}`);
   await compose.up(dir, project, { noStart: true });
-  const conditions = healthConditionsOf(await compose.config(dir, project)) ?? new Map();
+  const conditions = startConditionsOf(await compose.config(dir, project)) ?? new Map();
   const order: string[] = [];
   const startAll = async (containers: readonly { id: string; service: string }[]) => {
     for (const { id, service } of containers) {

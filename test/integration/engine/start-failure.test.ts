@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
-import { startRelease } from '../../../src/engine/actions/containers.ts';
+import { startRelease } from '../../../src/engine/actions/start-release.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { compose, dir, project, useCompose, write } from '../docker/compose-fixture.ts';
 

@@ -8,6 +8,7 @@ import type { AppVariable, VariableSet } from '../../../app/settings/variables.t
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
+import { readKeptMounts, withKeptMounts } from '../kept-mounts.ts';
 import { serializeModel } from '../model.ts';
 import { declaredImagesOf } from '../pinned.ts';
 import { readPreviewHosts, toPreviewModel } from '../preview.ts';
@@ -151,7 +152,10 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
   }
 
   async function reveal(set: VariableSet | undefined): Promise<RevealedRelease> {
-    if (await isPinned()) return revealValues(await readPinnedModel(dir), set);
+    if (await isPinned()) {
+      const revealed = revealValues(await readPinnedModel(dir), set);
+      return { ...revealed, model: withKeptMounts(revealed.model, dir, await readKeptMounts(dir)) };
+    }
     const { active, fileContext } = await loadSource(set);
     const { model, files } = withValueFiles(active, fileContext);
     return { model: withGitDirectoryCovered(model, releaseRoot), files, declared: active };

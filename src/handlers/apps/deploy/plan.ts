@@ -15,6 +15,7 @@ import { secretWarnings } from '../../secrets/secret-warnings.ts';
 import { createAppVariables } from '../../secrets/variable-versions.ts';
 import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
+import { compareWithRunning } from './compare.ts';
 import { withEarlierData } from './earlier-data.ts';
 import { estimateMove } from './move-estimate.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
@@ -37,7 +38,7 @@ export async function planRelease(
   const takeover = automaticFailoverOf(record);
   // A maintained replica needs no advice about a missing slave.
   const slave = record.protection_goal?.replica ? 'any' : record.slave;
-  const input: DeployInput = {
+  const gathered: DeployInput = {
     coordinator: deps.node,
     root: deps.deployRoot,
     insecure: deps.insecure,
@@ -90,6 +91,7 @@ export async function planRelease(
     ],
     now: Date.now(),
   };
+  const input = { ...gathered, comparison: await compareWithRunning(deps, deploy, gathered) };
   const planned = await withEarlierData(deps, { input, plan: planDeploy(input) }, operation);
   if (!old || !deploy.oldSurvey || !operation.dryRun) return planned;
   return {

@@ -51,6 +51,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   newest?: boolean;
   /** Applies each `pull_policy` even if the commit is already running, unless the app moves. */
   refresh?: boolean;
+  /** Replaces all services, including those that are unchanged. */
+  forceRecreate?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
   trial?: PreviewSettings | undefined;
   /** The sites that are not public. If absent, the app keeps its current protection. */

@@ -18,8 +18,8 @@ import {
   retainedImageRepository,
 } from '../../../docker/images/image-name.ts';
 import { selectDrillSites } from '../../../drill/sites.ts';
-import { type RegainImage, startRelease } from '../../../engine/actions/containers.ts';
 import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts';
+import { type RegainImage, startRelease } from '../../../engine/actions/start-release.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import type { Logger } from '../../../lib/logger.ts';

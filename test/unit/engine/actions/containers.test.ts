@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { startRelease } from '../../../../src/engine/actions/containers.ts';
+import { startRelease } from '../../../../src/engine/actions/start-release.ts';
 import { stopInDependencyOrder } from '../../../../src/engine/actions/stop-containers.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';

@@ -20,8 +20,8 @@ async function start({ web = {}, container = {}, failing = '' } = {}) {
   const calls = [];
   const engine = {
     containers: async () => [
-      { ...created, id: 'web', service: 'web', dependsOn: ['db'], ...container },
-      { ...created, id: 'db', service: 'db', dependsOn: [] },
+      { ...created, id: 'web', service: 'web', ...container },
+      { ...created, id: 'db', service: 'db' },
     ],
     startContainer: async (id) => {
       calls.push(id);
@@ -42,7 +42,7 @@ async function start({ web = {}, container = {}, failing = '' } = {}) {
 }
 
 it('writes the secrets, then starts dependencies first', async () => {
-  expect(await start()).toEqual({ isStarted: true, calls: ['secrets', 'db', 'web'] });
+  expect(await start()).toEqual({ isStarted: true, calls: ['secrets', 'db', 'secrets', 'web'] });
 });
 
 it('leaves the rest to Compose if a container does not start', async () => {

@@ -1,0 +1,40 @@
+import { z } from 'zod';
+
+/** The effect of a new release on one service. */
+export const serviceChangeSchema = z.object({
+  service: z.string(),
+  change: z.enum(['kept', 'replaced', 'added', 'removed']),
+  /** Why the service is replaced, as short phrases for display. */
+  reasons: z.array(z.string()),
+});
+export type ServiceChange = z.output<typeof serviceChangeSchema>;
+
+/** A service's change, with the facts from its node that the planner needs. */
+export const comparedServiceSchema = serviceChangeSchema.extend({
+  /**
+   * - `server`: clients or other services may call it.
+   * - `prerequisite`: a one-shot task for which other services wait, such as a migration.
+   * - `background`: nothing calls it or waits for it.
+   */
+  role: z.enum(['server', 'prerequisite', 'background']),
+  /** Its existing containers. */
+  containers: z.array(z.object({ id: z.string(), isRunning: z.boolean() })),
+  /** The named volumes that these can write to. */
+  volumes: z.array(z.string()),
+  /** Set if it is kept, but gets its first route or loses its last one. */
+  proxyNetwork: z.enum(['joins', 'leaves']).optional(),
+  /** Whether its new container can be created while the old one runs. */
+  canCreateEarly: z.boolean(),
+  /** Whether two of its containers could run side by side. */
+  canRunTwice: z.boolean(),
+  /** Whether it resolves the names of other services only when it loads its configuration. */
+  cachesAddresses: z.boolean(),
+});
+export type ComparedService = z.output<typeof comparedServiceSchema>;
+
+/** The comparison of a release with the running one, or the reason why all services must restart. */
+export const comparisonSchema = z.union([
+  z.object({ services: z.array(comparedServiceSchema) }),
+  z.object({ restartsAll: z.string() }),
+]);
+export type ReleaseComparison = z.output<typeof comparisonSchema>;

@@ -1,0 +1,79 @@
+// Decides which volumes the undo of a partial deploy may restore. A service that keeps running can
+// confirm writes after the snapshot, and no undo may lose those.
+import { z } from 'zod';
+import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import { countConnectionsTo, readNodeConnections } from '../../../docker/connections.ts';
+import type { Container, Engine } from '../../../docker/engine.ts';
+import { sleepOrThrow } from '../../../lib/sleep.ts';
+import type { UpstreamRequests } from '../../../proxy/caddy/requests.ts';
+import { containerHostNames } from '../drain.ts';
+import { persistConfirmedWrites } from './running-programs.ts';
+
+/** The services that run during a snapshot. `isHeld` is true if no new request reaches them. */
+export const keptServicesSchema = z.object({ services: z.array(z.string()), isHeld: z.boolean() });
+
+export const keptDataSchema = z.object({
+  /** The volumes that an undo must not restore. */
+  spared: z.array(z.string()),
+  /** The services that an undo must not stop, because they have data that is only in memory. */
+  buffering: z.array(z.string()),
+  /** The services that clients could still reach. */
+  reachable: z.array(z.string()),
+});
+export type KeptData = z.output<typeof keptDataSchema>;
+
+export interface KeptDataDeps {
+  engine: Engine;
+  /** Returns Caddy's in-flight requests. @throws CoveyError `unavailable` */
+  caddyRequests(signal: AbortSignal): Promise<UpstreamRequests[]>;
+}
+
+/** A stream through a kept proxy closes just after the stop of the container behind it. */
+const CLOSING_WAIT_MS = 200;
+const POLL_INTERVAL_MS = 25;
+
+/** Prepares the kept services for a snapshot, and returns the limits of its undo. */
+export async function prepareKeptData(
+  deps: KeptDataDeps,
+  { project, services, isHeld }: { project: string } & z.output<typeof keptServicesSchema>,
+  signal: AbortSignal,
+): Promise<KeptData> {
+  const kept = (await deps.engine.containers({ project, signal })).filter(
+    ({ service, state, oneOff }) => services.includes(service) && state === 'running' && !oneOff,
+  );
+  const reachable = isHeld ? await findConnected(deps, kept, signal) : kept;
+  const buffering: Container[] = [];
+  for (const container of kept)
+    if (!(await persistConfirmedWrites(deps.engine, container, signal))) buffering.push(container);
+  // A reachable service may write through any other one, such as a database.
+  const spared = (reachable.length > 0 ? kept : buffering).flatMap(({ mounts }) =>
+    mounts.flatMap(({ name, writable }) => (writable && name) || []),
+  );
+  const servicesOf = (containers: readonly Container[]) => [
+    ...new Set(containers.map(({ service }) => service)),
+  ];
+  return { spared: [...new Set(spared)], buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
+}
+
+/** Returns the containers with a stream through Caddy, or with a connection through a port of the node. */
+async function findConnected(
+  { caddyRequests }: KeptDataDeps,
+  containers: readonly Container[],
+  signal: AbortSignal,
+): Promise<Container[]> {
+  const deadline = performance.now() + CLOSING_WAIT_MS;
+  let connected = [...containers];
+  while (connected.length > 0) {
+    // Without Caddy, no client has a stream through it.
+    const requests = await caddyRequests(signal).catch((): UpstreamRequests[] => []);
+    const table = await readNodeConnections();
+    connected = connected.filter((container) => {
+      const hosts = containerHostNames(container, CLUSTER_NETWORK).map((host) => host.toLowerCase());
+      const hasStream = requests.some(({ host = '', count }) => count > 0 && hosts.includes(host));
+      return hasStream || countConnectionsTo(table, Object.values(container.networks)) > 0;
+    });
+    if (performance.now() >= deadline) break;
+    if (connected.length > 0) await sleepOrThrow(POLL_INTERVAL_MS, signal);
+  }
+  return connected;
+}

@@ -1,0 +1,99 @@
+import { z } from 'zod';
+import { CLUSTER_NETWORK, tenantNetworkOf } from '../../../access/people.ts';
+import { hasUpstreamName } from '../../../app/replace-upstreams.ts';
+import type { Compose } from '../../../docker/compose/compose.ts';
+import { writeKeptMounts } from '../../../docker/compose/kept-mounts.ts';
+import { tenantOfPinnedModel } from '../../../docker/compose/pinned.ts';
+import { readPinnedModel, writePinnedModel } from '../../../docker/compose/release-files.ts';
+import type { Container, Engine } from '../../../docker/engine.ts';
+import { previewNetworkOwner } from '../../../docker/preview/network.ts';
+import { scopedName, withContainerLinks } from '../../../docker/scoped-names.ts';
+import { createLineReporter } from '../action.ts';
+import { defineNodeStep, releaseLocationFields } from '../kind.ts';
+import { removeAddedVolumes, type VolumeDeps } from '../volume-undo.ts';
+import { removeReleaseContainers } from './replacement.ts';
+
+interface PrepareDeps extends VolumeDeps {
+  compose: Compose;
+}
+
+/**
+ * Makes a release adopt the containers of the `kept` services, and creates its own ones while the
+ * previous release still runs, so that `start` only has to start them.
+ *
+ * Undo: removes the created containers and the new volumes, and reverts `joining`.
+ */
+export const prepareStep = defineNodeStep({
+  schema: z.object({
+    kind: z.literal('prepare'),
+    ...releaseLocationFields,
+    kept: z.array(z.string()),
+    /** The kept services that get their first route, and must be connected to the proxies. */
+    joining: z.array(z.string()),
+    /** Service -> its number of containers, old and new. Absent if nothing is created now. */
+    scale: z.record(z.string(), z.int()).optional(),
+    /** The routes address the new containers by their IDs. */
+    isStartFirst: z.boolean().optional(),
+    newVolumes: z.array(z.string()),
+  }),
+  run: async ({ compose, engine }: PrepareDeps, action, { signal, report }) => {
+    const { folder, project, joining, scale, isStartFirst } = action;
+    const list = async () => (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
+    const kept = (await list()).filter(({ service }) => action.kept.includes(service));
+    await writeKeptMounts(folder, kept);
+    await writePinnedModel(folder, project, withContainerLinks(await readPinnedModel(folder), kept));
+    // Compose also creates a tenant's network.
+    for (let isCreated = !scale && joining.length === 0; !isCreated; ) {
+      await compose.create(folder, project, {
+        signal,
+        onLine: createLineReporter(report),
+        scale: scale ?? {},
+      });
+      const created = (await list()).filter(({ workingDir }) => workingDir === folder);
+      const unusable = created.filter(({ id }) => isStartFirst && !hasUpstreamName(id));
+      for (const { id } of unusable) await engine.removeContainer(id, { signal });
+      isCreated = unusable.length === 0;
+    }
+    const network = await proxyNetworkOfRelease(folder);
+    for (const container of kept.filter(({ service }) => joining.includes(service)))
+      await engine.connect(network, container.id, { ...endpointNamesOf(container), signal });
+  },
+  undo: async (deps, { folder, project, joining, newVolumes }, _result, { signal }) => {
+    const { engine } = deps;
+    await disconnectFromProxies(engine, { folder, project, services: joining }, signal);
+    await removeReleaseContainers(engine, { folder, project, newVolumes }, signal);
+    return removeAddedVolumes(deps, newVolumes, await engine.volumes({ signal }), signal);
+  },
+});
+
+/** Disconnects kept services that have lost their last route from the network of the proxies. */
+export const detachStep = defineNodeStep({
+  schema: z.object({ kind: z.literal('detach'), ...releaseLocationFields, leaving: z.array(z.string()) }),
+  run: ({ engine }: { engine: Engine }, { folder, project, leaving }, { signal }) =>
+    disconnectFromProxies(engine, { folder, project, services: leaving }, signal),
+  undo: null, // The step runs after the commit.
+});
+
+async function proxyNetworkOfRelease(folder: string): Promise<string> {
+  const model = await readPinnedModel(folder);
+  const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
+  return owner === undefined ? CLUSTER_NETWORK : tenantNetworkOf(owner);
+}
+
+/** Returns the names that Compose would give the container on a further network. */
+const endpointNamesOf = ({ name, project, service, links }: Container) => ({
+  aliases: [name, service, scopedName(project, service)],
+  links,
+});
+
+async function disconnectFromProxies(
+  engine: Engine,
+  { folder, project, services }: { folder: string; project: string; services: readonly string[] },
+  signal: AbortSignal,
+): Promise<void> {
+  if (services.length === 0) return;
+  const network = await proxyNetworkOfRelease(folder);
+  for (const { id, service, oneOff, networks } of await engine.containers({ project, signal }))
+    if (!oneOff && services.includes(service) && network in networks)
+      await engine.disconnect(network, id, { signal });
+}

@@ -1,0 +1,104 @@
+// Queries and commands for the programs in running containers. All of them tolerate any image.
+import { imageNameOf } from '../../../app/settings/routes/known-images.ts';
+import { parseListeners } from '../../../docker/connections.ts';
+import type { Container, Engine } from '../../../docker/engine.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
+import type { ActionOptions } from '../action.ts';
+
+type ExecEngine = Pick<Engine, 'exec'>;
+
+/** Returns the output of a command, or undefined if it fails or the image does not have it. */
+async function outputOf(
+  engine: ExecEngine,
+  { id }: Container,
+  argv: readonly string[],
+  signal: AbortSignal,
+  variables: string[] = [],
+): Promise<string | undefined> {
+  try {
+    const { exitCode, stdout } = await engine.exec(id, argv, { signal, process: { Env: variables } });
+    return exitCode === 0 ? stdout : undefined;
+  } catch (thrown) {
+    if (['unavailable', 'cancelled'].includes(asCoveyError(thrown).code)) throw thrown;
+    return undefined; // The container has just exited, or cannot start the command.
+  }
+}
+
+/** Matches the kernel's spelling of the addresses 127.0.0.0/8 and ::1. Docker's DNS listens on one. */
+const LOOPBACK_ADDRESS = /^([0-9A-F]{6}7F|0{24}01000000)$/;
+
+/** Matches a listening socket in `/proc/net/unix`, and captures its path. */
+const UNIX_LISTENER = /^\S+ \S+ \S+ 00010000 \S+ \S+ +\d+ (\/.*)$/gm;
+
+/** Returns false only if none of the containers listens on a port, or on a socket in a mount. */
+export async function mayAcceptConnections(
+  engine: ExecEngine,
+  containers: readonly Container[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  // The IPv6 file is missing if the kernel has no IPv6.
+  const script = 'cat /proc/net/tcp /proc/net/unix && { cat /proc/net/tcp6 || true; }';
+  for (const container of containers.filter(({ state }) => state === 'running')) {
+    const tables = await outputOf(engine, container, ['sh', '-c', script], signal);
+    if (tables === undefined) return true;
+    const isShared = (path = '') => container.mounts.some(({ target }) => path.startsWith(`${target}/`));
+    if (parseListeners(tables).some(({ address }) => !LOOPBACK_ADDRESS.test(address))) return true;
+    if ([...tables.matchAll(UNIX_LISTENER)].some(([, path]) => isShared(path))) return true;
+  }
+  return false;
+}
+
+const NGINX_PROGRAMS = ['nginx', 'nginx-debug', 'openresty'];
+
+/** Whether the container runs nginx, which resolves its upstreams only when it loads its configuration. */
+export const cachesAddresses = ({ program = '' }: Container): boolean => NGINX_PROGRAMS.includes(program);
+
+/** Makes the containers that cache addresses resolve them again, without closing a connection. */
+export async function refreshAddresses(
+  engine: ExecEngine,
+  containers: readonly Container[],
+  { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
+): Promise<void> {
+  for (const container of containers.filter((each) => each.state === 'running' && cachesAddresses(each))) {
+    const output = await outputOf(engine, container, [container.program ?? '', '-s', 'reload'], signal);
+    // The address is often the same, and the `health` step notices if it is not.
+    report(-1, `${output === undefined ? 'cannot reload' : 'reloaded'} nginx in ${container.name}`);
+  }
+}
+
+const REDIS_PORT = 6379;
+const REDIS_IMAGES = ['redis', 'redis-stack', 'redis-stack-server', 'valkey', 'keydb', 'dragonfly'];
+const OTHER_MEMORY_STORES = ['memcached', 'eclipse-mosquitto'];
+
+const isRedis = ({ image, exposedPorts }: Container): boolean =>
+  REDIS_IMAGES.includes(imageNameOf(image)) || Boolean(exposedPorts?.includes(REDIS_PORT));
+
+/**
+ * Makes Redis write its data to disk, unless it logs each write anyway. It prints `saved` if its files
+ * are then complete. The password is the one in the server's command, or that of the usual variable.
+ */
+const SAVE_REDIS_SCRIPT = `
+cli=$(command -v redis-cli || command -v valkey-cli || command -v keydb-cli) || exit 1
+if [ "$("$cli" ping)" != PONG ]; then export REDISCLI_AUTH="\${COVEY_PASSWORD:-$REDIS_PASSWORD}"; fi
+case $("$cli" info persistence) in
+  *aof_enabled:1*) echo saved ;;
+  *) [ -n "$("$cli" config get save | sed -n 2p)" ] && [ "$("$cli" save)" = OK ] && echo saved ;;
+esac`;
+
+/**
+ * Returns whether a snapshot that is taken now has all the writes that the container has confirmed.
+ * That is assumed for every program except the stores that are known to buffer in memory.
+ */
+export async function persistConfirmedWrites(
+  engine: Pick<Engine, 'exec' | 'commandOf'>,
+  container: Container,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (!isRedis(container)) return !OTHER_MEMORY_STORES.includes(imageNameOf(container.image));
+  const command = await engine.commandOf(container.id, { signal });
+  const index = command.indexOf('--requirepass');
+  const password = (index < 0 ? undefined : command[index + 1]) ?? '';
+  const argv = ['sh', '-c', SAVE_REDIS_SCRIPT];
+  const output = await outputOf(engine, container, argv, signal, [`COVEY_PASSWORD=${password}`]);
+  return output?.trim() === 'saved';
+}

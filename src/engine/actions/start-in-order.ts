@@ -1,0 +1,59 @@
+import type { Compose } from '../../docker/compose/compose.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import { servicesWithStartActions, startConditionsOf } from '../../docker/compose/start-conditions.ts';
+import { startTimeoutMs } from '../../docker/compose/timeouts.ts';
+import type { UpOptions } from '../../docker/compose/up-arguments.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
+import { startWhenConditionsAreMet } from './start-conditions.ts';
+
+export interface StartInOrderDeps {
+  compose: Pick<Compose, 'up' | 'withSecrets'>;
+  engine: Pick<Engine, 'containers' | 'startContainer' | 'checkHealthNow'>;
+}
+
+interface ExistingRelease {
+  folder: string;
+  project: string;
+  underscores?: boolean | undefined;
+  /** The services to start. Absent means all that have a container. */
+  only?: readonly string[] | undefined;
+}
+
+/**
+ * Starts the existing containers of a pinned release as `depends_on` requires. Requests may be held, so
+ * it uses Docker's API, and starts a Compose process only for a service that needs one.
+ * Errors: as `startWhenConditionsAreMet`.
+ */
+export async function startInOrder(
+  { compose, engine }: StartInOrderDeps,
+  { folder, project, underscores, only }: ExistingRelease,
+  options: { signal: AbortSignal; onLine?: (line: string) => void } & Pick<UpOptions, 'keepSecretFiles'>,
+): Promise<void> {
+  const { signal, onLine, keepSecretFiles } = options;
+  const model = await readPinnedModel(folder);
+  const withActions = servicesWithStartActions(model);
+  const start = async (containers: readonly Container[]) => {
+    const byService = Map.groupBy(containers, ({ service }) => service);
+    const names = [...byService.keys()];
+    if (keepSecretFiles || names.some((name) => withActions.includes(name))) {
+      // During a start-first deploy, Compose would otherwise remove one of the two containers.
+      const scale = Object.fromEntries([...byService].map(([name, all]) => [name, all.length]));
+      const selection = { only: names, scale, noRecreate: true, keepSecretFiles, underscores };
+      return compose.up(folder, project, { signal, onLine, ...selection });
+    }
+    onLine?.(`starting ${names.join(', ')}`);
+    await compose.withSecrets(folder, project, () => startContainers(engine, containers), { signal });
+  };
+  const [conditions, timeoutMs] = [startConditionsOf(model), startTimeoutMs(model)];
+  await startWhenConditionsAreMet(engine, { project, only, conditions, timeoutMs, start }, signal);
+}
+
+/** Docker completes a start even if its caller has gone, so an undo must not begin before all are done. */
+async function startContainers(
+  engine: Pick<Engine, 'startContainer'>,
+  containers: readonly Container[],
+): Promise<void> {
+  const stopped = containers.filter(({ state }) => state === 'created' || state === 'exited');
+  const outcomes = await Promise.allSettled(stopped.map(({ id }) => engine.startContainer(id)));
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+}

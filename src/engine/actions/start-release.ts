@@ -1,0 +1,153 @@
+import type { Compose } from '../../docker/compose/compose.ts';
+import { isPinnedRelease, readPinnedModel } from '../../docker/compose/release-files.ts';
+import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { awaitsHealthChecks } from '../../docker/compose/start-conditions.ts';
+import type { UpOptions } from '../../docker/compose/up-arguments.ts';
+import type { Engine } from '../../docker/engine.ts';
+import { retainedImageId } from '../../docker/images/image-name.ts';
+import { withFailedContainerLogs } from '../../docker/start-failure.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { normalizeContainerNames } from './container-names.ts';
+import { falseIfNotFound } from './images.ts';
+import { startInOrder } from './start-in-order.ts';
+
+/** Fetches a release's lost image from any node that has it. Returns false if none does. */
+export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean>;
+
+/** The dependencies for starting a release. */
+export interface StartReleaseDeps {
+  compose: Compose;
+  regainImage: RegainImage;
+  engine: Pick<
+    Engine,
+    'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage' | 'startContainer' | 'checkHealthNow'
+  >;
+}
+
+/** A release that has been fetched into its directory. */
+interface FetchedRelease {
+  folder: string;
+  project: string;
+  /** Containers and images are named in the style of Compose v1. */
+  underscores?: boolean | undefined;
+  /** The services to start. Absent means all. */
+  services?: readonly string[] | undefined;
+  /** Starts only these, and leaves the containers of the other services as they are. */
+  only?: readonly string[] | undefined;
+}
+
+type StartOptions = { signal: AbortSignal; onLine?: (line: string) => void } & UpOptions;
+
+/**
+ * Starts the services of a release that are not running, with the images of its deploy.
+ *
+ * Releases of version 0.1.0 refer to images by name, and those names may point to other images by
+ * now. Their existing containers are therefore started as they are, unless one is missing.
+ */
+export async function startRelease(
+  deps: StartReleaseDeps,
+  release: FetchedRelease,
+  options: StartOptions,
+): Promise<void> {
+  const { compose, engine } = deps;
+  const { folder, project, services, only } = release;
+  if (only?.length === 0) return;
+  const { signal } = options;
+  const reusesContainers =
+    !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
+  const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
+  const mayCheckEarly = !options.noStart && !services && (await readReleaseSettings(folder)) !== undefined;
+  const checksEarly = mayCheckEarly && awaitsHealthChecks(await readPinnedModel(folder));
+  await withFailedContainerLogs(engine, { project, signal }, async () => {
+    // `compose start` would also start the dependencies of a service.
+    if (reusesContainers && !only && !options.noStart)
+      return compose.start(folder, project, { ...options, services });
+    await composeUp(deps, release, {
+      ...options,
+      forceRecreate,
+      ...(reusesContainers && { noRecreate: true }),
+      ...(checksEarly && { noStart: true }),
+    });
+    if (checksEarly) await startInOrder(deps, release, options);
+  });
+  await normalizeContainerNames(engine, project, signal);
+}
+
+/** Creates the containers of a release that are missing or differ from it, and starts none. */
+export const createContainers = (
+  deps: StartReleaseDeps,
+  release: FetchedRelease,
+  options: StartOptions,
+): Promise<void> => composeUp(deps, release, { ...options, noStart: true });
+
+async function composeUp(
+  deps: StartReleaseDeps,
+  release: FetchedRelease,
+  options: StartOptions,
+): Promise<void> {
+  const { folder, project, services, underscores, only } = release;
+  const up = () => deps.compose.up(folder, project, { ...options, services, only, underscores });
+  await up().catch(async (thrown) => {
+    // Check for lost images only after a failure: it takes time, and requests are held.
+    if (asCoveyError(thrown).code !== 'failed' || !(await regainImages(deps, release, options.signal)))
+      throw thrown;
+    await up();
+  });
+}
+
+/**
+ * Returns whether the selected services have containers of another release. On nodes other than the
+ * master, covey identifies the running release by the containers' working directory, and Compose
+ * would not recreate them for the same commit.
+ */
+async function hasContainersOfOtherRelease(
+  engine: Pick<Engine, 'containers'>,
+  { folder, project, services }: FetchedRelease,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (services === undefined) return false;
+  const containers = await engine.containers({ project, signal });
+  return containers.some(
+    (container) => services.includes(container.service) && container.workingDir !== folder,
+  );
+}
+
+/**
+ * Recovers the release's images that were removed while unused, and returns whether any were
+ * missing. Errors: `not-found` if no node has one of them.
+ */
+async function regainImages(
+  { compose, engine, regainImage }: StartReleaseDeps,
+  { folder, project, services }: FetchedRelease,
+  signal: AbortSignal,
+): Promise<boolean> {
+  let wasLost = false;
+  const declared = await compose.images(folder, project, { signal });
+  for (const [service, { pinned: name }] of Object.entries(declared)) {
+    const isSelected = services?.includes(service) ?? true;
+    if (!name || !isSelected || (await engine.imageId(name, { signal })) !== undefined) continue;
+    wasLost = true;
+    // The image may still exist and have lost only its tag.
+    const isRetagged = await engine
+      .tagImage(retainedImageId(name) ?? name, name, { signal })
+      .then(() => true, falseIfNotFound);
+    if (isRetagged || (await regainImage(name, signal))) continue;
+    const message = `Image ${name} of service ${service} is missing on this node, and no other node can send it.`;
+    const hint =
+      'Deploy the app again, or run `covey rollback APP`. Avoid `docker image prune -a`, which removes the images of stopped apps.';
+    throw new CoveyError('not-found', message, { hint });
+  }
+  return wasLost;
+}
+
+async function hasAllContainers(
+  { compose, engine }: { compose: Compose; engine: Pick<Engine, 'containers'> },
+  { folder, project, services }: FetchedRelease,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const containers = await engine.containers({ project, signal });
+  const own = containers.filter(({ workingDir, oneOff }) => workingDir === folder && !oneOff);
+  if (own.length === 0) return false;
+  const declared = services ?? Object.keys(await compose.images(folder, project, { signal }));
+  return declared.every((name) => own.some(({ service }) => service === name));
+}

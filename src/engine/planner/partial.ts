@@ -1,0 +1,236 @@
+import type { ComparedService, ServiceChange } from '../../app/changes/service-change.ts';
+import { upstreamsOf } from '../../app/definition/sites.ts';
+import { type AppRecord, deploymentOf } from '../../app/record.ts';
+import { canReplaceUpstreams } from '../../app/replace-upstreams.ts';
+import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
+import { isServiceStopped } from '../../app/stopped.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
+import { addHold } from './cutover.ts';
+import type { DeployInput } from './deploy-input.ts';
+import { knownGoodServices } from './release-steps.ts';
+import { addStandIn, type StartFirstDeploy } from './start-first.ts';
+import { addMountCopy, volumesToSeed } from './volume-filling.ts';
+
+/** A deploy of an app with settings that replaces only the services that have changed. */
+export interface PartialDeploy {
+  before: ExistingRecord;
+  services: readonly ComparedService[];
+  changed: readonly ComparedService[];
+  kept: readonly ComparedService[];
+  /** The new containers of these services start before the old ones stop. */
+  startFirst: StartFirstDeploy | undefined;
+  /** Why the services that are marked for start-first have to stop first, if they do. */
+  startFirstObstacle: string | undefined;
+  /** The services that `--start-first` has to name for this deploy to hold no requests. */
+  startFirstCandidates: readonly string[];
+  /** Clients must wait while the changed services are down. */
+  needsHold: boolean;
+}
+
+const namesOf = (services: readonly ComparedService[]): string[] => services.map(({ service }) => service);
+
+/** Returns the partial deploy, or undefined if the release has not been compared with a running one. */
+export function findPartialDeploy(input: DeployInput): PartialDeploy | undefined {
+  const { existing, comparison, release } = input;
+  if (!existing || !comparison || !('services' in comparison)) return undefined;
+  const { services } = comparison;
+  const changed = services.filter(({ change }) => change !== 'kept');
+  const kept = services.filter(({ change }) => change === 'kept');
+  const servers = changed.filter(({ role, containers }) => role === 'server' && containers.length > 0);
+  const marked = namesOf(servers).filter((name) => release.swap?.services.includes(name));
+  const unmarked = namesOf(servers).filter((name) => !marked.includes(name));
+  const obstacle = findStartFirstObstacle(input, { changed, kept, servers });
+  const isStartFirst = marked.length > 0 && unmarked.length === 0 && obstacle === undefined;
+  const routed = upstreamsOf(input.record).map(({ container }) => container);
+  const isCandidate = ({ service, canRunTwice }: ComparedService) =>
+    canRunTwice && routed.includes(input.record.ct[service] ?? '');
+  const ct = Object.fromEntries(Object.entries(input.record.ct).filter(([name]) => marked.includes(name)));
+  const old = servers.flatMap(({ containers }) => containers.map(({ id }) => id));
+  const isRequested = marked.length > 0 && release.swap?.asked && !isStartFirst;
+  return {
+    before: existing,
+    services,
+    changed,
+    kept,
+    startFirst: isStartFirst ? { before: existing, services: marked, old, ct, isPartial: true } : undefined,
+    startFirstObstacle: isRequested ? (obstacle ?? `${unmarked.join(', ')} must be replaced too`) : undefined,
+    startFirstCandidates: obstacle === undefined && servers.every(isCandidate) ? unmarked : [],
+    needsHold: !isStartFirst && (servers.length > 0 || changed.some(({ role }) => role === 'prerequisite')),
+  };
+}
+
+/** Returns why the changed `servers` could not run twice in this deploy, whatever their settings. */
+function findStartFirstObstacle(
+  { record, existing, survey, inMaintenance }: DeployInput,
+  { changed, kept, servers }: Record<'changed' | 'kept' | 'servers', readonly ComparedService[]>,
+): string | undefined {
+  if (inMaintenance) return 'the app is in maintenance mode';
+  const isSpare = ({ id }: { id: string }) => survey.containers.some((each) => each.id === id && each.spare);
+  const unfit = [
+    ...changed.filter(({ canCreateEarly }) => !canCreateEarly),
+    ...servers.filter(({ change, containers }) => change === 'removed' || !containers.every(isSpare)),
+    ...servers.filter(({ service }) => isServiceStopped(record, service)),
+  ];
+  if (unfit.length > 0) return `${namesOf([...new Set(unfit)]).join(', ')} cannot be replaced side by side`;
+  const caching = kept.filter(({ cachesAddresses }) => cachesAddresses);
+  if (caching.length > 0) return `${namesOf(caching).join(', ')} would keep the address of the old container`;
+  const entries = [record, existing?.record].flatMap((each) => Object.keys(each?.haproxy ?? {}));
+  if (proxiedPortsIn(entries).length < entries.length) return 'the app uses HAPROXY';
+  const ct = Object.fromEntries(
+    Object.entries(record.ct).filter(([name]) => namesOf(servers).includes(name)),
+  );
+  const canReroute = record.caddyfile === '' || canReplaceUpstreams({ caddyfile: record.caddyfile, ct });
+  return canReroute ? undefined : 'a site does not use plain HTTP to reach its container';
+}
+
+/** Adds the steps of a partial deploy up to the commit. */
+export function addPartialDeploy(
+  steps: PlanBuilder,
+  input: DeployInput,
+  partial: PartialDeploy,
+): ReleaseSources['data'] {
+  const { identity, folder, record, release, survey, inMaintenance } = input;
+  const { before, changed, kept, startFirst, needsHold } = partial;
+  const { name, project } = identity;
+  const { master } = record;
+  const newVolumes = release.volumes.map(({ full }) => full).filter((full) => !survey.volumes.includes(full));
+  const arriving = changed.filter(({ change }) => change !== 'removed');
+  const leaving = changed.filter(
+    ({ service, change }) => change !== 'added' && !startFirst?.services.includes(service),
+  );
+  const isCreated = arriving.length > 0 && changed.every(({ canCreateEarly }) => canCreateEarly);
+  const scale = Object.fromEntries(
+    arriving.map(({ service, containers }) => [service, containers.length + 1]),
+  );
+  steps.add(
+    master,
+    isCreated ? `create the new containers of ${namesOf(arriving).join(', ')}` : PREPARE_TITLE,
+    {
+      kind: 'prepare',
+      folder,
+      project,
+      kept: namesOf(kept),
+      joining: namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'joins')),
+      ...(isCreated && { scale }),
+      ...(startFirst && { isStartFirst: true }),
+      newVolumes,
+    },
+  );
+  const old = before.record;
+  if (needsHold) addHold(steps, { project, old, next: record, survey, nextSurvey: survey, inMaintenance });
+  const running = namesOf(kept.filter(({ containers }) => containers.some(({ isRunning }) => isRunning)));
+  /** Returns the services that should run: those of `services`, and the kept ones that run now. */
+  const toStart = (services: readonly ComparedService[], stops: AppRecord) =>
+    [...namesOf(services), ...running].filter((service) => !isServiceStopped(stops, service));
+  // Even if nothing is stopped here, the undo of a snapshot may stop services, which this undo starts.
+  if (leaving.length > 0 || needsHold) {
+    const title = leaving.length > 0 ? `stop ${namesOf(leaving).join(', ')}` : 'record the running services';
+    steps.add(master, title, {
+      kind: 'stop',
+      ...deploymentOf(input.root, name, project, old),
+      images: survey.images,
+      running: true,
+      partial: { services: namesOf(leaving), restarts: toStart(leaving, old), next: folder },
+    });
+    addMountCopy(steps, input);
+  }
+  const snapshotStep = addSnapshot(steps, input, partial, running);
+  if (changed.length > 0) {
+    const names = namesOf(arriving).join(', ');
+    const title = names === '' ? 'remove the old containers' : `start ${names}`;
+    steps.add(master, startFirst ? `${title} alongside the old containers` : title, {
+      kind: 'start',
+      folder,
+      project,
+      newVolumes,
+      ...(record.trial && { isPreview: true }),
+      partial: {
+        services: namesOf(arriving),
+        stopped: namesOf(leaving),
+        starts: toStart(arriving, record),
+        isCreated,
+      },
+    });
+  }
+  steps.add(master, 'wait until the containers are healthy', {
+    kind: 'health',
+    folder,
+    project,
+    sites: upstreamsOf(record),
+    known: knownGoodServices(input, newVolumes),
+    only: toStart(arriving, record),
+    kept: running,
+    ...(startFirst && { except: startFirst.old }),
+  });
+  steps.add(master, 'register the Consul health checks', registerAction(name, record, old));
+  if (startFirst) addStandIn(steps, input, startFirst);
+  return { from: snapshotStep, snapshots: {} };
+}
+
+const PREPARE_TITLE = 'adopt the containers of the unchanged services';
+
+/** Adds the snapshots for an undo or a rollback. Returns the ID of that step, or an empty string. */
+function addSnapshot(
+  steps: PlanBuilder,
+  input: DeployInput,
+  { before, needsHold }: PartialDeploy,
+  running: string[],
+): string {
+  const { identity, record, survey, inMaintenance, ofBoth = [] } = input;
+  const seeded = volumesToSeed(input).map(({ name }) => name);
+  const all = [...new Set([...before.record.volumes, ...record.volumes])].filter(
+    (volume) => survey.volumes.includes(volume) && !seeded.includes(volume),
+  );
+  const shared = all.filter((volume) => ofBoth.includes(volume));
+  const volumes = all.filter((volume) => !ofBoth.includes(volume));
+  if (shared.length > 0)
+    steps.add(
+      record.master,
+      'take a snapshot of each shared volume',
+      { kind: 'keep', volumes: shared },
+      'shared',
+    );
+  if (volumes.length === 0) return '';
+  const title = 'take a snapshot of each volume';
+  if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes });
+  const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
+  return steps.add(record.master, title, {
+    kind: 'snapshot',
+    volumes,
+    project: identity.project,
+    kept: { services: running, isHeld: isHolding || inMaintenance },
+    ...(isHolding && { needsHold: true }),
+  });
+}
+
+/** Adds the step that follows the commit if a kept service has lost its last route. */
+export function addDetach(steps: PlanBuilder, input: DeployInput, { kept }: PartialDeploy): void {
+  const leaving = namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'leaves'));
+  if (leaving.length === 0) return;
+  const action = { kind: 'detach', folder: input.folder, project: input.identity.project, leaving } as const;
+  steps.add(input.record.master, `disconnect ${leaving.join(', ')} from the proxies`, action);
+}
+
+/** Returns the effect on each service, or undefined unless an app with settings stays on its master. */
+export function serviceChangesOf(
+  { existing, record, comparison }: DeployInput,
+  startFirst: readonly string[] = [],
+): (ServiceChange & { startFirst: boolean })[] | undefined {
+  if (!existing || !comparison) return undefined;
+  const withOrder = ({ service, change, reasons }: ServiceChange) => ({
+    service,
+    change,
+    reasons,
+    startFirst: startFirst.includes(service),
+  });
+  if ('services' in comparison) return comparison.services.map(withOrder);
+  const { ct: before } = existing.record;
+  return Object.keys({ ...before, ...record.ct })
+    .sort()
+    .map((service) => {
+      if (!Object.hasOwn(record.ct, service)) return withOrder({ service, change: 'removed', reasons: [] });
+      if (!Object.hasOwn(before, service)) return withOrder({ service, change: 'added', reasons: [] });
+      return withOrder({ service, change: 'replaced', reasons: [comparison.restartsAll] });
+    });
+}

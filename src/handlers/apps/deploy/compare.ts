@@ -1,0 +1,89 @@
+import { listNames } from '../../../app/changes/model-changes.ts';
+import { comparisonSchema, type ReleaseComparison } from '../../../app/changes/service-change.ts';
+import { deployDirectory } from '../../../app/record.ts';
+import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
+import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import { volumesToImport } from '../../../engine/planner/driver-change.ts';
+import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
+import { findSecretChanges } from '../../secrets/changed-secrets.ts';
+import type { DeployDeps, PlacedDeploy } from './stages.ts';
+import { olderNodes } from './writes-guard.ts';
+
+/**
+ * Finds out which services a deploy has to replace. Returns undefined unless an app with settings gets
+ * a new release on its master, and is running before and after.
+ */
+export async function compareWithRunning(
+  deps: DeployDeps,
+  deploy: PlacedDeploy,
+  input: DeployInput,
+): Promise<ReleaseComparison | undefined> {
+  const { operation, spec, old, record, release } = deploy;
+  if (!old || old.master !== record.master || input.data.from === 'replicas') return undefined;
+  if ([old, record].some((each) => !each.settings || each.settings.data_only || isAppStopped(each)))
+    return undefined;
+  const restartsAll = findFullRestartReason(deps, deploy, input);
+  if (restartsAll !== undefined) return { restartsAll };
+  const { name, project } = spec.identity;
+  const secrets = await findSecretChanges(deps.vault, release, { app: name, old }, operation.signal);
+  const images = targetImagesOf(input);
+  const reasonsOf = (service: string): string[] => {
+    if (spec.forceRecreate) return ['requested with --force-recreate'];
+    const names = secrets.changed.flatMap((each) => (each.services.includes(service) ? [each.name] : []));
+    // A dry run gets no images, but the node can predict a build from its files.
+    const mayGetImage = !Object.hasOwn(images, service) && (!operation.dryRun || spec.newest);
+    return [
+      ...(mayGetImage ? ['its image is pulled or built again'] : []),
+      ...(names.length > 0 ? [`secret changed (${listNames(names)})`] : []),
+    ];
+  };
+  const result = await operation.prepare(record.master, 'find the changed services', {
+    kind: 'compare',
+    folder: input.folder,
+    project,
+    before: deployDirectory(deps.deployRoot, name, old),
+    containers: record.ct,
+    images,
+    reasons: Object.fromEntries(Object.keys(record.ct).map((service) => [service, reasonsOf(service)])),
+    unsetVariables: secrets.unset,
+    stopped: stoppedServicesOf(record),
+    ...(record.owner && { owner: record.owner }),
+  });
+  return comparisonSchema.parse(result);
+}
+
+function findFullRestartReason(
+  deps: DeployDeps,
+  { old, record, members }: PlacedDeploy,
+  input: DeployInput,
+): string | undefined {
+  const { data, update, release } = input;
+  if (update && release.hasUpdateScript) return 'update.sh runs';
+  if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
+  if (volumesToImport(input).length > 0 || newDataVolumes(input).some(({ copy }) => copy))
+    return 'data is copied into a new volume';
+  if (old?.balanced || record.balanced) return 'the app runs on several nodes';
+  // Any node may have to undo or finish the operation.
+  const older = olderNodes(deps, members);
+  return older.length > 0 ? `${listNames(older)} must be upgraded first` : undefined;
+}
+
+/** Returns the IDs under which the new image of each service is known, if it is decided yet. */
+function targetImagesOf({
+  record,
+  prepared,
+  images,
+  releases,
+  survey,
+}: DeployInput): Record<string, string[]> {
+  const current = releases.find(({ ended }) => ended === null)?.images.services ?? {};
+  const reused = images?.areLost ? undefined : images;
+  const entries = Object.keys(record.ct).flatMap((service) => {
+    const id = prepared?.ids[service] ?? reused?.services?.[service];
+    if (id === undefined) return [];
+    // A container reports the ID on its node, which may differ from that of its release.
+    const local = survey.containers.flatMap((each) => (each.service === service && each.imageId) || []);
+    return [[service, id === current[service] ? [id, ...local] : [id]]];
+  });
+  return Object.fromEntries(entries);
+}

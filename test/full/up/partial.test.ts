@@ -1,0 +1,199 @@
+// The tests run in order, on one app.
+
+import { get } from 'node:https';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { address, copyImageToMachines } from '../../../lab/lab.ts';
+import { must, requestVia, rootCertificate } from '../../e2e/support.ts';
+import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { SHOP_COMPOSE, SHOP_FILES } from '../../e2e/up/shop-project.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
+
+const APP = 'partial';
+const HOST = 'partial.apps.lab';
+const [FAILED, INVALID] = [2, 65];
+let laptop: Laptop;
+let ca: string;
+const confirmed: string[] = [];
+
+const covey = (...args: string[]) => laptop.covey(APP, ...args);
+const page = (path: string, host = HOST) => fetchPage('node3', host, path);
+
+async function write(): Promise<void> {
+  const entry = `entry-${confirmed.length}`;
+  const { status } = await requestVia('node3', {
+    host: HOST,
+    path: `/${entry}`,
+    ca,
+    form: {},
+    within: 40_000,
+  });
+  if (status !== 200) throw new Error(`Status ${status}`);
+  confirmed.push(entry);
+}
+
+/** Returns the ID and the start time of each service's container. */
+async function containers(): Promise<Record<string, string>> {
+  const format = '{{index .Config.Labels "com.docker.compose.service"}} {{.Id}}@{{.State.StartedAt}}';
+  const script = `docker inspect -f '${format}' $(docker ps -aq --filter label=com.docker.compose.project=${APP})`;
+  const lines = (await must('node1', 'sh', '-c', script)).trim().split('\n');
+  const entries = lines.map((line) => line.split(' '));
+  expect(new Set(entries.map(([service]) => service)).size).toBe(entries.length);
+  return Object.fromEntries(entries);
+}
+
+/** Runs a command while a client writes. Returns its output and the services that were started again. */
+async function change(args: string[], exitCode = 0) {
+  const before = await containers();
+  let output = '';
+  const run = async () => {
+    const result = await laptop.attempt(APP, args);
+    output = result.all;
+    expect(result.exitCode, output).toBe(exitCode);
+  };
+  expect(await failuresDuring(run, write), output).toEqual([]);
+  const entries = (await page('/all')).split('\n');
+  expect(confirmed.filter((entry) => !entries.includes(entry))).toEqual([]);
+  const after = await containers();
+  const restarted = Object.keys({ ...before, ...after }).filter(
+    (service) => before[service] !== after[service],
+  );
+  return { output, entries, restarted: restarted.sort() };
+}
+
+const setVariable = (assignment: string, exitCode = 0) => change(['env', 'set', APP, assignment], exitCode);
+
+beforeAll(async () => {
+  await copyImageToMachines('node:24-trixie-slim');
+  await removeApp(APP);
+  laptop = await createLaptop();
+  await laptop.write(APP, SHOP_FILES);
+  const placement = ['--master', 'node1', '--slave', 'node2'];
+  await covey('up', '--domain', `${HOST}=web:8080`, '--release-path', './config', ...placement, '--yes');
+  expect(await page('/')).toBe('first');
+  ca = await rootCertificate('node3');
+});
+afterAll(async () => {
+  await removeApp(APP);
+  await laptop.remove();
+});
+
+it('restarts nothing if nothing has changed', async () => {
+  expect((await change(['up', '--yes'])).restarted).toEqual([]);
+});
+
+it('replaces only the service that gets a new variable, and suggests start-first', async () => {
+  const { restarted, output } = await setVariable('TITLE=second');
+  expect(restarted).toEqual(['web']);
+  expect(output).toContain('--start-first web');
+  expect(await page('/')).toBe('second');
+});
+
+it('keeps the mounted files of a kept service, also through a restart', async () => {
+  expect(await page('/config')).toBe('one');
+  await covey('exec', APP, 'store', '--', 'sh', '-c', 'echo edited > /config/store.conf');
+  const ids = async () => Object.values(await containers()).map((each) => each.split('@')[0]);
+  const before = await ids();
+  await change(['restart', APP]);
+  expect(await ids()).toEqual(before);
+  expect(await page('/config')).toBe('edited\n');
+});
+
+it('restarts nothing for a domain, even if it is the first one of its service', async () => {
+  const other = 'store.partial.apps.lab';
+  expect((await change(['domain', 'add', APP, `${other}=store:9000`])).restarted).toEqual([]);
+  expect(await page('/all', other)).toContain('entry-0');
+  expect((await change(['domain', 'rm', APP, other])).restarted).toEqual([]);
+  const networks = await must(
+    'node1',
+    'docker',
+    'inspect',
+    '-f',
+    '{{json .NetworkSettings.Networks}}',
+    `${APP}-store-1`,
+  );
+  expect(Object.keys(JSON.parse(networks))).toEqual([`${APP}_default`]);
+});
+
+it('replaces a service whose mounted files have changed, and runs the task that follows it', async () => {
+  await laptop.write(APP, { 'config/store.conf': 'two' });
+  expect((await change(['up', '--yes'])).restarted).toEqual(['migrate', 'store']);
+  expect(await page('/config')).toBe('two');
+});
+
+it('restores the data after a release that exits at once, and prints its error once', async () => {
+  const { output, entries } = await setVariable('BROKEN_WEB=yes', FAILED);
+  expect(output.match(/cannot start: from-broken-web/g)).toHaveLength(1);
+  expect(entries).not.toContain('from-broken-web');
+  expect(await page('/')).toBe('second');
+});
+
+it('holds requests for a migration alone, and restores the data if it fails', async () => {
+  expect((await setVariable('MIGRATION=fails', FAILED)).entries).not.toContain('from-broken-migration');
+  expect((await setVariable('MIGRATION=2')).restarted).toEqual(['migrate']);
+});
+
+it('holds no requests for a background service, and leaves the data alone if it fails', async () => {
+  const { output, entries, restarted } = await setVariable('BROKEN_WORKER=yes', FAILED);
+  expect(output).toContain('leaves the data as it is');
+  expect(entries).toContain('from-broken-worker');
+  expect(restarted).toEqual(['worker']);
+  expect(output).not.toMatch(/Requests waited/i);
+});
+
+it('does not restore the data while a client has a stream to a kept service', async () => {
+  const options = { host: await address('node3'), servername: HOST, path: '/stream', ca };
+  const headers = { host: HOST, accept: 'text/event-stream' };
+  const stream = await new Promise((resolve, reject) =>
+    get({ ...options, headers }, resolve).on('error', reject),
+  );
+  const { output, entries } = await setVariable('MIGRATION=fails', FAILED).finally(() => stream.destroy());
+  expect(output).toContain('because clients could still reach web');
+  expect(entries).toContain('from-broken-migration');
+});
+
+it('replaces only the changed service in a rollback of the code', async () => {
+  await setVariable('TITLE=third');
+  expect((await change(['rollback', APP, '--code-only', '--yes'])).restarted).toEqual(['web']);
+  expect(await page('/')).toBe('second');
+});
+
+it('adds and removes services without restarting the others', async () => {
+  await laptop.write(APP, { 'compose.yaml': SHOP_COMPOSE.replace('  worker:', '  mailer:') });
+  expect((await change(['up', '--yes'])).restarted).toEqual(['mailer', 'worker']);
+  expect(Object.keys(await containers()).sort()).toEqual(['mailer', 'migrate', 'store', 'web']);
+});
+
+it('replaces a service with an anonymous volume, and keeps that volume through an undo', async () => {
+  const compose = SHOP_COMPOSE.replace('  worker:', '  mailer:').replace(
+    /(worker\n +volumes: \[)/,
+    '$1/scratch, ',
+  );
+  await laptop.write(APP, { 'compose.yaml': compose });
+  await change(['up', '--yes', '--host-path', 'mailer:/scratch']);
+  await covey('exec', APP, 'mailer', '--', 'touch', '/scratch/kept');
+  expect((await setVariable('BROKEN_WORKER=yes', FAILED)).restarted).toEqual(['mailer']);
+  expect((await setVariable('QUEUE=other')).restarted).toEqual(['mailer']);
+  expect(await covey('exec', APP, 'mailer', '--', 'ls', '/scratch')).toBe('kept');
+});
+
+it('refuses start-first for a service with a volume', async () => {
+  const { output, restarted } = await change(['up', '--yes', '--start-first', 'store'], INVALID);
+  expect(output).toContain('`--start-first store` cannot be used with volume data');
+  expect(restarted).toEqual([]);
+});
+
+it('holds no requests with start-first, also for a broken release', async () => {
+  expect((await change(['up', '--yes', '--start-first', 'web'])).restarted).toEqual([]);
+  const { output, restarted } = await setVariable('TITLE=fourth');
+  expect(restarted).toEqual(['web']);
+  expect(output).not.toMatch(/Requests waited/i);
+  expect(await page('/')).toBe('fourth');
+  expect((await setVariable('BROKEN_WEB=yes', FAILED)).restarted).toEqual([]);
+});
+
+it('replaces all services with --force-recreate, and then removes the earlier release directories', async () => {
+  const { restarted } = await change(['up', '--yes', '--force-recreate']);
+  expect(restarted).toEqual(['mailer', 'migrate', 'store', 'web']);
+  const dirs = await must('node1', 'sh', '-c', `ls -d /deploy/${APP}-*`);
+  expect(dirs.trim().split('\n')).toHaveLength(1);
+});
