@@ -25,6 +25,7 @@ export const COMPOSE_DIFFERENCES = {
   'build-without-git': 'differences',
   'secret-file': 'differences',
   'node-variable': 'differences',
+  'finished-task': 'differences',
   'stop-hook': 'differences',
   'log-rotation': 'differences',
   'docker-api': 'differences',

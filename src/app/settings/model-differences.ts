@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { dependencyEntriesOf } from '../changes/model-changes.ts';
 import { isDockerSocket } from '../definition/advice.ts';
 import { unescapeText } from '../definition/model-text.ts';
 import type { SettingsContext } from './context.ts';
@@ -207,7 +208,16 @@ function runtimeDifferences(project: ChangedProject): SummaryDifference[] {
   const started = startedServices(model).map(([, service]) => service);
   const forProject = (applies: boolean, difference: Omit<SummaryDifference, 'subjects'>) =>
     applies ? [{ ...difference, subjects: [] }] : [];
+  const tasks = started
+    .flatMap(dependencyEntriesOf)
+    .flatMap(({ service, condition }) => (condition === 'service_completed_successfully' ? [service] : []));
   return [
+    ...differenceFor(
+      'finished-task',
+      [...new Set(tasks)],
+      (list) => `A deploy runs ${list} again only if that task or a service that it depends on has changed.`,
+      'To run all tasks, use `covey up --force-recreate`.',
+    ),
     ...differenceFor(
       'stop-hook',
       servicesWhere(project, ({ pre_stop: hooks }) => Array.isArray(hooks) && hooks.length > 0),

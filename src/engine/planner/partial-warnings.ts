@@ -27,7 +27,8 @@ function keptDataWarnings(
   const isHeld = steps.some(({ action }) => action.kind === 'snapshot' && action.kept?.isHeld);
   const used = record.volumes.filter((volume) => kept.some(({ volumes }) => volumes.includes(volume)));
   if (needsHold && (isHeld || used.length === 0)) return [];
+  const cause = needsHold ? 'Clients can reach the services that keep running' : 'No requests are held';
   const data = needsHold ? `the data in ${used.join(', ')}` : 'the data';
-  const message = `No requests are held, so if this deploy fails, covey restores the previous containers and leaves ${data} as it is.`;
+  const message = `${cause}, so if this deploy fails, covey restores the previous containers and leaves ${data} as it is.`;
   return [createWarning('data-not-restored', { message })];
 }

@@ -99,24 +99,7 @@ export function addPartialDeploy(
   const leaving = changed.filter(
     ({ service, change }) => change !== 'added' && !startFirst?.services.includes(service),
   );
-  const isCreated = arriving.length > 0 && changed.every(({ canCreateEarly }) => canCreateEarly);
-  const scale = Object.fromEntries(
-    arriving.map(({ service, containers }) => [service, containers.length + 1]),
-  );
-  steps.add(
-    master,
-    isCreated ? `create the new containers of ${namesOf(arriving).join(', ')}` : PREPARE_TITLE,
-    {
-      kind: 'prepare',
-      folder,
-      project,
-      kept: namesOf(kept),
-      joining: namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'joins')),
-      ...(isCreated && { scale }),
-      ...(startFirst && { isStartFirst: true }),
-      newVolumes,
-    },
-  );
+  const isCreated = addPrepare(steps, input, partial, newVolumes);
   const old = before.record;
   if (needsHold) addHold(steps, { project, old, next: record, survey, nextSurvey: survey, inMaintenance });
   const running = namesOf(kept.filter(({ containers }) => containers.some(({ isRunning }) => isRunning)));
@@ -168,7 +151,36 @@ export function addPartialDeploy(
   return { from: snapshotStep, snapshots: {} };
 }
 
-const PREPARE_TITLE = 'adopt the containers of the unchanged services';
+/** Adds the `prepare` step. Returns whether it creates the new containers. */
+function addPrepare(
+  steps: PlanBuilder,
+  { identity, folder, record }: DeployInput,
+  { changed, kept, startFirst }: PartialDeploy,
+  newVolumes: string[],
+): boolean {
+  const arriving = changed.filter(({ change }) => change !== 'removed');
+  const isCreated = arriving.length > 0 && changed.every(({ canCreateEarly }) => canCreateEarly);
+  const joining = namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'joins'));
+  const counts = arriving.map(({ service, containers }) => [
+    service,
+    containers.length + (isCreated ? 1 : 0),
+  ]);
+  const title = isCreated
+    ? `create the new containers of ${namesOf(arriving).join(', ')}`
+    : 'adopt the containers of the unchanged services';
+  steps.add(record.master, title, {
+    kind: 'prepare',
+    folder,
+    project: identity.project,
+    kept: namesOf(kept),
+    joining,
+    // Compose also creates the network of a tenant's first route.
+    ...((isCreated || joining.length > 0) && { scale: Object.fromEntries(counts) }),
+    ...(startFirst && { isStartFirst: true }),
+    newVolumes,
+  });
+  return isCreated;
+}
 
 /** Adds the snapshots for an undo or a rollback. Returns the ID of that step, or an empty string. */
 function addSnapshot(
@@ -177,7 +189,7 @@ function addSnapshot(
   { before, needsHold }: PartialDeploy,
   running: string[],
 ): string {
-  const { identity, record, survey, inMaintenance, ofBoth = [] } = input;
+  const { identity, record, release, survey, inMaintenance, ofBoth = [] } = input;
   const seeded = volumesToSeed(input).map(({ name }) => name);
   const all = [...new Set([...before.record.volumes, ...record.volumes])].filter(
     (volume) => survey.volumes.includes(volume) && !seeded.includes(volume),
@@ -195,11 +207,15 @@ function addSnapshot(
   const title = 'take a snapshot of each volume';
   if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes });
   const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
+  // Docker opens such a port itself, so the proxies cannot hold its clients.
+  const isBypassed = release.summary?.ports.some(
+    ({ service, reach }) => reach === 'master' && running.includes(service),
+  );
   return steps.add(record.master, title, {
     kind: 'snapshot',
     volumes,
     project: identity.project,
-    kept: { services: running, isHeld: isHolding || inMaintenance },
+    kept: { services: running, isHeld: (isHolding || inMaintenance) && !isBypassed },
     ...(isHolding && { needsHold: true }),
   });
 }

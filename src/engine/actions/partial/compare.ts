@@ -231,7 +231,7 @@ function containerFactsOf(name: string, { next, containersOf }: ComparedReleases
   return {
     containers: containers.map(({ id, state }) => ({ id, isRunning: state === 'running' })),
     volumes: [...new Set(volumes)],
-    canCreateEarly: isPlain && containers.length <= 1 && replicaCountOf(service) <= 1,
+    canCreateEarly: isPlain && containers.length <= 1 && replicaCountOf(service) === 1,
     canRunTwice: declared !== undefined && canRunTwice(declared, next.dir),
     cachesAddresses: containers.some(cachesAddresses),
   };

@@ -42,17 +42,12 @@ export const prepareStep = defineNodeStep({
     const kept = (await list()).filter(({ service }) => action.kept.includes(service));
     await writeKeptMounts(folder, kept);
     await writePinnedModel(folder, project, withContainerLinks(await readPinnedModel(folder), kept));
-    // Compose also creates a tenant's network.
-    for (let isCreated = !scale && joining.length === 0; !isCreated; ) {
-      await compose.create(folder, project, {
-        signal,
-        onLine: createLineReporter(report),
-        scale: scale ?? {},
-      });
+    while (scale) {
+      await compose.create(folder, project, { signal, onLine: createLineReporter(report), scale });
       const created = (await list()).filter(({ workingDir }) => workingDir === folder);
       const unusable = created.filter(({ id }) => isStartFirst && !hasUpstreamName(id));
+      if (unusable.length === 0) break;
       for (const { id } of unusable) await engine.removeContainer(id, { signal });
-      isCreated = unusable.length === 0;
     }
     const network = await proxyNetworkOfRelease(folder);
     for (const container of kept.filter(({ service }) => joining.includes(service)))

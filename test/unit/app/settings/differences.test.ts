@@ -97,10 +97,13 @@ describe('the differences from Compose in the summary', () => {
     expect(differencesOf(web, options)).toEqual([]);
   });
 
-  it('include the restart of unchanged services, unless a service is replaced alone', () => {
+  it('include a task that does not run again', () => {
     const db = { logging };
-    expect(differencesOf({}, {}, { db })).toEqual(['full-restart']);
-    expect(differencesOf({ labels: { 'covey.beside': 'true' } }, {}, { db })).toEqual([]);
+    const needing = (condition) => ({ depends_on: { db: { condition } } });
+    expect(differencesOf(needing('service_completed_successfully'), {}, { db })).toEqual([
+      'finished-task db',
+    ]);
+    expect(differencesOf(needing('service_started'), {}, { db })).toEqual([]);
   });
 
   it('name only the first few of many services', () => {

@@ -119,6 +119,7 @@ describe('progress messages', () => {
           warnings: ['It is slow. Wait.'],
           warningDetails: [{ ...warning, app: 'foo' }],
           acceptedWarnings: [],
+          services: [],
           snapshots: [],
           target: '',
           from: '',
