@@ -35,10 +35,21 @@ export async function lastRunLogTail(
   { id, state, restarts, startedAt }: Container,
   options: LogTailOptions,
 ): Promise<string> {
+  if (restarts === 0) return logTail(engine, id, options);
   // A run that is in progress may not have printed its error yet.
-  const isBetweenRuns = restarts > 0 && state !== 'running';
-  const lastRun = isBetweenRuns ? await logTail(engine, id, { ...options, since: startedAt }) : '';
-  return lastRun.trim() === '' ? logTail(engine, id, options) : lastRun;
+  const lastRun = state === 'running' ? '' : await logTail(engine, id, { ...options, since: startedAt });
+  // Docker records the start time late, so a program that fails at once has printed everything before it.
+  return lastRun.trim() === '' ? withoutRepeatedLines(await logTail(engine, id, options)) : lastRun;
+}
+
+/** Keeps the first of the lines that differ only in their numbers, such as a time or a process ID. */
+function withoutRepeatedLines(log: string): string {
+  const firstLines = new Map<string, string>();
+  for (const line of log.split('\n')) {
+    const pattern = line.replaceAll(/\d+/g, '0');
+    if (!firstLines.has(pattern)) firstLines.set(pattern, line);
+  }
+  return [...firstLines.values()].join('\n');
 }
 
 /**

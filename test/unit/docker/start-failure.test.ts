@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { withFailedContainerLogs } from '../../../src/docker/start-failure.ts';
+import { lastRunLogTail, withFailedContainerLogs } from '../../../src/docker/start-failure.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 const engine = {
@@ -33,4 +33,12 @@ it.each([
     code: 'failed',
     message: `shop-web-1 exited with 3.\n    out of memory\n${expected}`,
   });
+});
+
+it('shows the error of a crash loop once if it was printed before the recorded start time', async () => {
+  const run = (second: number) => `[10:00:0${second}] Syntax error on line 1\nInvalid command\n`;
+  const logs = async (_id: string, { since }: { since?: Date }) => (since ? '' : run(1) + run(2) + run(3));
+  const container = { id: '1', state: 'restarting', restarts: 2, startedAt: new Date() } as Container;
+  const log = await lastRunLogTail({ logs }, container, { signal: new AbortController().signal });
+  expect(log).toBe(run(1).trim());
 });
