@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
 /** The effect of a new release on one service. */
-export const serviceChangeSchema = z.object({
+const serviceChangeSchema = z.object({
   service: z.string(),
   change: z.enum(['kept', 'replaced', 'added', 'removed']),
   /** Why the service is replaced, as short phrases for display. */
@@ -10,7 +10,7 @@ export const serviceChangeSchema = z.object({
 export type ServiceChange = z.output<typeof serviceChangeSchema>;
 
 /** A service's change, with the facts from its node that the planner needs. */
-export const comparedServiceSchema = serviceChangeSchema.extend({
+const comparedServiceSchema = serviceChangeSchema.extend({
   /**
    * - `server`: clients or other services may call it.
    * - `prerequisite`: a one-shot task for which other services wait, such as a migration.

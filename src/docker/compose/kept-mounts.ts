@@ -3,11 +3,10 @@
 // recreate the container, without the files that it has written there.
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { subpathOf } from '../../app/settings/data/mount-paths.ts';
+import { isSiblingRelease, mountedReleaseOf } from '../../app/changes/mounted-release.ts';
 import { projectModelSchema } from '../../app/settings/model.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { readJson } from '../../lib/json.ts';
-import { appOfReleaseName, isReleaseOf } from '../../lib/release-names.ts';
 import type { Container } from '../containers.ts';
 import { isPinnedRelease } from './release-files.ts';
 
@@ -16,26 +15,6 @@ const KEPT_MOUNTS_FILE = '.git/covey-kept-mounts.json';
 
 /** Service -> the earlier release directory from which it mounts files. */
 export type KeptMounts = ReadonlyMap<string, string>;
-
-interface MountingContainer {
-  mounts: readonly { source: string }[];
-}
-
-/** Returns whether a container mounts a directory or something in it. */
-export const mountsDirectory = ({ mounts }: MountingContainer, dir: string): boolean =>
-  mounts.some(({ source }) => source === dir || source.startsWith(`${dir}/`));
-
-/** Whether a directory next to `dir` with this name is a release of the same app. */
-const isSiblingRelease = (dir: string, name: string): boolean =>
-  isReleaseOf(appOfReleaseName(posix.basename(dir)) ?? '/', name);
-
-/** Returns the directory of the same app as `dir` from which a container mounts files, if any. */
-export function mountedReleaseOf({ mounts }: MountingContainer, dir: string): string | undefined {
-  const root = posix.dirname(dir);
-  const names = mounts.flatMap(({ source }) => subpathOf(root, source)?.split('/', 1) ?? []);
-  const name = names.find((each) => isSiblingRelease(dir, each));
-  return name && posix.join(root, name);
-}
 
 /** Records the earlier directories of the containers that keep running under the release in `dir`. */
 export async function writeKeptMounts(

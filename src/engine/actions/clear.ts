@@ -1,8 +1,8 @@
 import { z } from 'zod';
+import { mountsDirectory } from '../../app/changes/mounted-release.ts';
 import { hasSnapshotsOff } from '../../app/definition/schedules.ts';
 import { isManagedContainer } from '../../app/plain-project.ts';
 import type { ServiceRegistry } from '../../consul/registration.ts';
-import { mountsDirectory } from '../../docker/compose/kept-mounts.ts';
 import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
 import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../docker/release-cleanup.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';

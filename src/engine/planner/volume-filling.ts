@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { mountedReleaseOf } from '../../app/changes/mounted-release.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { isSystemPath } from '../../app/settings/data/classify.ts';
 import {
@@ -9,7 +10,6 @@ import {
   subpathOf,
 } from '../../app/settings/data/mount-paths.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
-import { mountedReleaseOf } from '../../docker/compose/kept-mounts.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CopyAction } from '../actions/copy-mounts.ts';

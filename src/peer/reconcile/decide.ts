@@ -1,9 +1,9 @@
+import { mountsDirectory } from '../../app/changes/mounted-release.ts';
 import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { hasPlainProject, isManagedContainer } from '../../app/plain-project.ts';
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import { isAppStopped, isBalancingSuspended, isServiceStopped } from '../../app/stopped.ts';
 import type { RecordedApp, ViewedApp } from '../../cluster/view.ts';
-import { mountsDirectory } from '../../docker/compose/kept-mounts.ts';
 import type { Container } from '../../docker/containers.ts';
 
 export interface ReconcileSituation {

@@ -5,8 +5,8 @@ import {
   mountedPathsOf,
   type ReleaseModel,
 } from '../../../app/changes/model-changes.ts';
+import { mountedReleaseOf } from '../../../app/changes/mounted-release.ts';
 import { isWithinPath } from '../../../app/release-writes.ts';
-import { mountedReleaseOf } from '../../../docker/compose/kept-mounts.ts';
 import { isCompletedTask } from '../../../docker/containers.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { hasBeenWrittenTo, type SourceDifferences } from '../../../docker/release-differences.ts';
