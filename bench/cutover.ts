@@ -1,51 +1,66 @@
-// Measures how a redeploy, a move and a backup affect clients, compared with a bare `docker compose
-// stop` and `up` of the same app. Runs in the lab and has the same requirements.
-// Usage: `npm run bench:cutover -- [--rate N] [--size MIB] [--rounds N] [--chart FILE.svg]
-//   [--parts bare,manual,redeploy,move,beside,quiet,backup]`
-// docs/design/benchmarks.md explains the tables that it prints.
-import { writeFile } from 'node:fs/promises';
+// Measures how a backup affects clients, compared with a quiet period. Runs in the lab and has the same
+// requirements.
+// Usage: `npm run bench:cutover -- [--rate N] [--size MIB] [--rounds N]`
+// docs/design/benchmarks.md explains the table that it prints.
+import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import * as lab from '../lab/lab.ts';
-import { NODES } from './cutover/app.ts';
-import { latencyChart } from './cutover/latency-chart.ts';
-import { type MeasuredRun, measureRun } from './cutover/measure.ts';
-import { createScenarios, SCENARIO_NAMES, type ScenarioName } from './cutover/scenarios.ts';
-import { describeRun, scenariosTable, stepsTable, targetsTable } from './cutover/table.ts';
+import { deployBenchApp, NODES } from './cutover/app.ts';
+import { execOn, runOperation } from './cutover/commands.ts';
+import { type MeasuredRun, measureRun, type Scenario } from './cutover/measure.ts';
+import { describeRun, scenariosTable } from './cutover/table.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
+
+/** About as long as a backup. */
+const QUIET_MS = 10_000;
+
+const BACKUPS = '/var/lib/buttervolume/bench-backups';
+const SET_STORE = 'mkdir -p "$1" && echo RESTIC_PASSWORD=only-for-the-bench | covey backup-store "$1"';
+
+async function removeBackups(): Promise<void> {
+  for (const node of NODES) await execOn(node, ['rm', '-rf', BACKUPS]);
+  await execOn('node1', ['consul', 'kv', 'delete', '-recurse', 'covey/backup']);
+}
 
 const { values } = parseArgs({
   options: {
     rate: { type: 'string', default: '50' },
     size: { type: 'string', default: '1024' },
     rounds: { type: 'string', default: '9' },
-    parts: { type: 'string', default: SCENARIO_NAMES.join(',') },
-    chart: { type: 'string' },
   },
 });
 const count = z.coerce.number().int().positive();
 const { rate, size, rounds } = z.object({ rate: count, size: count, rounds: count }).parse(values);
-const parts = z.array(z.enum(SCENARIO_NAMES)).parse(values.parts.split(','));
-if (values.chart && !parts.includes('move')) throw new Error('`--chart` needs the part `move`.');
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const cleanup = createCleanup();
 const signal = stopSignal();
 try {
   await lab.up(NODES.length, { log: print, signal });
-  const scenarios = await createScenarios(parts, size, { cleanup, signal });
-  const results = new Map<ScenarioName, MeasuredRun[]>(parts.map((name) => [name, []]));
+  const app = await deployBenchApp('bench-cutover', { mib: size, files: 0 }, { cleanup, signal });
+  cleanup.add(removeBackups);
+  const scenarios: Record<string, Scenario> = {
+    quiet: { targets: app.targets, run: () => pause(QUIET_MS, [], { signal }) },
+    backup: {
+      targets: app.targets,
+      // The slave writes the backup to a local directory.
+      prepare: async () => {
+        await removeBackups();
+        await execOn(app.slave(), ['sh', '-ec', SET_STORE, 'sh', BACKUPS], signal);
+      },
+      run: () => runOperation(['backup', app.name], signal, app.slave()),
+    },
+  };
+  const results = new Map<string, MeasuredRun[]>();
   for (let round = 1; round <= rounds; round++) {
-    for (const [name, scenario] of scenarios) {
+    for (const [name, scenario] of Object.entries(scenarios)) {
       const run = await measureRun(scenario, rate, signal);
-      results.get(name)?.push(run);
+      results.set(name, [...(results.get(name) ?? []), run]);
       print(`Round ${round}, ${name}: ${describeRun(run)}`);
     }
   }
-  for (const name of ['redeploy', 'move'] as const)
-    if (results.has(name)) print(`\n${stepsTable(name, results.get(name) ?? [])}`);
-  print(`\n${scenariosTable(results)}\n\n${targetsTable(results)}`);
-  if (values.chart) await writeFile(values.chart, latencyChart(results.get('move') ?? [], rate));
+  print(`\n${scenariosTable(results)}`);
 } finally {
   await cleanup.run();
 }

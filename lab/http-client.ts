@@ -4,6 +4,8 @@ import { request as httpsRequest } from 'node:https';
 export interface SiteRequest {
   /** The address of the machine that receives the request. */
   via: string;
+  /** Default: 80, or 443 with `ca`. */
+  port?: number;
   /** The site's host name. */
   host: string;
   path?: string;
@@ -35,6 +37,7 @@ const DEFAULT_TIMEOUT_MS = 20_000;
  */
 export function requestSite({
   via,
+  port,
   host,
   path = '/',
   method,
@@ -47,6 +50,7 @@ export function requestSite({
   const body = form ? new URLSearchParams(form).toString() : rest.body;
   const options = {
     host: via,
+    port,
     path,
     method: method ?? (body === undefined ? 'GET' : 'POST'),
     headers: {

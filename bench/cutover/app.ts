@@ -34,17 +34,14 @@ export interface BenchApp {
   targets: readonly DrillTarget[];
   master(): string;
   slave(): string;
-  redeploy(): Promise<StepTimes>;
   /** Moves the app to its slave, so that the two nodes swap roles. */
   move(): Promise<StepTimes>;
-  /** Runs a shell script in the newest release directory, with the Compose version of the peer. */
-  runInRelease(script: string, ...args: string[]): Promise<void>;
 }
 
-/** Deploys the benchmark app and waits until its volume is full. Without `size`, it has no volume. */
+/** Deploys the benchmark app and waits until its volume is full. */
 export async function deployBenchApp(
   repo: string,
-  size: DataSize | undefined,
+  size: DataSize,
   { cleanup, signal }: BenchContext,
 ): Promise<BenchApp> {
   const host = `${repo}.lab`;
@@ -55,11 +52,9 @@ export async function deployBenchApp(
   cleanup.add(() => removeApp(name, project));
 
   let [master, slave]: [string, string] = [NODES[0], NODES[1]];
-  const redeploy = () =>
-    runOperation(['deploy', url, 'master', '--master', master, '--slave', slave], signal);
-  await redeploy();
+  await runOperation(['deploy', url, 'master', '--master', master, '--slave', slave], signal);
   const volumePath = `/var/lib/buttervolume/volumes/${project}_data`;
-  if (size) await waitForCommand(master, ['test', '-e', `${volumePath}/full`], signal);
+  await waitForCommand(master, ['test', '-e', `${volumePath}/full`], signal);
   // The site needs its certificate first.
   const visit = ['curl', '-sfk', '--max-time', '3', '--resolve', `${host}:443:127.0.0.1`, `https://${host}/`];
   await waitForCommand(master, visit, signal);
@@ -71,19 +66,10 @@ export async function deployBenchApp(
     targets: (await Promise.all(NODES.map((node) => targetsOn(node, host)))).flat(),
     master: () => master,
     slave: () => slave,
-    redeploy,
     move: async () => {
       const steps = await runOperation(['move', name, '--to', slave, '--same-commit'], signal);
       [master, slave] = [slave, master];
       return steps;
-    },
-    runInRelease: async (script, ...args) => {
-      const enter = 'pinned=$(ls -t /deploy/"$1"-*/covey.compose.yml | head -1); cd "$(dirname "$pinned")"';
-      await execOn(
-        master,
-        ['docker', 'exec', 'covey-peer', 'sh', '-ec', `${enter}; shift; ${script}`, 'sh', name, ...args],
-        signal,
-      );
     },
   };
 }
@@ -107,15 +93,11 @@ async function targetsOn(node: string, host: string): Promise<DrillTarget[]> {
 }
 
 /** Publishes the app on the lab's git server, and returns the repository's URL. */
-async function publish(repo: string, host: string, size: DataSize | undefined): Promise<string> {
+async function publish(repo: string, host: string, size: DataSize): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'covey-bench-'));
   try {
     await cp(APP_DIRECTORY, directory, { recursive: true });
-    if (!size) await cp(join(directory, 'without-data.yml'), join(directory, 'docker-compose.yml'));
-    await writeFile(
-      join(directory, '.env'),
-      `SITE=${host}\nMIB=${size?.mib ?? 0}\nFILES=${size?.files ?? 0}\n`,
-    );
+    await writeFile(join(directory, '.env'), `SITE=${host}\nMIB=${size.mib}\nFILES=${size.files}\n`);
     return (await lab.publish(directory, repo)).http;
   } finally {
     await rm(directory, { recursive: true });

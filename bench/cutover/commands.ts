@@ -17,7 +17,11 @@ export async function execOn(node: string, argv: readonly string[], signal?: Abo
 
 /** Runs an operation with the CLI. The default node is neither master nor slave. */
 export async function runOperation(args: string[], signal: AbortSignal, node = 'node3'): Promise<StepTimes> {
-  const output = await execOn(node, ['covey', ...args, '--json'], signal);
+  return stepTimesOf(await execOn(node, ['covey', ...args, '--json'], signal));
+}
+
+/** Returns the finished steps in the output of an operation with `--json`. */
+export function stepTimesOf(output: string): StepTimes {
   return output
     .trim()
     .split('\n')

@@ -1,5 +1,5 @@
 import { drawChart, linearAxis } from '../chart.ts';
-import type { MeasuredRun } from './measure.ts';
+import type { MeasuredRun } from '../cutover/measure.ts';
 
 /** Plots every request of the move with the median longest wait. */
 export function latencyChart(moves: readonly MeasuredRun[], rate: number): string {
