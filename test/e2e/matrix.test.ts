@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
+import { deployFaultApp } from './fault-apps.ts';
 import { type FaultName, movingApp, type StepName } from './moves.ts';
 
-/** A sample of test/full/matrix.test.ts: a fault of each participant, around the stop step. */
+/** The matrix for `covey deploy`: a fault of each participant, around the stop step. */
 const CASES: [StepName, FaultName][] = [
   ['send-first@old', 'the disk of the new master is full'],
   ['stop@old', 'the peer of the old master dies'],
@@ -12,7 +13,7 @@ const CASES: [StepName, FaultName][] = [
 
 let moving: Awaited<ReturnType<typeof movingApp>>;
 beforeAll(async () => {
-  moving = await movingApp('matrix');
+  moving = await movingApp(await deployFaultApp('matrix'));
 });
 afterAll(() => moving.end());
 

@@ -2,26 +2,24 @@ import { expect } from 'vitest';
 import { z } from 'zod';
 import * as lab from '../../lab/lab.ts';
 import { keysBelow } from './consul-keys.ts';
+import type { FaultApp } from './fault-apps.ts';
 import { arm, disarm } from './fault-injection.ts';
 import { expectRoles, type Roles } from './placement.ts';
 import { SITUATIONS, type SituationName } from './situations.ts';
 import {
-  composeFile,
   covey,
-  deploy,
-  destroy,
   eventually,
   must,
   mustAll,
   NODES,
   type NodeName,
   type PublishedApp,
-  publish,
   record,
   requestVia,
+  rootCertificate,
 } from './support.ts';
 
-/** The steps of a move in order, each with the role of the node that runs it. */
+/** The steps of a move in order, each with the role of the node that runs it. Only update.sh adds `script`. */
 export const STEPS = [
   'fetch@old',
   'build@next',
@@ -45,6 +43,34 @@ export const STEPS = [
   'clear@old',
 ] as const;
 export type StepName = (typeof STEPS)[number];
+
+/** The steps of a deploy that replaces one service. `old` is the master, and `next` the slave. */
+export const PARTIAL_STEPS = [
+  'fetch@next',
+  'build@old',
+  'check@old',
+  'prepare@old',
+  'hold@old',
+  'drain@old',
+  'stop@old',
+  'snapshot@old',
+  'start@old',
+  'health@old',
+  'register@old',
+  'commit@third',
+  'acknowledge@third',
+  'clear@old',
+] as const;
+
+/** The steps of such a deploy that are different if the service starts first. */
+export const START_FIRST_STEPS = [
+  'start@old',
+  'health@old',
+  'stand-in@old',
+  'commit@third',
+  'retire@old',
+] as const;
+export type PartialStepName = (typeof PARTIAL_STEPS | typeof START_FIRST_STEPS)[number];
 
 /** A fault. `strike` injects it and `repair` removes it. Neither adds a delay. */
 export interface Fault {
@@ -115,20 +141,14 @@ async function changeDropRules(action: '-I' | '-D', one: NodeName, other: NodeNa
     await must(one, 'iptables', '-w', '-t', 'mangle', action, chain, side, address, '-j', 'DROP');
 }
 
-/** Deploys an app that is moved back and forth while a client continuously writes to it. */
-export async function movingApp(repo: string) {
-  const host = `${repo}.lab`;
-  const app = await publish(repo, { compose: composeFile(host), files: { 'update.sh': 'exit 0\n' } });
-  await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
+/** Moves or redeploys an app again and again, while a client continuously writes to it. */
+export async function movingApp({ app, host, containers, move, remove }: FaultApp) {
+  const ca = await rootCertificate('node3');
   let master: NodeName = 'node1';
   const acknowledged = new Set<string>();
   let lost: string[] = [];
   let written = 0;
-
-  const command = ({ next, old }: Roles) => [
-    ...['deploy', app.http, 'master', '--master', next, '--slave', old, '--update'],
-  ];
+  let rounds = 0;
 
   /** Writes notes through a node until the returned function is called. */
   const startWriter = (via: NodeName) => {
@@ -137,7 +157,9 @@ export async function movingApp(repo: string) {
       while (isWriting) {
         const text = `note${written++}`;
         // A failed request is not acknowledged.
-        const page = await requestVia(via, { host, path: '/notes', form: { text } }).catch(() => undefined);
+        const page = await requestVia(via, { host, path: '/notes', ca, form: { text } }).catch(
+          () => undefined,
+        );
         if (page?.status === 201) acknowledged.add(text);
         await new Promise((resolve) => setTimeout(resolve, 50)); // The delay sets the client's write rate.
       }
@@ -154,6 +176,38 @@ export async function movingApp(repo: string) {
     third: 'node3',
   });
 
+  /** Runs a command, and injects `fault` at the start of `step`. Returns once the cluster has recovered. */
+  async function runWithFault(command: string[], step: StepName | PartialStepName, fault: FaultName) {
+    const roles = rolesNow();
+    const [kind, role] = step.split('@') as [string, keyof Roles];
+    const { strike, repair } = FAULTS[fault];
+    const mode = fault === 'the step fails' ? 'fail' : 'wait';
+    const point = await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
+    const stopWriting = startWriter(roles.third);
+    try {
+      const running = covey(roles.third, ...command);
+      try {
+        await point.reached();
+        await strike(roles);
+      } finally {
+        // The release fails if the coordinator's machine is off.
+        await point.release().catch(() => undefined);
+      }
+      await running;
+    } finally {
+      await repair(roles);
+      await stopWriting();
+      // A coordinator that was powered off still has the armed fault point.
+      await disarm(roles.third);
+    }
+    await waitUntilIdle([app]);
+    await expectIntact();
+  }
+
+  const idOfStore = () => must(master, 'docker', 'inspect', '--format', '{{.Id}}', `${app.project}-store-1`);
+  const servedRound = async () => (await requestVia('node3', { host, path: '/round', ca })).body;
+
+  await expectIntact();
   return {
     app,
     /** The number of acknowledged notes. `lost` counts those missing at the last check. */
@@ -165,35 +219,30 @@ export async function movingApp(repo: string) {
      */
     async survive(step: StepName, fault: FaultName): Promise<void> {
       const roles = rolesNow();
-      const [kind, role] = step.split('@') as [string, keyof Roles];
-      const { strike, repair } = FAULTS[fault];
       const blob = `${STORE}/volumes/${app.project}_data/blob`;
       await must(roles.old, 'dd', 'if=/dev/urandom', `of=${blob}`, 'bs=1M', 'count=8', 'status=none');
-      const mode = fault === 'the step fails' ? 'fail' : 'wait';
-      const point = await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
-      const stopWriting = startWriter(roles.third);
-      try {
-        const moving = covey(roles.third, ...command(roles));
-        try {
-          await point.reached();
-          await strike(roles);
-        } finally {
-          // The release fails if the coordinator's machine is off.
-          await point.release().catch(() => undefined);
-        }
-        await moving;
-      } finally {
-        await repair(roles);
-        await stopWriting();
-        // A coordinator that was powered off still has the armed fault point.
-        await disarm(roles.third);
-      }
-      await waitUntilIdle([app]);
-      await expectIntact();
-      await deploy(roles.third, app.http, ...command(roles).slice(3), '--wait');
+      await runWithFault(move(roles), step, fault);
+      // An app from `covey up` rejects a move to the node on which it runs.
+      const isMoved = containers > 1 && (await record(app.name))?.master === roles.next;
+      if (!isMoved) await must(roles.third, 'covey', ...move(roles), '--wait');
       expect(await record(app.name)).toMatchObject({ master: roles.next, slave: roles.old });
-      await expectIntact();
       master = roles.next;
+      await expectIntact();
+    },
+    /**
+     * Like `survive`, for a deploy that replaces only the web service of an app from `covey up`. The
+     * app must then serve the release that its record names, and the store must keep its container.
+     */
+    async survivePartialDeploy(step: PartialStepName, fault: FaultName): Promise<void> {
+      const [store, before, old] = [await idOfStore(), await servedRound(), await record(app.name)];
+      const round = `${++rounds}`;
+      const command = ['env', 'set', app.name, `ROUND=${round}`];
+      await runWithFault(command, step, fault);
+      const isCommitted = (await record(app.name))?.deploy_id !== old?.deploy_id;
+      expect(await servedRound()).toBe(isCommitted ? round : before);
+      await must('node3', 'covey', ...command, '--wait');
+      expect([await servedRound(), await idOfStore()]).toEqual([round, store]);
+      await expectIntact();
     },
     /** Puts the running app through a situation while its client writes, and checks its data. */
     async endure(situation: SituationName): Promise<void> {
@@ -211,7 +260,7 @@ export async function movingApp(repo: string) {
     },
     end: async () => {
       for (const node of NODES) await disarm(node);
-      await destroy(app.http);
+      await remove();
     },
   };
 
@@ -221,14 +270,14 @@ export async function movingApp(repo: string) {
    */
   async function expectIntact(): Promise<void> {
     const page = await eventually(
-      () => requestVia('node3', { host, path: '/notes' }),
+      () => requestVia('node3', { host, path: '/notes', ca }),
       ({ status }) => status === 200,
       120_000,
     );
     const stored = new Set(page.body.split('\n').map((line) => line.replace('text=', '')));
     lost = [...acknowledged].filter((note) => !stored.has(note));
     expect(lost).toEqual([]);
-    await expectRoles(app);
+    await expectRoles(app, containers);
   }
 }
 

@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { releaseDirectoryName } from '../../src/lib/release-names.ts';
 import { records } from './consul-keys.ts';
 import {
   eventually,
@@ -65,10 +66,15 @@ export async function postNote(node: NodeName, host: string, text: string): Prom
  * Checks that only the record's master runs the app, and that each node has only the resources of
  * its role. Waits for any cleanup in progress.
  */
-export const expectRoles = (app: PublishedApp): Promise<void> => expectAllRoles([app], 60_000);
+export const expectRoles = (app: PublishedApp, containers = 1): Promise<void> =>
+  expectAllRoles([app], 60_000, containers);
 
 /** Like `expectRoles`, for several apps. */
-export async function expectAllRoles(apps: readonly Named[], timeoutMs: number): Promise<void> {
+export async function expectAllRoles(
+  apps: readonly Named[],
+  timeoutMs: number,
+  containers = 1,
+): Promise<void> {
   const all = await records();
   const expectedOn = (node: NodeName) =>
     apps.map(({ name }) => {
@@ -76,10 +82,11 @@ export async function expectAllRoles(apps: readonly Named[], timeoutMs: number):
       const isMaster = node === current?.master;
       return {
         name,
-        containers: isMaster ? 1 : 0,
+        containers: isMaster ? containers : 0,
         volumes: isMaster ? 1 : 0,
         staging: [],
-        folders: isMaster || node === current?.slave ? [`${name}-${current?.deploy_id}`] : [],
+        folders:
+          isMaster || node === current?.slave ? [releaseDirectoryName(name, `${current?.deploy_id}`)] : [],
         registered: isMaster,
       };
     });

@@ -1,14 +1,15 @@
 import { afterAll, beforeAll, it } from 'vitest';
+import { upFaultApp } from '../e2e/fault-apps.ts';
 import { FAULTS, type FaultName, movingApp, STEPS } from '../e2e/moves.ts';
 import { casesOfShard } from '../sharding/shards.ts';
 
 const cases = (Object.keys(FAULTS) as FaultName[]).flatMap((fault) =>
-  STEPS.map((step) => [fault, step] as const),
+  STEPS.filter((step) => step !== 'script@next').map((step) => [fault, step] as const),
 );
 
 let moving: Awaited<ReturnType<typeof movingApp>>;
 beforeAll(async () => {
-  moving = await movingApp('whole-matrix');
+  moving = await movingApp(await upFaultApp('upmatrix'));
 });
 afterAll(() => moving.end());
 

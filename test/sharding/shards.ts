@@ -10,7 +10,10 @@ export const SHARD_VARIABLE = 'TEST_SHARD';
  * These files take longer than a shard may. Every shard runs them, with the cases that
  * `casesOfShard` selects.
  */
-export const SPLIT_FILES: readonly string[] = ['test/full/matrix.test.ts'];
+export const SPLIT_FILES: readonly string[] = [
+  'test/full/matrix.test.ts',
+  'test/full/partial-matrix.test.ts',
+];
 
 const MAX_SHARDS = 100;
 

@@ -2,11 +2,11 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { setUpAcceptanceApp } from './cells.ts';
 import { casesOf, PROJECTS, type Project, titleOf } from './table.ts';
 
-/** Runs the quick cells of docs/reference/acceptance.md. test/full/acceptance.test.ts runs all. */
+/** Runs the marked cells of docs/reference/acceptance.md with `covey deploy`. */
 describe.each(Object.keys(PROJECTS) as Project[])('the acceptance matrix for the project "%s"', (project) => {
   let app: Awaited<ReturnType<typeof setUpAcceptanceApp>>;
   beforeAll(async () => {
-    app = await setUpAcceptanceApp(`accept-${project}`, project);
+    app = await setUpAcceptanceApp(`accept${project}`, project, 'deploy');
   });
   afterAll(() => app.end());
 

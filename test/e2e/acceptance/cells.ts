@@ -1,21 +1,20 @@
 import { expect } from 'vitest';
 import type { RunResult } from '../../../lab/run.ts';
-import { postNote, resourcesOn } from '../placement.ts';
+import { resourcesOn } from '../placement.ts';
 import {
   composeFile,
   covey,
-  deploy,
   destroy,
   must,
   NODES,
   type NodeName,
-  type PublishedApp,
   publish,
   record,
-  requestVia,
+  rootCertificate,
 } from '../support.ts';
+import { removeApp } from '../up/laptop.ts';
 import { clearConditions, injectCondition, type Roles } from './conditions.ts';
-import { type ExpectedState, expectEverywhere, hostOf } from './expected-state.ts';
+import { type AcceptanceApp, type ExpectedState, expectEverywhere, requestPage } from './expected-state.ts';
 import { type Case, type Condition, type Project, TRANSITIONS, type Transition, titleOf } from './table.ts';
 
 /** An app's master and slave. */
@@ -30,29 +29,54 @@ const EXPECTED_ERRORS: Partial<Record<Condition, RegExp>> = {
   nobodyWithGit: /No live node can reach the repository/,
 };
 
-/** Publishes one app of the given kind, on which any selection of cells can run in sequence. */
-export async function setUpAcceptanceApp(repo: string, project: Project) {
+/** A project for `covey up`, without any key for covey. */
+const PLAIN_COMPOSE = `services:
+  web:
+    build: .
+    restart: unless-stopped
+    volumes: ["data:/data"]
+volumes:
+  data:
+    labels: {purpose: notes}
+`;
+
+/**
+ * Publishes one app of the given kind, on which any selection of cells can run in sequence.
+ * @param repo only letters, so that it is also the name of the compose project
+ */
+export async function setUpAcceptanceApp(repo: string, project: Project, command: 'up' | 'deploy') {
   const host = `${repo}.lab`;
-  const withVolumes = composeFile(host);
+  const withVolumes = command === 'up' ? PLAIN_COMPOSE : composeFile(host);
   const compose = project === 'data' ? withVolumes : withoutVolumes(withVolumes);
   let releases = 0;
   const publishRelease = async () => {
     const text = `${repo} ${++releases}`;
     return { text, app: await publish(repo, { compose, release: text }) };
   };
-  const { app } = await publishRelease();
+  const { app: published } = await publishRelease();
+  const app: AcceptanceApp =
+    command === 'up'
+      ? { ...published, name: repo, project: repo, host, ca: await rootCertificate('node3') }
+      : { ...published, host };
+  const remove = () => (command === 'up' ? removeApp(repo) : destroy(app.http));
+  const deployArguments = ({ master, slave }: Placement): string[] => {
+    const nodes = ['--master', master, ...(slave ? ['--slave', slave] : [])];
+    if (command === 'deploy') return ['deploy', app.http, 'master', ...nodes, '--wait'];
+    const source = [app.http, '--branch', 'master', '--name', repo, '--domain', `${host}=web:8000`];
+    return ['up', ...source, ...nodes, ...(slave ? [] : ['--no-slave']), '--yes', '--wait'];
+  };
   await clearConditions();
-  await destroy(app.http);
+  await remove();
 
   /** Brings the app into the transition's initial state, if necessary. */
   async function prepareFor(transition: Transition): Promise<void> {
     const current = await record(app.name);
     if (transition === 'new') {
-      if (current) await destroy(app.http);
+      if (current) await remove();
     } else if (!current?.slave) {
       const master = (current?.master ?? 'node1') as NodeName;
       const slave = NODES.find((node) => node !== master) ?? master;
-      await deploy(master, app.http, '--master', master, '--slave', slave, '--wait');
+      await must(master, 'covey', ...deployArguments({ master, slave }));
     }
   }
 
@@ -61,7 +85,7 @@ export async function setUpAcceptanceApp(repo: string, project: Project) {
       const { transition, condition, outcome } = cell;
       await prepareFor(transition);
       const from = (await record(app.name)) as (Record<string, unknown> & Placement) | undefined;
-      const oldRelease = from && (await requestVia('node1', { host, path: '/release' })).body.trim();
+      const oldRelease = from && (await requestPage(app, 'node1', '/release')).body.trim();
       const to = destination(transition, from);
       const roles: Roles = { current: from?.master, future: to.master };
       const next = await publishRelease();
@@ -70,12 +94,11 @@ export async function setUpAcceptanceApp(repo: string, project: Project) {
       let notes: string | undefined;
       try {
         await injectCondition(condition, app, roles);
-        if (from && project === 'data') await postNote(from.master, host, titleOf(cell));
+        if (from && project === 'data')
+          expect((await requestPage(app, from.master, '/notes', { text: titleOf(cell) })).status).toBe(201);
         before = from && (await runningState(app, from.master, project));
         notes = project === 'data' ? (before?.notes ?? '') : undefined;
-        const slave = to.slave ? ['--slave', to.slave] : [];
-        const args = ['deploy', app.http, 'master', '--master', to.master, ...slave, '--wait'];
-        result = await covey(bystander(roles), ...args);
+        result = await covey(bystander(roles), ...deployArguments(to));
       } finally {
         await clearConditions();
       }
@@ -98,7 +121,7 @@ export async function setUpAcceptanceApp(repo: string, project: Project) {
     },
     end: async () => {
       await clearConditions();
-      await destroy(app.http);
+      await remove();
     },
   };
 }
@@ -126,11 +149,11 @@ interface RunningState {
   notes: string | undefined;
 }
 
-async function runningState(app: PublishedApp, node: NodeName, project: Project): Promise<RunningState> {
+async function runningState(app: AcceptanceApp, node: NodeName, project: Project): Promise<RunningState> {
   const ids = await must(node, 'docker', 'ps', '--quiet', '--filter', `name=${app.project}`);
   const format = '{{.Id}} {{.State.StartedAt}}';
   const containers = await must(node, 'docker', 'inspect', '--format', format, ...ids.trim().split('\n'));
-  const page = await requestVia(node, { host: hostOf(app), path: '/notes' });
+  const page = await requestPage(app, node, '/notes');
   return { node, containers, notes: project === 'data' ? page.body : undefined };
 }
 

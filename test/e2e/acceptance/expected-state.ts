@@ -14,10 +14,24 @@ import {
 } from '../support.ts';
 
 const VOLUMES = '/var/lib/buttervolume/volumes';
-/** The app has one Consul check for `http://` and one for `https://`. */
-const CHECK_COUNT = 2;
-const HOUR_MS = 3_600_000;
 const RETENTION = '1h:1d:1w:4w:1y';
+
+export interface AcceptanceApp extends PublishedApp {
+  host: string;
+  /** Set for an app from `covey up`, whose site has only HTTPS. */
+  ca?: string;
+}
+
+/** An app from `covey deploy` has one Consul check for `http://` and one for `https://`. */
+const checkCountOf = ({ ca }: AcceptanceApp): number => (ca ? 1 : 2);
+const replicationIntervalMsOf = ({ ca }: AcceptanceApp): number => (ca ? 30_000 : 3_600_000);
+
+export const requestPage = (
+  { host, ca }: AcceptanceApp,
+  node: string,
+  path: string,
+  form?: Record<string, string>,
+) => requestVia(node, { host, path, ...(ca && { ca }), ...(form && { form }) });
 
 /**
  * Allows for cleanup that is still in progress just after the commit, but is too short for the
@@ -39,7 +53,7 @@ export interface ExpectedState {
  * checks that nothing of the app remains.
  */
 export async function expectEverywhere(
-  app: PublishedApp,
+  app: AcceptanceApp,
   expected: ExpectedState | undefined,
 ): Promise<void> {
   const current = await record(app.name);
@@ -52,12 +66,12 @@ export async function expectEverywhere(
   await Promise.all(
     NODES.map((node) =>
       eventually(
-        () => inspectNode(app, node),
+        () => inspectNode(app, node, expected !== undefined),
         (found) =>
           JSON.stringify(found) === JSON.stringify(expectedOn(app, node, expected, current?.deploy_id)),
         CLEANUP_TIMEOUT_MS,
       ).catch(async () => {
-        expect([node, await inspectNode(app, node)]).toEqual([
+        expect([node, await inspectNode(app, node, expected !== undefined)]).toEqual([
           node,
           expectedOn(app, node, expected, current?.deploy_id),
         ]);
@@ -71,9 +85,8 @@ export async function expectEverywhere(
 /**
  * Returns the app's resources on a node, and the responses that a client gets through that node.
  */
-async function inspectNode(app: PublishedApp, node: NodeName) {
+async function inspectNode(app: AcceptanceApp, node: NodeName, exists: boolean) {
   const { containers, staging, folders } = await resourcesOn(app, node);
-  const host = hostOf(app);
   const commitOf = (directory: string) =>
     must(node, 'git', '-C', `/deploy/${directory}`, 'rev-parse', 'HEAD');
   const commits = (await Promise.all(folders.map(commitOf))).map((commit) => commit.trim());
@@ -84,8 +97,10 @@ async function inspectNode(app: PublishedApp, node: NodeName) {
     Object.values(JSON.parse(await must(node, 'consul-api', `agent/${endpoint}`)));
   const services = (await agent('services')) as { Service: string }[];
   const checks = (await agent('checks')) as { ServiceName: string }[];
-  const page = await requestVia(node, { host, path: '/release' });
-  const notes = await requestVia(node, { host, path: '/notes' });
+  // A host without a site has no certificate.
+  const client = exists ? app : { ...app, ca: undefined };
+  const page = await requestPage(client, node, '/release');
+  const notes = await requestPage(client, node, '/notes');
   return {
     containers,
     staging,
@@ -101,7 +116,7 @@ async function inspectNode(app: PublishedApp, node: NodeName) {
 }
 
 function expectedOn(
-  app: PublishedApp,
+  app: AcceptanceApp,
   node: NodeName,
   expected: ExpectedState | undefined,
   deployId: unknown,
@@ -117,7 +132,7 @@ function expectedOn(
     volumes: hasData ? [`${app.project}_data`] : [],
     data: hasData ? [expected.notes] : [],
     services: isMaster ? 1 : 0,
-    checks: isMaster ? CHECK_COUNT : 0,
+    checks: isMaster ? checkCountOf(app) : 0,
     release: expected ? `${expected.release}\n` : 503,
     notes: expected ? (expected.notes ?? '') : 503,
   };
@@ -125,10 +140,10 @@ function expectedOn(
 
 /**
  * Checks that purges are scheduled on the master and the slave only, and that each volume is
- * replicated hourly to the slave.
+ * replicated to the slave.
  */
 async function expectSchedules(
-  app: PublishedApp,
+  app: AcceptanceApp,
   expected: ExpectedState | undefined,
   volumes: readonly string[],
 ): Promise<void> {
@@ -152,7 +167,7 @@ async function expectSchedules(
     volume,
     master,
     slave: slave ?? '',
-    intervalMs: slave ? HOUR_MS : 0,
+    intervalMs: slave ? replicationIntervalMsOf(app) : 0,
   }));
   expect((await volumeRows(app)).map(pick(['volume', 'master', 'slave', 'intervalMs']))).toEqual(scheduled);
 }
@@ -162,7 +177,7 @@ async function expectNoSchedules({ name }: PublishedApp): Promise<void> {
   expect([exitCode, stdout.includes(name)]).toEqual([0, false]);
 }
 
-async function volumeRows(app: PublishedApp, ...options: string[]): Promise<Record<string, unknown>[]> {
+async function volumeRows(app: AcceptanceApp, ...options: string[]): Promise<Record<string, unknown>[]> {
   const { stdout } = await covey('node1', 'volumes', app.name, ...options, '--json');
   const { volumes, retention } = JSON.parse(stdout) as Record<string, Record<string, unknown>[]>;
   return (options.length > 0 ? retention : volumes) ?? [];
@@ -174,5 +189,3 @@ const pick = (keys: readonly string[]) => (row: Record<string, unknown>) =>
 /** Reads the notes in a live volume. The file is missing until the first note is written. */
 const notesIn = (node: NodeName, volume: string) =>
   must(node, 'sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'sh', `${VOLUMES}/${volume}/notes`);
-
-export const hostOf = ({ name }: PublishedApp): string => `${name.split('_')[0]}.lab`;

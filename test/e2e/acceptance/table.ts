@@ -42,13 +42,13 @@ type Outcome = keyof typeof OUTCOMES;
 
 interface Cell {
   outcome: Outcome;
-  /** Whether the short acceptance test in test/e2e runs this cell too. */
+  /** Whether the cell also runs with `covey deploy`. */
   quick: boolean;
 }
 /** An impossible combination, with the reason. */
 type Never = { never: string };
 
-/** Only test/full runs the `full` cells. Both acceptance tests run the `quick` cells. */
+/** The `full` cells run only with `covey up`. The `quick` cells run with both commands. */
 const full = (outcome: Outcome): Cell => ({ outcome, quick: false });
 const quick = (outcome: Outcome): Cell => ({ outcome, quick: true });
 const never = (reason: string): Never => ({ never: reason });

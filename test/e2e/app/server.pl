@@ -2,13 +2,16 @@
 #   GET /release  returns the name of the release
 #   POST /notes   appends a line to the notes
 #   GET /notes    returns all notes
+#   GET /round    returns the variable ROUND
 #   GET /peer     returns the request's host and the headers that identify the client
+# With STORE=HOST:PORT, that server has the notes.
 use strict;
 use warnings;
 use IO::Socket::INET;
 
 my $notes = '/data/notes';
 $SIG{TERM} = $SIG{INT} = sub { exit 0 };
+$SIG{PIPE} = 'IGNORE';
 
 sub slurp {
     my ($path) = @_;
@@ -28,7 +31,14 @@ while (my $client = $server->accept) {
     }
     my ($method, $path) = split / /, $request;
     my ($status, $body) = ('404 Not Found', "not found\n");
-    if ($method eq 'POST' && $path eq '/notes') {
+    if ($ENV{STORE} && $path eq '/notes') {
+        read $client, my $text, $headers{'content-length'} || 0;
+        my $store = IO::Socket::INET->new(PeerAddr => $ENV{STORE}, Timeout => 5);
+        print {$store} "$method $path HTTP/1.1\r\nContent-Length: " . length($text) . "\r\n\r\n$text" if $store;
+        my $reply = $store ? join '', <$store> : '';
+        ($status, $body) = $reply =~ m{^HTTP/1.1 (.*?)\r\n.*?\r\n\r\n(.*)\z}s ? ($1, $2) : ('502 Bad Gateway', '');
+    }
+    elsif ($method eq 'POST' && $path eq '/notes') {
         read $client, my $text, $headers{'content-length'} || 0;
         open my $file, '>>', $notes or die "$notes: $!";
         print {$file} "$text\n";
@@ -37,6 +47,7 @@ while (my $client = $server->accept) {
     }
     elsif ($path eq '/notes')   { ($status, $body) = ('200 OK', slurp($notes)) }
     elsif ($path eq '/release') { ($status, $body) = ('200 OK', slurp('/srv/release')) }
+    elsif ($path eq '/round')   { ($status, $body) = ('200 OK', $ENV{ROUND} // '') }
     elsif ($path eq '/peer') {
         $status = '200 OK';
         $body = join '', map { "$_: " . ($headers{$_} // '') . "\n" } qw(host x-forwarded-for x-forwarded-proto x-real-ip);
