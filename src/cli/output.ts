@@ -2,10 +2,11 @@ import { stripVTControlCharacters } from 'node:util';
 import type { CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
+import { withNodePaths } from './node-paths.ts';
 import { withConnectionFlags } from './suggestions.ts';
 
 export function print(line: string): void {
-  printVerbatim(withConnectionFlags(line));
+  printVerbatim(withConnectionFlags(withNodePaths(line)));
 }
 
 /** Prints data, in which quoted commands must stay as they are. */
@@ -22,7 +23,7 @@ export function printError({ code, message, hint }: CoveyError, json: boolean): 
   if (json) printErrorJson(code, message, hint);
   else {
     const lines = hint === undefined ? [message] : [message, hint];
-    writeError(`covey: ${withConnectionFlags(sanitizeText(lines.join('\n')))}\n`);
+    writeError(`covey: ${withConnectionFlags(sanitizeText(withNodePaths(lines.join('\n'))))}\n`);
   }
 }
 
@@ -30,7 +31,8 @@ export function printError({ code, message, hint }: CoveyError, json: boolean): 
 export const writeError = (text: string): unknown => process.stderr.write(redactText(text));
 
 /** Writes a line that may suggest a command to standard error. */
-export const printAdvice = (line: string): unknown => writeError(`${withConnectionFlags(line)}\n`);
+export const printAdvice = (line: string): unknown =>
+  writeError(`${withConnectionFlags(withNodePaths(line))}\n`);
 
 export const USAGE_HINT = 'Run `covey --help` or `covey COMMAND --help` for usage.';
 

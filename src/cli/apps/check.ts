@@ -3,7 +3,7 @@ import { defaultDriver } from '../../config/schema.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { EXIT_CHECK_NOT_RUN, EXIT_PROBLEMS } from '../exit.ts';
 import { isJson } from '../options.ts';
-import { print, printError, printJson } from '../output.ts';
+import { print, printError, printJson, printVerbatim } from '../output.ts';
 import { interruptible } from '../session.ts';
 import { addSettingsFlags, hasSettingsFlag } from '../up/flags.ts';
 import { addCheckAsOptions, findLimitWithoutRole } from './check-as-options.ts';
@@ -65,7 +65,7 @@ export function checkCommand(): Command {
             if (json) printJson(result);
             else print(checkResultText(result, options.showCaddyfile ?? false));
             if (!json && !options.as && !options.repo && isOrdinaryProject(result))
-              print(`\n${upAdviceText(result.dir, process.cwd())}`);
+              printVerbatim(`\n${upAdviceText(result.dir, process.cwd())}`);
             if (result.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
           });
         } catch (thrown) {

@@ -61,7 +61,8 @@ it('Ctrl-C reaches a command whose output is piped, and its final output and exi
 });
 
 it.each([
-  ['check', '/work'],
+  ['check', '/work/my shop'],
+  ['ca', '/work/my shop'],
   ['push', '/work/my shop'],
   ['up', '/work/my shop'],
 ])('covey %s mounts the current directory as %s', async (command, mountPoint) => {
