@@ -22,9 +22,28 @@ Results go to standard output. An error goes to standard error as \`covey: MESSA
 [Errors](errors.md) explains the error codes. Ctrl-C cancels the command, and the peer undoes the operation unless it is
 already committed.
 
-An operation prints one line for each finished step. On a terminal, the running steps and the overall progress appear
-below these lines. Set \`NO_COLOR\` to disable colors. If a program such as a build fails, the error includes the end of
-its output. \`--verbose\` streams the full output.
+An operation prints its name, the services that it changes and why, its warnings and its result. It prints the app's
+URLs as soon as the nodes serve them, even if the images are still being copied to the slave:
+
+\`\`\`
+[  2.0s] node1  pull and build the images  running
+Plan: deploy shop
+  web  replaced: new image
+  Unchanged: db
+https://shop.example.com
+[  9.4s] shop: done, deploy 4f8d2c1e-6b0a-4c57-9d1e-2a7b3c9e5f10
+Requests waited up to 0.9 s. Largest cause (0.5 s): the step "start the containers" on node1.
+\`\`\`
+
+| Output | Steps shown |
+| --- | --- |
+| A terminal | The running steps are redrawn at the bottom. A step that took at least 2 seconds leaves a line. Set \`NO_COLOR\` to disable colors. |
+| A pipe or a file | A step gets a line after 2 seconds, and another one every 30 seconds. |
+| A confirmation prompt | None. The changed services and the warnings describe the effects. |
+| \`--plan\` | The list of all steps. Nothing runs. |
+| \`--verbose\` | The list of all steps, and then each step with its full output. |
+
+If a program such as a build fails, the error includes the end of its output.
 
 ### JSON output
 

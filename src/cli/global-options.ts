@@ -18,5 +18,5 @@ export function addGlobalOptions(program: Command): Command {
     .option('--key <file>', "read the client's private key from this file")
     .option('--insecure', 'connect without TLS')
     .option('--json', 'print JSON; streams have one object per line')
-    .option('--verbose', 'show the full output of each step, including build logs');
+    .option('--verbose', 'show every step and its full output, including build logs');
 }

@@ -1,11 +1,10 @@
 import type { WriteStream } from 'node:tty';
 import { styleText } from 'node:util';
 import { createLogUpdate } from 'log-update';
-import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { formatElapsedPrefix, isStepInProgress, progressText, stepText } from './progress-text.ts';
-import { withConnectionFlags } from './suggestions.ts';
-import type { WarningPrinter } from './warning-text.ts';
+import { print } from './output.ts';
+import { formatElapsedPrefix, isStepInProgress, stepLine, stepText } from './progress-text.ts';
+import { hasStepResult, SLOW_STEP_MS, type StepView } from './step-view.ts';
 
 /**
  * A step that is running or being undone. `since` is in milliseconds from the operation's start.
@@ -16,19 +15,13 @@ interface RunningStep {
 }
 
 /** The colours of finished steps. They are omitted if the terminal or NO_COLOR disables colours. */
-const colours = { DONE: 'green', FAILED: 'red', UNDONE: 'yellow' } as const;
+const colours = { DONE: 'green', UNDONE: 'yellow' } as const;
 
 const spinner = ['-', '\\', '|', '/'];
 const FRAME_INTERVAL_MS = 120;
 
-/**
- * Shows an operation on a terminal: finished steps stay, and running steps are redrawn below them.
- */
-export function createLiveView(
-  terminal: WriteStream,
-  elapsed: () => number,
-  warnings: WarningPrinter,
-): { show(progress: Progress): void; close(): void } {
+/** Returns the view for a terminal. It redraws the running steps, and leaves a line for each slow one. */
+export function createLiveView(terminal: WriteStream, elapsed: () => number): StepView {
   const update = createLogUpdate(terminal);
   const running = new Map<string, RunningStep>();
   const done = new Set<string>();
@@ -40,33 +33,33 @@ export function createLiveView(
     else update(lines.join('\n'));
   };
   const printPermanently = (text: string) => {
-    // log-update's `persist` truncates text that is taller than the terminal, such as a long plan.
+    // log-update's `persist` truncates text that is taller than the terminal.
     update.clear();
-    terminal.write(`${withConnectionFlags(text)}\n`);
+    print(text);
   };
   const timer = setInterval(draw, FRAME_INTERVAL_MS);
 
   return {
-    show(progress) {
-      const { plan, step } = progress;
-      if (step) for (const line of warnings.flush()) printPermanently(line);
-      if (plan) {
-        total = plan.steps.length;
-        done.clear(); // steps that ran to compute the plan are not part of it
-      }
-      if (step && isStepInProgress(step)) {
-        running.set(step.id, { step, since: running.get(step.id)?.since ?? elapsed() });
-      } else {
-        if (step) {
-          running.delete(step.id);
-          if (step.state === 'DONE') done.add(step.id);
-          else done.delete(step.id);
-        }
-        for (const text of progressText(progress, elapsed(), warnings))
-          printPermanently(colourize(text, step, terminal));
+    setPlan(plan) {
+      total = plan.steps.length;
+      done.clear(); // steps that ran to compute the plan are not part of it
+    },
+    showStep(step) {
+      const { id, state } = step;
+      const since = running.get(id)?.since ?? elapsed();
+      if (isStepInProgress(step)) running.set(id, { step, since });
+      else {
+        running.delete(id);
+        if (state === 'DONE') done.add(id);
+        else done.delete(id);
+        // A failed step appears in the operation's error, or in a warning.
+        const isNotable = hasStepResult(step) || elapsed() - since >= SLOW_STEP_MS;
+        if (isNotable && (state === 'DONE' || state === 'UNDONE'))
+          printPermanently(styleText(colours[state], stepLine(step, elapsed()), { stream: terminal }));
       }
       draw();
     },
+    print: printPermanently,
     close() {
       clearInterval(timer);
       update.clear();
@@ -92,10 +85,4 @@ export function renderLiveFrame(
   );
   const count = total === 0 ? [] : [`${done} of ${total} steps done`];
   return [...lines, ...count].map((line) => line.slice(0, Math.max(1, width - 1)));
-}
-
-function colourize(text: string, step: StepProgress | null, terminal: WriteStream): string {
-  const state = step?.state;
-  if (state !== 'DONE' && state !== 'FAILED' && state !== 'UNDONE') return text;
-  return styleText(colours[state], text, { stream: terminal });
 }

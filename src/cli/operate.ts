@@ -1,7 +1,5 @@
 import { createInterface } from 'node:readline/promises';
 import type { Command } from 'commander';
-import { isPlainTerminal } from '../config/cli-environment.ts';
-import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { PastOperation__Output as PastOperation } from '../generated/covey/v1/PastOperation.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
@@ -9,16 +7,17 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import { withFullAppName } from './call-and-print.ts';
-import { isContainerStartStep, withFailedLogsHint } from './containers/failed-start-hint.ts';
 import { discardsWrites, withWritesConsent } from './discard-writes.ts';
-import { print, printJson, sanitizeLine } from './output.ts';
-import { isStepInProgress, progressText } from './progress-text.ts';
+import { sanitizeLine } from './output.ts';
 import { type CliSession, withPeer } from './session.ts';
-import { createWarningPrinter, type WarningPrinter } from './warning-text.ts';
+import { type OperationResult, type ProgressOptions, showOperationProgress } from './show-progress.ts';
 
 /** An undo may take this long on each node. */
 const UNDO_TIMEOUT_MS = 10 * 60_000;
 const POLL_INTERVAL_MS = 500;
+
+/** The calls that start a release, after which the app's URLs are printed. */
+const RELEASE_METHODS = [clusterMethods.Deploy, clusterMethods.Rollback, clusterMethods.ChangeSource];
 
 export interface ConfirmationOptions {
   plan?: boolean;
@@ -29,8 +28,8 @@ type OperationRequest = { requestId?: string; planOnly?: boolean };
 
 /**
  * Runs a command that changes an app. With `plan`, it only prints the plan. If there is a
- * `question`, it prints the plan and asks for confirmation, unless `yes` is set. Then it runs the
- * operation and shows its progress.
+ * `question`, it prints the plan's effects and asks for confirmation, unless `yes` is set. Then it
+ * runs the operation and shows its progress.
  */
 export async function runOperationCommand<Request extends OperationRequest>(
   command: Command,
@@ -48,22 +47,23 @@ export async function runOperationCommand<Request extends OperationRequest>(
   await withPeer(command, async (session) => {
     const baseRequest =
       typeof request === 'function' ? await request(session) : await withFullAppName(request, session);
-    const run = (overrides: Partial<Request>) =>
-      runOperationOnPeer(session, method, { ...baseRequest, ...overrides });
-    const shownPlan = plan || !yes ? (await run({ planOnly: true } as Partial<Request>)).plan : undefined;
+    const run = (overrides: Partial<Request>, display: ProgressOptions) =>
+      runOperationOnPeer(session, method, { ...baseRequest, ...overrides }, display);
+    const shownPlan =
+      plan || !yes ? (await run({ planOnly: true } as Partial<Request>, { hasSteps: plan })).plan : undefined;
     const prompt = typeof question === 'function' ? question(shownPlan) : (question ?? '');
     if (plan || (!yes && !(await askForConfirmation(prompt, session)))) return;
     const pinned = { ...(shownPlan && pinToPlan?.(shownPlan)), planOnly: false };
-    const { outcome } = await runConfirmingWrites(
+    const hasUrls = RELEASE_METHODS.some(({ path }) => path === method.path);
+    const servingLines = hasUrls ? (app: string) => loadAppUrls(app, session) : undefined;
+    await runConfirmingWrites(
       session,
-      (fields) => run({ ...pinned, ...fields } as Partial<Request>),
+      (fields) => run({ ...pinned, ...fields } as Partial<Request>, { shown: shownPlan, servingLines }),
       {
         isGiven: options.yes === true || discardsWrites(shownPlan),
         hasYesFlag: command.options.some(({ long }) => long === '--yes'),
       },
     );
-    if (outcome && !session.json && method.path === clusterMethods.Deploy.path)
-      await printSites(outcome, session);
   });
 }
 
@@ -77,12 +77,14 @@ export function runConfirmingWrites<Result>(
   return withWritesConsent(run, { ...consent, ask: process.stdin.isTTY && !session.json ? ask : undefined });
 }
 
-/** Prints the URLs at which the app is now served. */
-async function printSites({ app }: Outcome, { connection, signal }: CliSession): Promise<void> {
+/** Returns the URLs at which the app is now served. */
+async function loadAppUrls(app: string, { connection, signal }: CliSession): Promise<string[]> {
   try {
     const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
-    for (const url of apps.find(({ name }) => name === app)?.urls ?? []) print(sanitizeLine(url));
-  } catch {} // the operation has succeeded, and that is already reported
+    return (apps.find(({ name }) => name === app)?.urls ?? []).map(sanitizeLine);
+  } catch {
+    return []; // the operation is committed, so this must not fail the command
+  }
 }
 
 /** @throws CoveyError `invalid` if a confirmation is required and there is no terminal */
@@ -108,11 +110,6 @@ export async function askForConfirmation(
   }
 }
 
-interface OperationResult {
-  plan?: Plan;
-  outcome?: Outcome;
-}
-
 /**
  * Runs an operation on a peer and shows its progress. After Ctrl-C, the peer undoes the operation,
  * or finishes it if it has already committed. This function waits for that, and its error states
@@ -122,64 +119,20 @@ export async function runOperationOnPeer<Request extends OperationRequest>(
   session: CliSession,
   method: RpcMethod<Request, Progress>,
   request: Request,
+  display: Omit<ProgressOptions, 'result'> = {},
 ): Promise<OperationResult> {
   const { connection, signal } = session;
   const result: OperationResult = {};
   try {
-    return await showOperationProgress(connection.stream(method, request, { signal }), session, result);
+    const stream = connection.stream(method, request, { signal });
+    return await showOperationProgress(stream, session, { hasSteps: request.planOnly, ...display, result });
   } catch (thrown) {
     const { plan } = result;
     if (!signal.aborted || plan === undefined || request.planOnly) throw thrown;
     const id = request.requestId || (await findRequestId(plan, session));
     const finished = id === undefined ? undefined : await waitForResult(session, plan.app, id);
-    throw finished === undefined ? thrown : interruptedError(finished);
+    throw finished === undefined ? thrown : interruptedError(finished, plan);
   }
-}
-
-/**
- * Prints an operation's plan, the result of each step and the outcome. On a terminal, running steps
- * are shown below the finished ones. With `--verbose`, the full output of each step is printed.
- */
-export async function showOperationProgress(
-  stream: AsyncIterable<Progress>,
-  { json, verbose, shownWarnings }: Pick<CliSession, 'json' | 'verbose' | 'shownWarnings'>,
-  result: OperationResult = {},
-): Promise<OperationResult> {
-  const startedAt = performance.now();
-  const elapsed = () => performance.now() - startedAt;
-  const warnings = createWarningPrinter(shownWarnings);
-  const live = json || verbose ? undefined : await openLiveView(process.stdout, elapsed, warnings);
-  let hasStartedContainers = false;
-  try {
-    for await (const progress of stream) {
-      const { plan, step, outcome } = progress;
-      if (plan) result.plan = plan;
-      if (outcome) result.outcome = outcome;
-      if (step && isContainerStartStep(step.id)) hasStartedContainers = true;
-      if (json) printJson(withoutEmpty(progress));
-      else if (live) live.show(progress);
-      else if (verbose || !isStepInProgress(step))
-        for (const text of progressText(progress, elapsed(), warnings)) print(text);
-    }
-  } catch (thrown) {
-    throw hasStartedContainers && result.plan ? withFailedLogsHint(thrown, result.plan) : thrown;
-  } finally {
-    live?.close();
-    for (const line of warnings.flush()) print(line);
-  }
-  return result;
-}
-
-/** Returns the live view if the terminal supports it. A terminal of unknown size has 0 columns. */
-async function openLiveView(out: typeof process.stdout, elapsed: () => number, warnings: WarningPrinter) {
-  if (!out.isTTY || out.columns === 0 || isPlainTerminal()) return undefined;
-  const { createLiveView } = await import('./live.ts');
-  return createLiveView(out, elapsed, warnings);
-}
-
-/** Removes the empty fields, which every decoded message has by default. */
-function withoutEmpty(progress: Progress): Partial<Progress> {
-  return Object.fromEntries(Object.entries(progress).filter(([, value]) => value !== null && value !== ''));
 }
 
 /**
@@ -226,7 +179,9 @@ async function waitForResult(
   return undefined;
 }
 
-function interruptedError({ app, operation, outcome, pending, toMaster }: PastOperation): CoveyError {
+function interruptedError(finished: PastOperation, { purpose, newMaster }: Plan): CoveyError {
+  const { app, outcome, pending, toMaster } = finished;
+  const operation = newMaster ? purpose : finished.operation;
   const hint = `Run \`covey app ${app}\` to see the current state.`;
   if (outcome === 'done') {
     const location = toMaster === '' ? '' : ` The app is on ${toMaster}.`;

@@ -1,41 +1,76 @@
+import { isDeepStrictEqual } from 'node:util';
+import { formatSize } from '../access/sizes.ts';
 import type { Expected__Output as Expected } from '../generated/covey/v1/Expected.ts';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
-import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
+import type { ServiceChange__Output as ServiceChange } from '../generated/covey/v1/ServiceChange.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { formatElapsed } from '../lib/durations.ts';
 import { waitText } from '../lib/wait-text.ts';
-import { readProgressWarning, readWarnings } from '../lib/warnings.ts';
+import { readWarnings } from '../lib/warnings.ts';
 import { sanitizeLine } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
-/** Returns the permanent lines for one progress message. `elapsed` is in milliseconds. */
-export function progressText(progress: Progress, elapsed: number, warnings: WarningPrinter): string[] {
-  const { plan, step, outcome } = progress;
-  const warning = readProgressWarning(progress);
-  const width = Math.max(0, ...(plan?.steps ?? []).map(({ node }) => node.length));
+export interface PlanTextOptions {
+  /** True to list the steps. */
+  hasSteps?: boolean | undefined;
+  /** A plan of the same operation that the user has seen. Its unchanged parts are not repeated. */
+  shown?: Plan | undefined;
+  /** True if the command has already printed which operation it runs. */
+  isAnnounced?: boolean | undefined;
+}
+
+/** Returns a plan's heading, the changes to its services, its steps, its estimates and its warnings. */
+export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTextOptions = {}): string[] {
+  const { hasSteps = false, shown, isAnnounced = false } = options;
+  const ifNew = (linesOf: (plan: Plan) => string[]): string[] =>
+    shown && isDeepStrictEqual(linesOf(shown), linesOf(plan)) ? [] : linesOf(plan);
+  const details = [...ifNew(serviceChangeLines), ...(hasSteps ? ifNew(stepListLines) : [])];
+  const hasHeading = details.length > 0 || !(shown || isAnnounced);
+  // An older peer's warnings name no app, and several apps of one command may get the same text.
+  const planWarnings = readWarnings(plan).map((warning) => ({ app: plan.app, ...warning }));
   return [
-    ...(plan === null ? [] : [...warnings.flush(), operationPlanText(plan, width, warnings)]),
-    ...(step === null ? [] : [...warnings.flush(), stepLine(step, elapsed)]),
-    ...(warning === undefined ? [] : warnings.next(warning, `${formatElapsedPrefix(elapsed)} `)),
-    ...(outcome === null ? [] : [...warnings.flush(), outcomeText(outcome, elapsed, warnings)]),
+    ...(hasHeading ? [`Plan: ${operationText(plan)}`] : []),
+    ...details,
+    ...(plan.expected && !shown ? expectedText(plan.expected) : []),
+    ...warnings.list(planWarnings),
   ];
 }
 
-export function operationPlanText(plan: Plan, width: number, warnings: WarningPrinter): string {
+/** Returns the operation in the user's terms, such as `move shop to node2`. */
+function operationText({ app, operation, purpose, newMaster }: Plan): string {
+  if (purpose === 'replica') return `change the replication of ${app}`;
   // The API still uses the former name of `covey verify`.
-  const operation = plan.operation === 'prove' ? 'verify' : plan.operation;
-  const lines = [`Plan: ${operation} ${plan.app}`];
-  for (const [index, step] of plan.steps.entries()) {
-    if (step.afterCommit && !plan.steps[index - 1]?.afterCommit) {
-      lines.push('      -- from here on, a failure no longer undoes the operation --');
-    }
-    lines.push(`${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${sanitizeLine(step.title)}`);
-  }
-  if (plan.expected) lines.push(...expectedText(plan.expected));
-  // An older peer's warnings name no app, and several apps of one command may get the same text.
-  const planWarnings = readWarnings(plan).map((warning) => ({ app: plan.app, ...warning }));
-  return [...lines, ...warnings.list(planWarnings)].join('\n');
+  const term = purpose || (operation === 'prove' ? 'verify' : operation);
+  return `${term} ${app}${newMaster ? ` to ${newMaster}` : ''}`;
+}
+
+const changedServicesOf = (plan: Plan | undefined): ServiceChange[] =>
+  (plan?.services ?? []).filter(({ change }) => change !== 'kept');
+
+/** Returns a line for each service that changes, and one for all others. */
+function serviceChangeLines(plan: Plan): string[] {
+  const changed = changedServicesOf(plan);
+  const kept = plan.services.filter((each) => !changed.includes(each)).map(({ service }) => service);
+  if (changed.length === 0)
+    return kept.length === 0 ? [] : ['  No service has changed, so nothing restarts.'];
+  const width = Math.max(...changed.map(({ service }) => service.length));
+  const lines = changed.map(({ service, change, reasons, startFirst }) => {
+    const why = reasons.length === 0 ? '' : `: ${reasons.join(', ')}`;
+    return `${service.padEnd(width)}  ${change}${startFirst ? ' (start-first)' : ''}${why}`;
+  });
+  if (kept.length > 0) lines.push(`Unchanged: ${kept.join(', ')}`);
+  return lines.map((line) => `  ${sanitizeLine(line)}`);
+}
+
+function stepListLines({ steps }: Plan): string[] {
+  const width = Math.max(0, ...steps.map(({ node }) => node.length));
+  return steps.flatMap((step, index) => [
+    ...(step.afterCommit && !steps[index - 1]?.afterCommit
+      ? ['      -- from here on, a failure no longer undoes the operation --']
+      : []),
+    `${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${sanitizeLine(step.title)}`,
+  ]);
 }
 
 /** Returns the estimates for a move's transfer size and hold time, if there are any. */
@@ -49,8 +84,8 @@ function expectedText({ bytes, holdMs }: Expected): string[] {
   return all.length === 0 ? [] : [`Expected: ${all.join('; ')}`];
 }
 
-export const isStepInProgress = (step: StepProgress | null): boolean =>
-  step?.state === 'RUNNING' || step?.state === 'UNDOING';
+export const isStepInProgress = ({ state }: StepProgress): boolean =>
+  state === 'RUNNING' || state === 'UNDOING';
 
 /** Returns a line such as `[  3.2s] node1  build  done`. `elapsed` is in milliseconds. */
 export function stepLine(step: StepProgress, elapsed: number): string {
@@ -67,10 +102,23 @@ export function stepText(step: StepProgress): string {
   return `${step.node}  ${sanitizeLine(step.title)}  ${state}${percent}${detail}`;
 }
 
-function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter): string {
+/** Returns the line for a step that has failed before the operation had a plan. */
+export function failedPreparationLine({ title, node }: StepProgress, elapsed: number): string {
+  return `${formatElapsedPrefix(elapsed)} The step "${sanitizeLine(title)}" failed on ${node}. The app was not changed.`;
+}
+
+/** Returns the `done` line, which scripts match, and the lines that follow it. */
+export function outcomeLines(
+  outcome: Outcome,
+  plan: Plan | undefined,
+  elapsed: number,
+  warnings: WarningPrinter,
+): string[] {
+  const changed = changedServicesOf(plan);
   const lines = [`${formatElapsedPrefix(elapsed)} ${outcome.app}: done`];
   if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
   if (outcome.wait) lines.push(sanitizeLine(waitText(outcome.wait)));
+  else if (changed.some(({ startFirst }) => startFirst)) lines.push('No requests were held.');
   if (outcome.wait?.fix) lines.push(`    fix: ${sanitizeLine(outcome.wait.fix)}`);
   if (outcome.silentNodes.length > 0) {
     lines.push(
@@ -82,8 +130,14 @@ function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter
       `warning: ${outcome.formerSlave} is no longer the slave. The app has no slave, so its volumes are not replicated.`,
     );
   }
-  lines.push(...outcome.snapshots.map((name) => `saved snapshot ${sanitizeLine(name)}`));
-  return lines.join('\n');
+  return [...lines, ...savedDataLines(outcome)];
+}
+
+/** The ID of a backup is abbreviated as in `covey backups`. Its snapshots are only a means to create it. */
+function savedDataLines({ backup, snapshots }: Outcome): string[] {
+  if (!backup) return snapshots.map((name) => `saved snapshot ${sanitizeLine(name)}`);
+  const size = backup.bytes > 0 ? ` (${formatSize(backup.bytes)})` : '';
+  return [`saved backup ${sanitizeLine(backup.id.slice(0, 8))}${size}`];
 }
 
 export function formatElapsedPrefix(elapsed: number): string {

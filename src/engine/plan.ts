@@ -51,6 +51,10 @@ export type OperationName = z.output<typeof operationName>;
 export interface Plan {
   readonly app: string;
   readonly operation: OperationName;
+  /** The operation in the user's terms, if `operation` is too general. */
+  readonly purpose?: 'move' | 'failover' | 'replica';
+  /** For a move or a failover. */
+  readonly newMaster?: string;
   readonly steps: readonly Readonly<Step>[];
   readonly warnings: readonly Problem[];
   /** Groups of consecutive steps, by ID, in which a node does not wait for the steps of other nodes. */

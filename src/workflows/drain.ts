@@ -176,6 +176,8 @@ export async function planDrainOperation(
     plan: {
       app: node,
       operation: 'drain',
+      purpose: '',
+      newMaster: '',
       snapshots: [],
       target: '',
       from: '',

@@ -95,6 +95,8 @@ export async function planDrillOperation(
   const plan: Plan = {
     app: name,
     operation: 'drill',
+    purpose: '',
+    newMaster: '',
     steps,
     snapshots: [],
     target: '',

@@ -116,7 +116,7 @@ it('a start-first deploy replaces only the stateless service, and no request is 
   const before = await count();
   await publishRelease('two');
   const traffic = startTraffic(HOST, '/count');
-  const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+  const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose');
   expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('start the new containers of web alongside the old ones');
   expect(stdout).not.toContain('hold new requests');
@@ -143,7 +143,7 @@ it('a start-first deploy that fails leaves the old containers running and loses 
 it('a code-only rollback also starts the new containers first and leaves the database running', async () => {
   const db = await onlyContainer('db');
   const traffic = startTraffic(HOST, '/count');
-  const rollback = await covey('node2', 'rollback', app.name, '--code-only', '--yes');
+  const rollback = await covey('node2', 'rollback', app.name, '--code-only', '--yes', '--verbose');
   expect(`${rollback.exitCode} ${rollback.stderr}`).toMatch(/^0 /);
   expect(rollback.stdout).toContain('start the new containers of web alongside the old ones');
   expect((await traffic.end()).failed).toEqual([]);
@@ -154,7 +154,7 @@ it('a code-only rollback also starts the new containers first and leaves the dat
 it('a rollback with data holds requests and restores the data of the target release', async () => {
   const before = await count();
   // The rollback restores the volumes as they were when release "two" was replaced.
-  const { exitCode, stderr, stdout } = await covey('node2', 'rollback', app.name, '--yes');
+  const { exitCode, stderr, stdout } = await covey('node2', 'rollback', app.name, '--yes', '--verbose');
   expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
   expect(stdout).toContain('hold new requests');
   await expectRelease('two');
@@ -166,7 +166,7 @@ it('a deploy that changes a service with data holds requests and replaces that s
   const before = await count();
   await publishRelease('three', { db: '    environment: { CHANGED: "1" }' });
   const traffic = startTraffic(HOST, '/count');
-  const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+  const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose');
   expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('hold new requests');
   expect(stdout).toContain('db may change too');

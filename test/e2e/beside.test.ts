@@ -81,7 +81,7 @@ describe('a start-first deploy of an app without data', () => {
     const before = await expectSingleContainer('one');
     await publishRelease('two');
     const traffic = startTraffic(HOST, '/release');
-    const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+    const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose');
     expect((await traffic.end()).failed).toEqual([]);
     expect(stdout).toContain('start the new containers alongside the old ones');
     expect(stdout).not.toContain('hold new requests');
@@ -91,7 +91,7 @@ describe('a start-first deploy of an app without data', () => {
   it('also applies to rollbacks, and no request fails', async () => {
     const traffic = startTraffic(HOST, '/release');
     for (const name of ['one', 'two']) {
-      const { stdout, stderr, exitCode } = await covey('node2', 'rollback', app.name, '--yes');
+      const { stdout, stderr, exitCode } = await covey('node2', 'rollback', app.name, '--yes', '--verbose');
       expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
       expect(stdout).toContain('start the new containers alongside the old ones');
       await expectSingleContainer(name);
@@ -118,7 +118,7 @@ describe('a start-first deploy of an app without data', () => {
   it('is not used if `covey.beside` is false: requests are held and the container keeps its name', async () => {
     await publishRelease('three', '    labels:\n      covey.beside: "false"');
     const traffic = startTraffic(HOST, '/release');
-    const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+    const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose');
     expect((await traffic.end()).failed).toEqual([]);
     expect(stdout).toContain('hold new requests');
     await expectSingleContainer('three');

@@ -98,7 +98,7 @@ it('a deployed app moves, boots, rolls back and fails over without git or any re
   const image = await imageIds('node1', one);
   await cutOffGit(one, ...NODES);
 
-  const moved = await covey('node3', 'move', one.name, '--to', 'node3', '--same-commit');
+  const moved = await covey('node3', 'move', one.name, '--to', 'node3', '--same-commit', '--verbose');
   expect([moved.exitCode, moved.stderr]).toEqual([0, '']);
   expect(moved.stdout).toContain('copy the images from node1');
   await expectReleases('newer', 'two');

@@ -98,7 +98,7 @@ it('the backup of an app without a slave is verified on a node that never ran th
     await copyBackupStore('node2', 'node1');
     expect((await covey('node1', 'backup', appWithoutSlave.name)).exitCode).toBe(0);
     for (const node of ['node2', 'node3']) await copyBackupStore('node1', node);
-    const { exitCode, stdout, stderr } = await covey('node1', 'verify', appWithoutSlave.name);
+    const { exitCode, stdout, stderr } = await covey('node1', 'verify', appWithoutSlave.name, '--verbose');
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(/node[23] +remove the copy +done/);
     for (const node of ['node2', 'node3']) {

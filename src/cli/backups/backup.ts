@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withFullAppName } from '../call-and-print.ts';
-import { showOperationProgress } from '../operate.ts';
 import { APP_HELP, WAIT_HELP } from '../options.ts';
 import { withPeer } from '../session.ts';
+import { showOperationProgress } from '../show-progress.ts';
 import { runClusterBackup } from './cluster.ts';
 
 const help = `

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withFullAppName } from '../call-and-print.ts';
-import { showOperationProgress } from '../operate.ts';
 import { APP_HELP } from '../options.ts';
 import { withPeer } from '../session.ts';
+import { showOperationProgress } from '../show-progress.ts';
 
 const help = `
 A node with enough free space restores the backup into an isolated copy of the

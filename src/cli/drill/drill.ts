@@ -15,10 +15,11 @@ import {
 import { type DrillDriver, moveBackAfterDrill, runDrill } from '../../workflows/drill-run.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { askForConfirmation, assertCanConfirm, showOperationProgress } from '../operate.ts';
+import { askForConfirmation, assertCanConfirm } from '../operate.ts';
 import { APP_HELP, addFormerOption, PLAN_HELP, parsePositiveIntegerOption, YES_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
+import { showOperationProgress } from '../show-progress.ts';
 import { formatDrillPlan, formatDrillReport } from './plan.ts';
 
 interface Options {
@@ -116,6 +117,7 @@ const createCliDriver = (name: string, shortName: string, session: CliSession): 
     const { outcome } = await showOperationProgress(
       connection.stream(clusterMethods.Deploy, request, { signal }),
       session,
+      { isAnnounced: true },
     );
     return outcome?.sentBytes ?? 0;
   },

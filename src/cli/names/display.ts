@@ -97,8 +97,12 @@ export function withShortNames(connection: PeerConnection, signal: AbortSignal):
       },
       async *stream(method, request, options) {
         noteRequest(request);
+        let streamedApp = requestedApp;
         for await (const reply of connection.stream(method, request, options)) {
+          // The reader may have made other calls since the previous message.
+          requestedApp = streamedApp;
           if (isProgress(reply)) notePlan(reply);
+          streamedApp = requestedApp;
           yield isProgress(reply) ? await shortenReply(reply) : reply;
         }
       },

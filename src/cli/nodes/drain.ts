@@ -106,7 +106,10 @@ export function drain(): Command {
             node,
             deployOptions: { wait: options.wait ?? false, sameCommit: options.sameCommit ?? false },
             listApps,
-            deploy: (request) => runOperationOnPeer(session, clusterMethods.Deploy, request).then(() => []),
+            deploy: (request) =>
+              runOperationOnPeer(session, clusterMethods.Deploy, request, { isAnnounced: true }).then(
+                () => [],
+              ),
             signal,
           }))
             await reportEvent(event, report, session);

@@ -11,8 +11,9 @@ import { failoverLines } from '../apps/failover-text.ts';
 import { discardsWrites } from '../discard-writes.ts';
 import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } from '../operate.ts';
 import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
-import { operationPlanText } from '../progress-text.ts';
+import { planLines } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
+import type { ProgressOptions } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { dataRisksOf } from './data-risks.ts';
 import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
@@ -59,22 +60,25 @@ export async function deployWithSettings(
     needsReview || noStart ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
   if (planned && noStart) assertPlanStartsNothing(planned.plan);
   const review = { ...options, isAdoption: request.adopt ?? false };
-  if (planned && needsReview && !(await reviewPlan(session, planned, review))) return false;
+  const isReviewed = planned !== undefined && needsReview && hasToBeReviewed(planned.plan, options);
+  if (isReviewed && !(await reviewPlan(session, planned, review))) return false;
   if (options.plan) return false;
+  const display: ProgressOptions = {
+    shown: isReviewed ? planned.plan : undefined,
+    servingLines: (app, plan) => loadUrlLines(session, app, { plan, isFirst: stored === undefined }),
+  };
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
   const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
   const { plan, outcome } = await runConfirmingWrites(
     session,
-    (fields) => runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned, ...fields }),
+    (fields) => runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned, ...fields }, display),
     { isGiven: yes || discardsWrites(planned?.plan), hasYesFlag: true },
   ).catch((thrown: unknown) => {
     throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
   });
   if (outcome) await reportProtectedSites(session, outcome.app, request.protect);
-  if (outcome && !session.json) {
+  if (outcome && !session.json)
     for (const line of imageVolumeLines(plan, stored ? undefined : planned?.plan, stored)) print(line);
-    await printUrls(session, outcome.app, { plan, isFirst: stored === undefined });
-  }
   return true;
 }
 
@@ -96,19 +100,19 @@ function imageVolumeLines(
     .map(({ path }) => sanitizeLine(`${path} is stored in a volume that ${effect}.`));
 }
 
-/** Prints the URLs of an app that was just deployed. Only its record has those of a CADDYFILE. */
-async function printUrls(
+/** Returns the URLs of an app that was just deployed. Only its record has those of a CADDYFILE. */
+async function loadUrlLines(
   { connection, signal }: CliSession,
   app: string,
   { plan, isFirst }: { plan: Plan | undefined; isFirst: boolean },
-): Promise<void> {
+): Promise<string[]> {
   const { urls } = await connection
     .call(clusterMethods.Settings, { app }, { signal })
     // The deploy has succeeded, so this must not fail the command.
     .catch(() => ({ urls: plan?.summary?.sites.map(({ url }) => url) ?? [] }));
-  for (const url of urls) print(sanitizeLine(url));
   if (urls.length === 0 && isFirst)
-    print(`${app} has no domain. Add one with \`covey domain add ${app} HOST\`.`);
+    return [`${app} has no domain. Add one with \`covey domain add ${app} HOST\`.`];
+  return urls.map(sanitizeLine);
 }
 
 /** Returns a request's plan without printing it, or undefined if the request has already run. */
@@ -140,6 +144,11 @@ interface ReviewContext extends Pick<UpDeployOptions, 'stored'> {
   isAdoption: boolean;
 }
 
+/** A redeploy that risks no data and leaves the app running needs no review. */
+function hasToBeReviewed(plan: Plan, { stored, plan: isPlanOnly = false }: UpDeployOptions): boolean {
+  return isPlanOnly || !stored || stopsRunningApp(plan) || dataRisksOf(plan, stored).length > 0;
+}
+
 /** Shows as much of a plan as the user has to see. Returns true if the deploy should run. */
 async function reviewPlan(
   session: CliSession,
@@ -149,11 +158,10 @@ async function reviewPlan(
   const { app } = planned.plan;
   const risks = stored ? dataRisksOf(planned.plan, stored) : [];
   const stops = stopsRunningApp(planned.plan);
-  if (stored && risks.length === 0 && !stops && !isPlanOnly) return true;
   // `--plan` is the way to see the accepted warnings again.
   const accepted = isPlanOnly ? readWarnings({ warningDetails: planned.plan.acceptedWarnings }) : [];
   const reviewed = { ...planned, warnings: [...planned.warnings, ...accepted] };
-  printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly || (isAdoption && !yes) });
+  printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly });
   if (isPlanOnly || yes) return !isPlanOnly;
   const riskList = [
     ...(stops ? [`This deploy stops ${app}.`] : []),
@@ -176,6 +184,7 @@ async function reviewPlan(
   return isConfirmed;
 }
 
+/** Prints a plan. Without `hasSteps`, the summary of an app that has settings is omitted as known. */
 export function printPlanned(
   session: CliSession,
   { plan, warnings }: PlannedUp,
@@ -186,12 +195,16 @@ export function printPlanned(
     return;
   }
   const printer = createWarningPrinter(session.shownWarnings);
-  const width = Math.max(0, ...plan.steps.map(({ node }) => node.length));
-  const lines = [
-    ...planSummaryLines(plan, context),
-    ...printer.list(warnings.map((warning) => ({ app: plan.app, ...warning }))),
-    ...(hasSteps ? ['', operationPlanText(plan, width, printer)] : []),
-  ];
+  const hasSummary = hasSteps || !context.stored;
+  const summary = hasSummary ? planSummaryLines(plan, context) : [];
+  const warningLines = printer.list(warnings.map((warning) => ({ app: plan.app, ...warning })));
+  const changes = planLines(plan, printer, {
+    hasSteps: hasSteps || session.verbose,
+    isAnnounced: hasSummary,
+  });
+  const lines = hasSummary
+    ? [...summary, ...warningLines, ...(changes.length > 0 ? ['', ...changes] : [])]
+    : [...changes, ...warningLines];
   print(`\n${lines.join('\n')}\n`);
 }
 

@@ -14,6 +14,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
     plan: {
       app: plan.app,
       operation: plan.operation,
+      ...(plan.purpose && { purpose: plan.purpose, newMaster: plan.newMaster ?? '' }),
       ...warningFields(plan.warnings.map((warning) => ({ app: plan.app, ...warning }))),
       acceptedWarnings: accepted.map((warning) => ({ app: plan.app, ...warning })),
       snapshots: [...(plan.restores ?? [])],

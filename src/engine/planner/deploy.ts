@@ -94,6 +94,11 @@ export function planDeploy(input: DeployInput): DeployPlan {
   return {
     app: name,
     operation: target ? 'rollback' : 'deploy',
+    ...(old &&
+      old.master !== master && {
+        purpose: data.from === 'replicas' ? 'failover' : 'move',
+        newMaster: master,
+      }),
     steps: steps.list,
     parallel: steps.parallel,
     warnings: [

@@ -4,7 +4,7 @@ import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
 import { clearScopeOf } from '../../app/plain-project.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
-import { isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
+import { type AppSettings, isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
 import { isAppStopped, onlyRunningField, stoppedServicesOf } from '../../app/stopped.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -28,7 +28,7 @@ export function addFetch(
   const hosts = trial?.hosts;
   const settings = releaseSettingsOf(identity.name, record);
   const fetch = { kind: 'fetch', folder, project, repo, branch, commit, from, hosts } as const;
-  steps.add(node, `fetch commit ${abbreviateCommit(commit)} from ${from}`, {
+  steps.add(node, `fetch ${describeCode(commit, record.settings)} from ${from}`, {
     ...fetch,
     ...(settings && { settings }),
   });
@@ -239,6 +239,11 @@ function addPruneOn(
   const needed = { keep, ...(from && { from }), ...(isOut && { everything: true }) };
   const prune = { kind: 'prune', project: identity.project, ...needed } as const;
   steps.add(node, 'remove unused images', prune, suffix);
+}
+
+/** Names a release's code in a step title. The commit of an upload is internal, and unknown to its user. */
+export function describeCode(commit: string, settings: AppSettings | null | undefined): string {
+  return settings?.source?.kind === 'upload' ? 'the uploaded files' : `commit ${abbreviateCommit(commit)}`;
 }
 
 export function abbreviateCommit(commit: string): string {

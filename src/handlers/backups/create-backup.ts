@@ -54,7 +54,7 @@ export async function backUpApp(deps: BackupDeps, app: string, options: BackupOp
     const saved = await upload(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, options);
     for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
     await record(saved);
-    emit({ outcome });
+    emit({ outcome: { ...outcome, backup: { id: saved.id, bytes: saved.bytes } } });
     return saved;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
@@ -117,7 +117,10 @@ async function runSnapshot(
   // Withhold the snapshot's outcome and extend its plan, because the upload still follows.
   const emit: EmitProgress = ({ outcome: reported, plan, ...progress }) => {
     if (reported) outcome = reported;
-    else if (plan) options.emit({ plan: { ...plan, steps: [...(plan.steps ?? []), uploadStep(node)] } });
+    else if (plan)
+      options.emit({
+        plan: { ...plan, purpose: 'backup', steps: [...(plan.steps ?? []), uploadStep(node)] },
+      });
     else options.emit(progress);
   };
   await runOperation(deps, { ...options, emit, app, kind: 'snapshot' }, (operation) =>

@@ -272,7 +272,7 @@ export function testRollingDeploy({ app, waitUntilHealthy, startWriter, expectNo
     const leader = await waitUntilHealthy();
     const writer = await startWriter('node3');
     await writer.waitForRows();
-    const { stdout } = await deploy('node2', app().http, '--master', MASTER);
+    const { stdout } = await deploy('node2', app().http, '--master', MASTER, '--verbose');
     const started = [...stdout.matchAll(/ (node\d) +start db +done| (node\d) +start the containers +done/g)];
     expect(started.map(([, one, other]) => one ?? other).at(-1)).toBe(leader);
     await waitUntilHealthy();

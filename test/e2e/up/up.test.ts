@@ -57,7 +57,12 @@ it('deploys new code and variables with a second `up`, and does not seed the dat
     '.env': `PASSWORD=${SECOND_PASSWORD}\n`,
     'data/notes': 'stale\n',
   });
-  await laptop.covey(APP, 'up');
+  const output = await laptop.covey(APP, 'up');
+  expect(output.split(`https://${HOST}\n`)).toEqual([
+    expect.any(String),
+    expect.stringContaining(`${APP}: done, deploy `),
+  ]);
+  expect(output).not.toContain('record the release in Consul');
   expect(await fetchPage('node1', HOST, '/release')).toBe('two\n');
   expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(SECOND_PASSWORD);
@@ -66,6 +71,7 @@ it('deploys new code and variables with a second `up`, and does not seed the dat
 it('moves the app with the data of every volume, and keeps a replica', async () => {
   const before = await record(APP);
   const output = await laptop.covey(APP, 'move', APP, '--to', String(before?.slave));
+  expect(output).toContain(`Plan: move ${APP} to ${before?.slave}\n`);
   expect(output).toMatch(/Requests waited up to [\d.]+ s\. Largest cause \([\d.]+ s\): \w/);
   expect(await record(APP)).toMatchObject({ master: before?.slave, slave: before?.master });
   expect(await fetchPage('node2', HOST, '/notes')).toBe('seeded\ntext=written\n');

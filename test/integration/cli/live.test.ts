@@ -1,6 +1,8 @@
+import { setTimeout } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
+import { SLOW_STEP_MS } from '../../../src/cli/step-view.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import {
@@ -27,6 +29,7 @@ async function onTerminal(
   env: Record<string, string>,
   deploy: () => AsyncGenerator<Progress, void>,
   size = 'rows 24 cols 100',
+  flags: string[] = [],
 ): Promise<string> {
   const served = await startFakePeer({ Deploy: deploy });
   const covey = [
@@ -36,6 +39,7 @@ async function onTerminal(
     ...shopRepoAndBranch,
     '--master',
     'node1',
+    ...flags,
     ...peerArgs(served),
   ].join(' ');
   const { stdout } = await execa('script', ['-qec', `stty ${size}; ${covey}`, '/dev/null'], {
@@ -56,7 +60,13 @@ const remainingLines = (written: string): string[] =>
     .split('\n')
     .filter((line) => line !== '' && !/ [-\\|/] node1 | of 2 steps done$/.test(line));
 
-test('a terminal shows the running steps and keeps the finished ones', async () => {
+async function* slowDeploy(): AsyncGenerator<Progress, void> {
+  yield* deployProgress.slice(0, 2);
+  await setTimeout(SLOW_STEP_MS * 2); // The delay makes the step slow.
+  yield* deployProgress.slice(2);
+}
+
+test('a terminal shows the running steps and erases the quick ones', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield* deployProgress;
   });
@@ -65,15 +75,17 @@ test('a terminal shows the running steps and keeps the finished ones', async () 
   expect(written).toContain(ERASE_LINE);
   expect(remainingLines(written)).toEqual([
     'Plan: deploy shop_master.ddb14',
-    '   1  node1  build',
-    '      -- from here on, a failure no longer undoes the operation --',
-    '   2  node1  write the record',
-    '[time] node1  build  done',
     '[time] warning: shop.example.com was routed to node2',
     '[time] shop_master.ddb14: done, deploy id-1',
     'warning: node3 did not confirm the change yet and will apply it as soon as possible.',
   ]);
   expect(written.lastIndexOf(SHOW_CURSOR)).toBeGreaterThan(written.lastIndexOf(ERASE_LINE));
+});
+
+test('a terminal keeps a line for a slow step', async () => {
+  expect(remainingLines(await onTerminal({ TERM: 'xterm' }, slowDeploy))).toContain(
+    '[time] node1  build  done',
+  );
 });
 
 test('steps that ran before the plan do not count toward its progress', async () => {
@@ -103,10 +115,14 @@ test('after a failure, the running steps are erased and the cursor is shown befo
 test('a plan that is taller than the terminal is printed in full', async () => {
   const step = { node: 'node1', title: 'look', afterCommit: false };
   const steps = Array.from({ length: 40 }, (_, index) => ({ ...step, id: `${index}` }));
-  const written = await onTerminal({ TERM: 'xterm' }, async function* () {
-    yield { plan: { ...plan, steps } };
-    yield* deployProgress.slice(1);
-  });
+  const written = await onTerminal(
+    { TERM: 'xterm' },
+    async function* () {
+      yield { plan: { ...plan, steps } };
+    },
+    undefined,
+    ['--plan'],
+  );
   const numbers = remainingLines(written).flatMap(
     (line) => /^ +(\d+) {2}node1 {2}look$/.exec(line)?.[1] ?? [],
   );
@@ -117,10 +133,7 @@ test.each([
   ['dumb', { TERM: 'dumb' }, 'rows 24 cols 100'],
   ['of unknown size', { TERM: 'xterm' }, 'rows 0 cols 0'],
 ])('a terminal that is %s gets plain lines', async (_, env, size) => {
-  const deploy = async function* () {
-    yield* deployProgress;
-  };
-  const written = await onTerminal(env, deploy, size);
+  const written = await onTerminal(env, slowDeploy, size);
   expect(written).not.toContain('\u001b');
-  expect(written).toMatch(/\[ *[\d.]+s\] node1 {2}build {2}done/);
+  expect(written).toMatch(/\[ *[\d.]+s\] node1 {2}build {2}running 40%: Step 1/);
 });

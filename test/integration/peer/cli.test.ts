@@ -32,7 +32,7 @@ describe('deploy', () => {
     return { served: peer, requests };
   }
 
-  test('sends all options and prints the plan, the steps and the outcome', async () => {
+  test('sends all options and prints the operation, its warnings and its outcome', async () => {
     const { served: peer, requests } = await startDeployPeer();
     const options = ['--master', 'node1', '--slave', 'node2', '--update', '--wait', '--request-id', 'id-1'];
     const { stdout, stderr, exitCode } = await covey([
@@ -62,17 +62,13 @@ describe('deploy', () => {
     ]);
     expect(withoutTimes(stdout).split('\n')).toEqual([
       'Plan: deploy shop_master.ddb14',
-      '   1  node1  build',
-      '      -- from here on, a failure no longer undoes the operation --',
-      '   2  node1  write the record',
-      '[time] node1  build  done',
       '[time] warning: shop.example.com was routed to node2',
       '[time] shop_master.ddb14: done, deploy id-1',
       'warning: node3 did not confirm the change yet and will apply it as soon as possible.',
     ]);
   });
 
-  test("prints the app's URLs last, except with --plan", async () => {
+  test("prints the app's URLs last if no step has updated the routes, except with --plan", async () => {
     const app = { name: plan.app, urls: ['https://shop.example.com', 'http://shop.example.com'] };
     const peer = await startFakePeer({
       Apps: async () => ({ apps: [{ name: 'blog', urls: ['https://blog'] }, app] }),
@@ -84,6 +80,28 @@ describe('deploy', () => {
     expect(stdout.split('\n').slice(-2)).toEqual(app.urls);
     const planned = await covey(['deploy', ...shopRepoAndBranch, '--plan', ...peerArgs(peer)]);
     expect(planned.stdout).not.toContain('https://');
+  });
+
+  test("prints the app's URLs before the steps after the commit have finished", async () => {
+    const urlSeen = Promise.withResolvers<void>();
+    const peer = await startFakePeer({
+      Apps: async () => ({ apps: [{ name: plan.app, urls: ['https://shop.example.com'] }] }),
+      async *Deploy() {
+        yield { plan };
+        yield { step: { id: 'acknowledge@node1', node: 'node1', title: 'wait', state: 'DONE' } };
+        await urlSeen.promise;
+        yield { warning: 'Run `covey app APP`.', warningDetail: { message: 'Run `covey app APP`.' } };
+        yield { outcome: { app: plan.app, deployId: 'id-1' } };
+      },
+    });
+    const running = covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
+    for await (const line of running) if (line.startsWith('https://')) urlSeen.resolve();
+    expect(withoutTimes((await running).stdout).split('\n')).toEqual([
+      'Plan: deploy shop_master.ddb14',
+      'https://shop.example.com',
+      '[time] warning: Run `covey app shop`.',
+      '[time] shop_master.ddb14: done, deploy id-1',
+    ]);
   });
 
   test('prints build output only on failure or with --verbose', async () => {
@@ -99,7 +117,7 @@ describe('deploy', () => {
     });
     const failed = '[time] node1  build  failed: docker compose build failed (exit code 1):';
     const { stdout, stderr } = await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
-    expect(withoutTimes(stdout)).toBe(failed);
+    expect(withoutTimes(stdout)).toBe('[time] The step "build" failed on node1. The app was not changed.');
     expect(stderr.split('\n').slice(1)).toEqual(buildOutput);
     const verbose = await covey(['deploy', ...shopRepoAndBranch, '--verbose', ...peerArgs(peer)]);
     const running = buildOutput.map((detail) => `[time] node1  build  running: ${detail}`);
@@ -133,7 +151,12 @@ describe('deploy', () => {
       ...peerArgs(peer),
     ]);
     expect(requests).toMatchObject([{ planOnly: true, slave: '', update: false }]);
-    expect(stdout.split('\n')).toHaveLength(4);
+    expect(stdout.split('\n')).toEqual([
+      'Plan: deploy shop_master.ddb14',
+      '   1  node1  build',
+      '      -- from here on, a failure no longer undoes the operation --',
+      '   2  node1  write the record',
+    ]);
   });
 
   test('prints one JSON object per line with --json', async () => {

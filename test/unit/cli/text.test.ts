@@ -3,7 +3,7 @@ import { releasesText } from '../../../src/cli/apps/releases.ts';
 import { exitCodes, exitHelp } from '../../../src/cli/exit.ts';
 import { renderLiveFrame } from '../../../src/cli/live.ts';
 import { formatTable, sanitizeLine } from '../../../src/cli/output.ts';
-import { operationPlanText, stepLine } from '../../../src/cli/progress-text.ts';
+import { planLines, stepLine } from '../../../src/cli/progress-text.ts';
 import { snapshotsText } from '../../../src/cli/volumes/snapshots.ts';
 import { retentionText, volumesText } from '../../../src/cli/volumes/volumes.ts';
 import { createWarningPrinter } from '../../../src/cli/warning-text.ts';
@@ -49,6 +49,8 @@ test.each([
 });
 
 describe('progress', () => {
+  const planText = (plan: object, printer = createWarningPrinter()) =>
+    planLines({ services: [], ...plan }, printer, { hasSteps: true }).join('\n');
   const step = { id: 'build@node1', node: 'node1', title: 'build', percent: -1, detail: '', elapsedMs: 0 };
   test.each([
     [{ ...step, state: 'DONE' as const }, '[  3.2s] node1  build  done'],
@@ -85,21 +87,17 @@ describe('progress', () => {
       { id: '3', node: 'n2', title: 'clean up', afterCommit: true },
     ];
     expect(
-      operationPlanText(
-        {
-          app: 'shop',
-          operation: 'deploy',
-          steps,
-          warnings: ['volume x goes'],
-          warningDetails: [],
-          snapshots: [],
-          target: '',
-          from: '',
-          expected: null,
-        },
-        5,
-        createWarningPrinter(),
-      ),
+      planText({
+        app: 'shop',
+        operation: 'deploy',
+        steps,
+        warnings: ['volume x goes'],
+        warningDetails: [],
+        snapshots: [],
+        target: '',
+        from: '',
+        expected: null,
+      }),
     ).toBe(
       [
         'Plan: deploy shop',
@@ -122,11 +120,13 @@ describe('progress', () => {
     [{ bytes: -1, holdMs: -1 }, undefined],
   ])('the plan of a move shows its estimates: %j', (expected, line) => {
     const planFields = { app: 'shop', operation: 'deploy', snapshots: [], target: '', from: '' };
-    const [, estimateLine] = operationPlanText(
-      { ...planFields, steps: [], warnings: [], warningDetails: [], expected },
-      5,
-      createWarningPrinter(),
-    ).split('\n');
+    const [, estimateLine] = planText({
+      ...planFields,
+      steps: [],
+      warnings: [],
+      warningDetails: [],
+      expected,
+    }).split('\n');
     expect(estimateLine).toBe(line && `Expected: ${line}`);
   });
 
@@ -141,7 +141,7 @@ describe('progress', () => {
     };
     const printer = createWarningPrinter();
     const show = (app: string) =>
-      operationPlanText({ ...planFields, app, warnings: ['n2 is down.'], warningDetails: [] }, 5, printer);
+      planText({ ...planFields, app, warnings: ['n2 is down.'], warningDetails: [] }, printer);
     expect(['shop', 'blog', 'shop'].map(show)).toEqual([
       'Plan: deploy shop\nwarning: n2 is down.',
       'Plan: deploy blog\nwarning: n2 is down.',
@@ -151,13 +151,7 @@ describe('progress', () => {
 
   test('the plan of a test restore is headed "verify"', () => {
     const plan = { app: 'shop', operation: 'prove', steps: [], snapshots: [], target: '', from: '' };
-    expect(
-      operationPlanText(
-        { ...plan, warnings: [], warningDetails: [], expected: null },
-        5,
-        createWarningPrinter(),
-      ),
-    ).toBe('Plan: verify shop');
+    expect(planText({ ...plan, warnings: [], warningDetails: [], expected: null })).toBe('Plan: verify shop');
   });
 });
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { showOperationProgress } from '../../../src/cli/operate.ts';
+import { showOperationProgress } from '../../../src/cli/show-progress.ts';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import type { Problem } from '../../../src/lib/problem.ts';
 import { createWarning, warningFields, warningProgress } from '../../../src/lib/warnings.ts';
@@ -11,7 +11,9 @@ const local = (volume: string): Problem =>
   createWarning('data-not-replicated', { app, volume, message: `${volume} stays.`, fix: 'Replicate it.' });
 const age = (minutes: number): Problem =>
   createWarning('failover-data-loss', { app, volume: 'db', message: `db is ${minutes} min old.` });
-const planOf = (fields: object) => ({ plan: { app, operation: 'deploy', steps: [], ...fields } });
+const planOf = (fields: object) => ({
+  plan: { app, operation: 'deploy', steps: [], services: [], ...fields },
+});
 const plan = (...warnings: Problem[]) => planOf(warningFields(warnings));
 const streamed = (warning: Problem) => warningProgress(app, warning);
 

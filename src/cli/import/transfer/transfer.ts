@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
-import { runOperationOnPeer, showOperationProgress } from '../../operate.ts';
+import { runOperationOnPeer } from '../../operate.ts';
 import { printJson } from '../../output.ts';
+import { type OperationResult, showOperationProgress } from '../../show-progress.ts';
 import { nodesOfPlan, printLocalWarnings, printNote } from '../../up/deploy.ts';
 import { countText } from '../../up/summary-text.ts';
 import type { ImportContext } from '../context.ts';
@@ -114,10 +115,10 @@ export async function startImportedApp(
   onRefused?: () => void,
 ): Promise<void> {
   const request = { app, finishImport: true, wait: true, requestId: randomUUID() };
-  const result: Parameters<typeof showOperationProgress>[2] = {};
+  const result: OperationResult = {};
   try {
     const stream = session.connection.stream(clusterMethods.Start, request, { signal: session.signal });
-    await showOperationProgress(stream, session, result);
+    await showOperationProgress(stream, session, { result });
   } catch (thrown) {
     const isRejection = ['refused', 'denied', 'invalid', 'not-found'].includes(asCoveyError(thrown).code);
     // The peer sends the plan before it runs any step of it.

@@ -6,7 +6,7 @@ import type { PastRelease } from '../../../app/releases.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import { type FetchAction, fetchResult } from '../../../engine/actions/fetch.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
-import { abbreviateCommit } from '../../../engine/planner/release-steps.ts';
+import { describeCode } from '../../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
@@ -46,7 +46,8 @@ interface FetchFailure {
 export async function obtainRelease(input: ObtainReleaseInput): Promise<ObtainedRelease> {
   const { operation, peer, master, fetch } = input;
   const failures: FetchFailure[] = [];
-  const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : `commit ${abbreviateCommit(fetch.commit)}`}`;
+  const codeOf = (commit: string) => describeCode(commit, fetch.settings?.settings);
+  const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : codeOf(fetch.commit)}`;
   const tryFetch = async (node: string) => {
     try {
       const result = fetchResult.parse(await operation.prepare(node, title, fetch));
@@ -81,7 +82,7 @@ export async function obtainRelease(input: ObtainReleaseInput): Promise<Obtained
       warnUnreachable(`${master} cannot reach the repository, so it gets the release from ${node}.`);
       const { commit } = result;
       const copyAction = { ...fetch, commit, from: node };
-      await operation.prepare(master, `fetch commit ${abbreviateCommit(commit)} from ${node}`, copyAction);
+      await operation.prepare(master, `fetch ${codeOf(commit)} from ${node}`, copyAction);
       return result;
     } finally {
       // Also clean up after a failure: the fetch may have succeeded there after the connection was
@@ -95,7 +96,7 @@ export async function obtainRelease(input: ObtainReleaseInput): Promise<Obtained
   );
   const { commit, release } = fetch.ran;
   const copyAction = { ...fetch, commit, from: master, release };
-  await operation.prepare(master, `use the local copy of commit ${abbreviateCommit(commit)}`, copyAction);
+  await operation.prepare(master, `use the local copy of ${codeOf(commit)}`, copyAction);
   return { commit, takenFrom: master };
 }
 

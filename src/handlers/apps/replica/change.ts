@@ -216,7 +216,7 @@ async function planChange(
   return {
     copySteps: isNewSlave ? planReplicaCopy({ deployRoot, insecure, app: existing, images, to: slave }) : [],
     // Older peers must be able to read the journal, so the plan has a name that they support.
-    commit: { app, operation: 'deploy', steps: steps.list, warnings },
+    commit: { app, operation: 'deploy', purpose: 'replica', steps: steps.list, warnings },
     record,
   };
 }

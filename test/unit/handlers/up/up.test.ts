@@ -409,7 +409,9 @@ describe('a new app with an external network', () => {
   const plannedNodes = (messages: Progress[]) =>
     messages
       .flatMap(({ plan }) => plan?.steps ?? [])
-      .flatMap(({ title, node }) => (/^(start the containers|fetch commit)/.test(title ?? '') ? [node] : []));
+      .flatMap(({ title, node }) =>
+        /^(start the containers|fetch the uploaded files from)/.test(title ?? '') ? [node] : [],
+      );
 
   test.each([
     ["gets the nodes of the network's app", { db }, ofDb],
