@@ -140,6 +140,12 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
     'Environ {} seront transférés, pour l’essentiel pendant que l’application est encore en service.',
   'Requests will be held for about {}, as they were last time.':
     'Les requêtes seront mises en attente pendant environ {}, comme la dernière fois.',
+  '{} is added': '{} est ajouté',
+  '{} is removed': '{} est supprimé',
+  '{} is replaced': '{} est remplacé',
+  '{} is replaced without a pause': '{} est remplacé sans interruption',
+  'Unchanged: {}': 'Sans changement : {}',
+  'No service has changed, so nothing restarts.': 'Aucun service n’a changé, donc rien ne redémarre.',
   step: 'étape',
   steps: 'étapes',
   'Open the app': 'Ouvrir l’application',

@@ -1,6 +1,7 @@
 /** Values that peers send: operations, outcomes, states and roles. */
 export const FRENCH_TERMS: Readonly<Record<string, string>> = {
   admin: 'administrateur',
+  backup: 'sauvegarde',
   cancelled: 'interrompu',
   clone: 'clonage',
   completed: 'terminé',

@@ -11,6 +11,7 @@ import type { CliCommand } from '../ui/code.tsx';
 import { FormDialog, type FormDialogProps } from '../ui/dialog.tsx';
 import { Checkbox } from '../ui/fields.tsx';
 import { useBusy } from '../ui/use-busy.ts';
+import { ServiceChanges } from './service-changes.tsx';
 import { Warnings, warningsIn } from './warnings.tsx';
 
 /** An API call, and the equivalent CLI command. */
@@ -166,7 +167,7 @@ export function usePlan(call: OperationCall | undefined) {
   return { plan, error, undecided: result.undecided ?? [], isLoading, requestPlan };
 }
 
-/** Shows the estimates, warnings and steps of a plan. */
+/** Shows the estimates, changed services, warnings and steps of a plan. */
 function PlanSummary({ reply, isOpen }: { reply: PlanReply; isOpen: boolean }) {
   const steps = reply.plan?.steps ?? [];
   const { bytes = -1, holdMs = -1 } = reply.plan?.expected ?? {};
@@ -185,6 +186,7 @@ function PlanSummary({ reply, isOpen }: { reply: PlanReply; isOpen: boolean }) {
           )}
         </p>
       )}
+      <ServiceChanges services={reply.plan?.services ?? []} />
       <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply.plan)]} />
       <details open={isOpen}>
         <summary>{formatCount(steps.length, 'step')}</summary>

@@ -12,8 +12,12 @@ const METHOD_TERMS: Record<string, string> = {
   SetFailover: 'configure',
 };
 
+/** The terms for `Plan.purpose`, as in the activity log. */
+const PURPOSE_TERMS: Record<string, string> = { move: 'move', failover: 'takeover', backup: 'backup' };
+
 export function operationTitleOf({ plan, method, app }: UiOperation): string {
-  const term = plan?.operation ?? METHOD_TERMS[method] ?? method.toLowerCase();
+  const purpose = PURPOSE_TERMS[plan?.purpose ?? ''];
+  const term = purpose ?? plan?.operation ?? METHOD_TERMS[method] ?? method.toLowerCase();
   return `${capitalize(translateTerm(term))} ${appTitleOf({ name: plan?.app ?? app })}`.trim();
 }
 
