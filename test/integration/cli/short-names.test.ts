@@ -192,7 +192,7 @@ describe('messages', () => {
     });
 
   test('have short names, except in the plan heading and the last progress line', async () => {
-    const { stdout } = await covey(['snapshot', shop.name, ...peerArgs(await serve())]);
+    const { stdout } = await covey(['snapshot', shop.name, '--verbose', ...peerArgs(await serve())]);
     for (const text of [
       `Plan: snapshot ${shop.name}\n`,
       'stop shop\n',

@@ -96,6 +96,7 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
   expect(stdout).toContain('nodes:\n  node2  master: runs the app\n  node3  slave: stores the replicas\n');
   expect(stdout).toMatch(/\nhttps:\/\/shop\.example\.com$/);
   expect(stdout).not.toContain('made-up-value');
+  expect(stdout).not.toContain('node2  build');
   expect(requests).toMatchObject([
     { planOnly: true, master: '' },
     {

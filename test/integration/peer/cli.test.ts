@@ -99,7 +99,7 @@ describe('deploy', () => {
     expect(withoutTimes((await running).stdout).split('\n')).toEqual([
       'Plan: deploy shop_master.ddb14',
       'https://shop.example.com',
-      '[time] warning: Run `covey app shop`.',
+      '[time] warning: Run `covey app shop_master.ddb14`.',
       '[time] shop_master.ddb14: done, deploy id-1',
     ]);
   });

@@ -80,7 +80,7 @@ test('copies the data of the selected source app', async () => {
   ]);
 });
 
-test('a plan shows each warning once, and a failure shows its cause above the output', async () => {
+test('a plan shows its services and each warning once, and a failure shows its cause above the output', async () => {
   const local = (volume: string) =>
     createWarning('data-not-replicated', { volume, message: `${volume} stays.`, fix: 'Replicate it.' });
   const error = new CoveyError('failed', 'web exited with 3.\n    no such table');
@@ -95,11 +95,19 @@ test('a plan shows each warning once, and a failure shows its cause above the ou
       operation: 'rollback',
       from: 'r0',
       steps: [],
+      services: [
+        { service: 'db', change: 'kept', reasons: [] },
+        { service: 'web', change: 'replaced', reasons: ['new image'] },
+      ],
       ...warningFields([local('a'), local('b')]),
     },
   });
   await page.locator('table ::-p-text(Roll back)').click();
   await expectTexts(page, 'dialog .alert p').toEqual(['a stays.\nb stays.', 'Replicate it.']);
+  await expectTexts(page, 'dialog [aria-label=Services] li').toEqual([
+    'web is replaced (new image)',
+    'Unchanged: db',
+  ]);
   expect(await findAccessibilityViolations(page)).toEqual([]);
   await confirm(`covey rollback ${APP} --to ${APP}-r1`);
   expect(calls).toMatchObject([{ method: 'Rollback', to: `${APP}-r1`, from: 'r0' }]);

@@ -29,6 +29,12 @@ describe('a backup', () => {
     const planned = progress.flatMap(({ plan }) => plan?.steps ?? []).map(({ id }) => id);
     expect(planned.at(-1)).toBe('backup@n2');
     expect(progress.at(-1)?.outcome).toMatchObject({ app: APP, snapshots: [expect.any(String)] });
+    expect(progress.find(({ plan }) => plan)?.plan).toMatchObject({
+      operation: 'snapshot',
+      purpose: 'backup',
+    });
+    const [stored] = JSON.parse(await alone('snapshots', '--json', '--tag', APP));
+    expect(progress.at(-1)?.outcome?.backup).toEqual({ id: stored.id, bytes: expect.any(Number) });
     const files = await alone('ls', 'latest', '--tag', APP);
     for (const file of [`/volumes/${VOLUME}/row`, '/secrets/key', '/app.json', `/release/${APP}-`])
       expect(files).toContain(file);

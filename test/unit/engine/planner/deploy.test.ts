@@ -179,6 +179,13 @@ describe('a deploy plan', () => {
     expect(all.steps.filter(({ action }) => action.kind === 'fetch')).toHaveLength(1);
   });
 
+  it('is called a move only if the master changes, and remains a deploy in the API', () => {
+    const moved = plan({ before: { master: 'n1' }, after: { master: 'n2' } });
+    expect(moved).toMatchObject({ operation: 'deploy', purpose: 'move', newMaster: 'n2' });
+    expect(plan({ before: { master: 'n1' }, after: { master: 'n1' } }).purpose).toBeUndefined();
+    expect(plan({ after: { master: 'n1' } }).purpose).toBeUndefined();
+  });
+
   it('passes the repository and the branch to update.sh', () => {
     expect(actionOf(plan({ after: { master: 'n1' }, update: true }), 'script@n1')).toMatchObject({
       script: 'update.sh',
