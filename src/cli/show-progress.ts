@@ -67,12 +67,33 @@ export async function showOperationProgress(
   return result;
 }
 
+/** Passes on the messages of a dry run, and shows only its slow steps, such as the clone of a repository. */
+export async function* withSlowSteps(
+  stream: AsyncIterable<Progress>,
+  { json }: Pick<CliSession, 'json'>,
+): AsyncGenerator<Progress> {
+  const view = json ? undefined : await openDefaultView(process.stdout, startStopwatch());
+  try {
+    for await (const progress of stream) {
+      if (progress.step) view?.showStep(progress.step);
+      yield progress;
+    }
+  } finally {
+    view?.close?.();
+  }
+}
+
+/** Returns a function that returns the milliseconds since this call. */
+function startStopwatch(): () => number {
+  const startedAt = performance.now();
+  return () => performance.now() - startedAt;
+}
+
 async function createTextPrinter(
   { verbose, shownWarnings }: Pick<CliSession, 'verbose' | 'shownWarnings'>,
   options: ProgressOptions,
 ): Promise<ProgressPrinter> {
-  const startedAt = performance.now();
-  const elapsed = () => performance.now() - startedAt;
+  const elapsed = startStopwatch();
   const warnings = createWarningPrinter(shownWarnings);
   const view = verbose ? createVerboseView(elapsed) : await openDefaultView(process.stdout, elapsed);
   const printLines = (lines: readonly string[]) => {

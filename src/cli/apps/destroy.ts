@@ -41,7 +41,7 @@ export function destroyCommand(): Command {
         };
         await runOperationCommand(command, clusterMethods.Destroy, request, {
           ...options,
-          question: 'Destroy the app?',
+          question: 'Destroy the app, and remove its containers and volumes from every node?',
         });
       },
     );

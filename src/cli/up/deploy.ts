@@ -13,7 +13,7 @@ import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } fro
 import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
 import { planLines } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
-import type { ProgressOptions } from '../show-progress.ts';
+import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { dataRisksOf } from './data-risks.ts';
 import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
@@ -117,17 +117,14 @@ async function loadUrlLines(
 
 /** Returns a request's plan without printing it, or undefined if the request has already run. */
 export async function requestUpPlan(
-  { connection, signal }: CliSession,
+  { connection, signal, json }: CliSession,
   request: UpRequest,
 ): Promise<PlannedUp | undefined> {
   const warnings: Problem[] = [];
   let plan: Plan | undefined;
   let hasRun = false;
-  for await (const progress of connection.stream(
-    clusterMethods.Up,
-    { ...request, planOnly: true },
-    { signal },
-  )) {
+  const stream = connection.stream(clusterMethods.Up, { ...request, planOnly: true }, { signal });
+  for await (const progress of withSlowSteps(stream, { json })) {
     const warning = readProgressWarning(progress);
     if (warning) warnings.push(warning);
     plan = progress.plan ?? plan;

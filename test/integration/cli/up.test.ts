@@ -215,9 +215,12 @@ test.each([
 
 test('a change that drops a volume is not deployed without a confirmation', async () => {
   const warning = { reason: 'volume-removed', message: 'Volume shop_db is removed.' };
-  const cluster = { ...fromGit, plan: { ...PLAN, warningDetails: [warning] } };
+  const services = [{ service: 'db', change: 'removed' }];
+  const cluster = { ...fromGit, plan: { ...PLAN, services, warningDetails: [warning] } };
   expect(await run(['env', 'unset', 'shop', 'DB'], cluster)).toMatchObject({
     exitCode: 65,
+    // The app's summary is not repeated.
+    stdout: '\nPlan: deploy shop\n  db  removed\nwarning: Volume shop_db is removed.\n',
     stderr: expect.stringContaining('is removed.'),
     requests: [{ planOnly: true, variables: { unset: ['DB'] } }],
   });

@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { type ProgressOptions, showOperationProgress } from '../../../src/cli/show-progress.ts';
+import {
+  type ProgressOptions,
+  showOperationProgress,
+  withSlowSteps,
+} from '../../../src/cli/show-progress.ts';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
@@ -118,6 +122,21 @@ describe('steps', () => {
       '[  2.0s] n1  build  running: layer 1',
       '[ 32.0s] n1  build  running: layer 2',
     ]);
+  });
+
+  test.each([
+    [false, ['[  2.0s] n1  fetch  running\n']],
+    [true, []],
+  ])('a dry run whose plan is not printed shows its slow steps (JSON: %s)', async (json, expected) => {
+    const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    async function* stream(): AsyncGenerator<Progress> {
+      yield step('fetch', 'RUNNING');
+      vi.advanceTimersByTime(3_000);
+      yield plan();
+    }
+    expect(await Array.fromAsync(withSlowSteps(stream(), { json }))).toHaveLength(2);
+    expect(write.mock.calls.flat()).toEqual(expected);
+    expect(vi.getTimerCount()).toBe(0);
   });
 
   test('the finding of a quick step is printed', async () => {
