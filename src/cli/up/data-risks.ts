@@ -1,6 +1,6 @@
 import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
-import { problemText } from '../../lib/problem.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
 import { hasReason, readWarnings, type WarningReason } from '../../lib/warnings.ts';
 
 /** The warnings about data that a deploy drops or no longer replicates. */
@@ -12,14 +12,15 @@ const DATA_LOSS_REASONS: readonly WarningReason[] = [
   'unprotected-writes',
 ];
 
+/** Returns the warnings that `dataRisksOf` includes. */
+export const dataLossWarningsOf = (plan: Pick<Plan, 'warnings' | 'warningDetails'>): Problem[] =>
+  readWarnings(plan).filter((warning) => DATA_LOSS_REASONS.some((reason) => hasReason(warning, reason)));
+
 /** Returns a sentence for each way in which a plan drops an app's data or ends its protection. */
 export function dataRisksOf(
   plan: Pick<Plan, 'warnings' | 'warningDetails' | 'summary'>,
   stored: Pick<SettingsReply, 'paths' | 'volumes'>,
 ): string[] {
-  const warnings = readWarnings(plan).filter((warning) =>
-    DATA_LOSS_REASONS.some((reason) => hasReason(warning, reason)),
-  );
   const wasProtected = ({ path, volume }: { path: string; volume: string }) =>
     stored.volumes.includes(volume) || stored.paths.some((each) => each.path === path && each.use === 'data');
   const exposed = (plan.summary?.paths ?? []).filter(
@@ -31,8 +32,6 @@ export function dataRisksOf(
   return [
     ...replaced.map(({ path }) => `${path} is replaced by the copy in the source.`),
     ...exposed.map(({ path }) => `${path} is no longer replicated or backed up.`),
-    ...warnings.map((warning) =>
-      hasReason(warning, 'unprotected-writes') ? problemText(warning) : warning.message,
-    ),
+    ...dataLossWarningsOf(plan).map(problemText),
   ];
 }

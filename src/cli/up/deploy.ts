@@ -15,7 +15,7 @@ import { planLines } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
 import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
-import { dataRisksOf } from './data-risks.ts';
+import { dataLossWarningsOf, dataRisksOf } from './data-risks.ts';
 import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
@@ -158,6 +158,9 @@ async function reviewPlan(
   // `--plan` is the way to see the accepted warnings again.
   const accepted = isPlanOnly ? readWarnings({ warningDetails: planned.plan.acceptedWarnings }) : [];
   const reviewed = { ...planned, warnings: [...planned.warnings, ...accepted] };
+  // These warnings appear in the question instead.
+  if (stored && !isPlanOnly && !yes)
+    session.shownWarnings.push(...dataLossWarningsOf(planned.plan).map((warning) => ({ app, ...warning })));
   printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly });
   if (isPlanOnly || yes) return !isPlanOnly;
   const riskList = [

@@ -219,8 +219,8 @@ test('a change that drops a volume is not deployed without a confirmation', asyn
   const cluster = { ...fromGit, plan: { ...PLAN, services, warningDetails: [warning] } };
   expect(await run(['env', 'unset', 'shop', 'DB'], cluster)).toMatchObject({
     exitCode: 65,
-    // The app's summary is not repeated.
-    stdout: '\nPlan: deploy shop\n  db  removed\nwarning: Volume shop_db is removed.\n',
+    // The app's summary is not repeated, and the warning is only in the error.
+    stdout: '\nPlan: deploy shop\n  db  removed\n',
     stderr: expect.stringContaining('is removed.'),
     requests: [{ planOnly: true, variables: { unset: ['DB'] } }],
   });
