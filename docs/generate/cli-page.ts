@@ -32,7 +32,7 @@ Plan: deploy shop
   Unchanged: db
 https://shop.example.com
 [  9.4s] shop: done, deploy 4f8d2c1e-6b0a-4c57-9d1e-2a7b3c9e5f10
-Requests waited up to 0.9 s. Largest cause (0.5 s): the step "start the containers" on node1.
+Requests waited up to 0.9 s. Largest cause (0.5 s): the step "start web" on node1.
 \`\`\`
 
 | Output | Steps shown |
