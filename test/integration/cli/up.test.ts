@@ -96,6 +96,7 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
   expect(stdout).toContain('nodes:\n  node2  master: runs the app\n  node3  slave: stores the replicas\n');
   expect(stdout).toMatch(/\nhttps:\/\/shop\.example\.com$/);
   expect(stdout).not.toContain('made-up-value');
+  expect(stdout).not.toContain('node2  build');
   expect(requests).toMatchObject([
     { planOnly: true, master: '' },
     {
@@ -214,9 +215,12 @@ test.each([
 
 test('a change that drops a volume is not deployed without a confirmation', async () => {
   const warning = { reason: 'volume-removed', message: 'Volume shop_db is removed.' };
-  const cluster = { ...fromGit, plan: { ...PLAN, warningDetails: [warning] } };
+  const services = [{ service: 'db', change: 'removed' }];
+  const cluster = { ...fromGit, plan: { ...PLAN, services, warningDetails: [warning] } };
   expect(await run(['env', 'unset', 'shop', 'DB'], cluster)).toMatchObject({
     exitCode: 65,
+    // The app's summary is not repeated, and the warning is only in the error.
+    stdout: '\nPlan: deploy shop\n  db  removed\n',
     stderr: expect.stringContaining('is removed.'),
     requests: [{ planOnly: true, variables: { unset: ['DB'] } }],
   });
