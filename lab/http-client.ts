@@ -20,6 +20,8 @@ export interface SiteRequest {
   ca?: string;
   /** The timeout for the complete response, in milliseconds. */
   within?: number;
+  /** Aborts the request. It replaces the timeout. */
+  signal?: AbortSignal | undefined;
 }
 
 export interface Page {
@@ -42,6 +44,7 @@ export function requestSite({
   headers,
   ca,
   within = DEFAULT_TIMEOUT_MS,
+  signal = AbortSignal.timeout(within),
   ...rest
 }: SiteRequest): Promise<Page> {
   const body = form ? new URLSearchParams(form).toString() : rest.body;
@@ -57,7 +60,7 @@ export function requestSite({
       ...headers,
     },
     agent: false as const,
-    signal: AbortSignal.timeout(within),
+    signal,
   };
   return new Promise((resolve, reject) => {
     const call = ca === undefined ? httpRequest(options) : httpsRequest({ ...options, servername: host, ca });

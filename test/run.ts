@@ -14,6 +14,7 @@ import { down, prepare } from '../lab/lab.ts';
 import { run as output } from '../lab/run.ts';
 import { testsOfChanges } from './changed.ts';
 import { listTestResources } from './leftovers.ts';
+import { buildAppImages } from './real-apps/images.ts';
 import { expectedDurations } from './sharding/durations.ts';
 import { filesOfShard, parseShard, SHARD_VARIABLE, type Shard } from './sharding/shards.ts';
 
@@ -159,12 +160,17 @@ const before = only || changedTests ? undefined : await listTestResources();
 // Download the lab's packages while the checks and the first tests use the CPU. After a failure,
 // the tests that need the lab retry.
 const prepared = before && prepare({ log: print }).catch((thrown) => print(`lab: ${thrown}`));
+// The same applies to WordPress, whose images need the lab's base image. A shard may not use them.
+const preparedApps =
+  values.shard === undefined &&
+  prepared?.then(() => buildAppImages('wordpress')).catch((thrown) => print(`WordPress: ${thrown}`));
 if ((!only || only === 'check') && shard.number === 1) {
   const { scripts } = manifestSchema.parse(JSON.parse(await readFile('package.json', 'utf8')));
   for (const line of scripts.check.split(' && ')) results.push(await runCheck(line));
 }
 for (const group of groups) {
   if (group.includes('integration')) await prepared;
+  if (group.includes('e2e')) await preparedApps;
   const suiteNames = group.filter((name) => (selected ? selected.get(name)?.length : !only || only === name));
   results.push(
     ...(await Promise.all(suiteNames.map((name) => runSuite(name, selected?.get(name) ?? filters)))),

@@ -2,57 +2,52 @@ import { join } from 'node:path';
 import { build, directoryDigest, localImage } from '../../lab/host/build.ts';
 import { ensureImages } from '../../lab/host/images.ts';
 import { copyImageToMachines } from '../../lab/lab.ts';
-import { digest, images, root } from '../../lab/settings.ts';
-
-interface ImageRecipe {
-  tag: string;
-  /** The build context, relative to the repository. */
-  context: string;
-  /** The image of the Dockerfile's FROM line: the tag of a lab image, or another recipe. */
-  base: string | ImageRecipe;
-}
+import { digest, images } from '../../lab/settings.ts';
 
 /**
- * The images of each app. They have the official names, because covey recognizes some programs by
- * name, and a tag that no registry has.
+ * The images, by the directory that contains their `image/`. They have the official names, because
+ * covey recognizes some programs by name, and a tag that no registry has. `base` is the lab image in
+ * the Dockerfile's FROM line.
  */
-const RECIPES = {
-  mosquitto: [
-    { tag: 'eclipse-mosquitto:covey-lab', context: 'test/real-apps/mosquitto/image', base: images.trixie },
-  ],
-  'node-red': [
-    { tag: 'nodered/node-red:covey-lab', context: 'test/real-apps/node-red/image', base: images.node },
-  ],
-  synapse: [
-    { tag: 'matrixdotorg/synapse:covey-lab', context: 'test/real-apps/synapse/image', base: images.trixie },
-  ],
-  wordpress: [
-    {
-      tag: 'wordpress:covey-lab',
-      context: 'test/real-apps/wordpress/image',
-      base: { tag: 'covey-lab/wordpress-example', context: 'examples/wordpress/web', base: images.bookworm },
-    },
-    { tag: 'mariadb:covey-lab', context: 'examples/wordpress/db', base: images.bookworm },
-  ],
-} satisfies Record<string, ImageRecipe[]>;
+const IMAGES = {
+  django: { tag: 'python:3-covey-lab', base: images.trixie },
+  mariadb: { tag: 'mariadb:11-covey-lab', base: images.trixie },
+  miniflux: { tag: 'miniflux/miniflux:covey-lab', base: images.trixie },
+  mosquitto: { tag: 'eclipse-mosquitto:covey-lab', base: images.trixie },
+  'node-red': { tag: 'nodered/node-red:covey-lab', base: images.node },
+  postgres: { tag: 'postgres:17-covey-lab', base: images.trixie },
+  synapse: { tag: 'matrixdotorg/synapse:covey-lab', base: images.trixie },
+  wordpress: { tag: 'wordpress:6-covey-lab', base: images.trixie },
+};
+type ImageName = keyof typeof IMAGES;
 
-export type RealApp = keyof typeof RECIPES;
+const IMAGES_OF_APP = {
+  django: ['django', 'postgres'],
+  miniflux: ['miniflux', 'postgres'],
+  mosquitto: ['mosquitto'],
+  'node-red': ['node-red'],
+  synapse: ['synapse'],
+  wordpress: ['wordpress', 'mariadb'],
+} satisfies Record<string, ImageName[]>;
 
-/** Builds an image on the host, unless its context and its base are unchanged. Returns its recipe hash. */
-async function ensureImage({ tag, context, base }: ImageRecipe): Promise<string> {
-  const baseVersion =
-    typeof base === 'string'
-      ? (await ensureImages(() => undefined, undefined, base)).get(base)
-      : await ensureImage(base);
-  const recipe = digest(await directoryDigest(join(root, context)), baseVersion ?? '');
-  if ((await localImage(tag))?.recipe !== recipe) await build({ tag, recipe, context: join(root, context) });
-  return recipe;
+export type RealApp = keyof typeof IMAGES_OF_APP;
+
+/** Builds an image on the host, unless its context and its base are unchanged. Returns its tag. */
+async function ensureImage(name: ImageName): Promise<string> {
+  const { tag, base } = IMAGES[name];
+  const context = join(import.meta.dirname, name, 'image');
+  const baseId = (await ensureImages(() => undefined, undefined, base)).get(base);
+  const recipe = digest(await directoryDigest(context), baseId ?? '');
+  if ((await localImage(tag))?.recipe !== recipe) await build({ tag, recipe, context });
+  return tag;
+}
+
+/** Provides the images of an app on the host, and returns their tags. */
+export function buildAppImages(app: RealApp): Promise<string[]> {
+  return Promise.all(IMAGES_OF_APP[app].map(ensureImage));
 }
 
 /** Provides the images of an app on every node. */
 export async function loadAppImages(app: RealApp): Promise<void> {
-  for (const recipe of RECIPES[app]) {
-    await ensureImage(recipe);
-    await copyImageToMachines(recipe.tag);
-  }
+  await Promise.all((await buildAppImages(app)).map((tag) => copyImageToMachines(tag)));
 }

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
-import { browser } from '../../full/examples/browser.ts';
-import { wordpress } from '../../full/examples/wordpress.ts';
+import { browser } from '../../real-apps/browser.ts';
+import { wordpress } from '../../real-apps/wordpress/client.ts';
 import {
   covey,
   deploy,
@@ -229,7 +229,7 @@ it('WordPress uses the database from all nodes, and keeps serving when one node 
   }
   await deploy('node1', blog.http, '--master', 'node1', '--slave', 'node2');
   const site = await browser('wordpress.lab');
-  await wordpress.setUp(site, 'node2', blog, 'node1');
+  await wordpress.setUp(site, 'node2');
   await wordpress.logIn(site, 'node3');
   const { text, page, picture } = await wordpress.write(site, 'node2', 'By all nodes');
   for (const node of NODES) {

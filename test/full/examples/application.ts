@@ -4,39 +4,20 @@ import { join } from 'node:path';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
 import { covey, type NodeName, type PublishedApp } from '../../e2e/support.ts';
+import type { Browser } from '../../real-apps/browser.ts';
+import type { SiteAuthor } from '../../real-apps/client.ts';
 import { copyExampleWithCaddyfile } from '../../support/caddyfile-examples.ts';
-import type { Browser } from './browser.ts';
-
-/** A page that a user has published on a site. */
-export interface PublishedPage {
-  text: string;
-  /** The path of the page that contains the text and the picture. */
-  page: string;
-  /** The path of the picture, as the page references it. */
-  picture: string;
-}
 
 /** An example app from its users' point of view. */
-export interface Application {
+export interface Application extends SiteAuthor {
   /** Its directory under `examples`. */
   name: string;
   /** Matches the final output of its update.sh. */
   updated: RegExp;
   /** Sets up a new site through a node, following the example's README. */
   setUp(site: Browser, node: NodeName, app: PublishedApp, master: NodeName): Promise<void>;
-  /** Logs in as the site's administrator. */
-  logIn(site: Browser, node: NodeName): Promise<void>;
-  /** Publishes a page with a picture. Requires a login. */
-  write(site: Browser, node: NodeName, text: string): Promise<PublishedPage>;
 }
 
-/** A PNG image of one pixel. */
-export const PICTURE = Buffer.from(
-  'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',
-  'base64',
-);
-/** Used only in the lab, for the duration of a test. */
-export const PASSWORD = 'Sesame-of-the-lab-4711';
 /** A path that responds with 410 Gone in the second release. */
 export const RETIRED = '/retired';
 

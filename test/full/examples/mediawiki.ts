@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { must, type NodeName } from '../../e2e/support.ts';
-import { type Application, PASSWORD, PICTURE } from './application.ts';
-import type { Browser } from './browser.ts';
+import type { Browser } from '../../real-apps/browser.ts';
+import { PASSWORD, PICTURE } from '../../real-apps/client.ts';
+import type { Application } from './application.ts';
 
 const USER = 'Admin';
 const tokens = z.looseObject({

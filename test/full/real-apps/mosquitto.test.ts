@@ -1,64 +1,67 @@
-// The tests run in order, on one app.
-import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
-import { createLaptopWith } from '../../real-apps/laptop.ts';
-import { publishRetained, readRetained } from '../../real-apps/mosquitto/client.ts';
+// Mosquitto has no domain. Its clients keep their connections to a published port open.
+import { expect, it } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
+import { suggestionIn } from '../../e2e/up/laptop.ts';
+import { GATEWAY } from '../../real-apps/client.ts';
+import { FIRST_PLACEMENT, useDeployment } from '../../real-apps/deployment.ts';
+import { testLifeCycle } from '../../real-apps/life-cycle.ts';
+import { mosquittoClient } from '../../real-apps/mosquitto/client.ts';
+import { connectMqtt } from '../../real-apps/mosquitto/mqtt.ts';
 
 const APP = 'broker';
 const CONFIG = 'config/mosquitto.conf';
-const TOPIC = 'cellar/temperature';
 /** Causes a warning that applies to every release. */
 const OVERRIDE = 'services: {mqtt: {deploy: {placement: {constraints: [node.role == manager]}}}}\n';
 const WARNING = 'only takes effect in Docker Swarm';
-const WAIT = { timeout: 30_000, interval: 500 };
-let laptop: Laptop;
-
-const covey = (...args: string[]) => laptop.covey(APP, ...args);
-
-beforeAll(async () => {
-  laptop = await createLaptopWith('mosquitto', APP);
-});
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
-});
+const broker = useDeployment('mosquitto', APP);
+const { covey } = broker;
+let client: ReturnType<typeof mosquittoClient>;
 
 it("serves MQTT through another node, and does not call the broker's ports database ports", async () => {
-  await laptop.write(APP, { 'compose.override.yaml': OVERRIDE });
-  const output = await covey('up', '--master', 'node1', '--slave', 'node2', '--yes');
+  await broker.laptop.write(APP, { 'compose.override.yaml': OVERRIDE });
+  const output = await covey('up', ...FIRST_PLACEMENT);
+  client = mosquittoClient(await lab.address(GATEWAY));
+  broker.connect(client);
+  await broker.traffic.write();
+  expect(await broker.traffic.audit()).toMatchObject([{ isStored: true }]);
   expect(output).not.toContain('database');
   expect(output).toContain(WARNING);
-  await publishRetained('node3', TOPIC, '12.5');
-  expect(await readRetained('node3', TOPIC)).toBe('12.5');
 });
 
-it('prints neither the accepted warning nor a note about unchanged data in a later deploy', async () => {
-  await laptop.write(APP, { 'NOTES.md': 'The second release.\n' });
-  const output = await covey('up');
+it('closes no connection and repeats no warning in a deploy that leaves the broker unchanged', async () => {
+  await broker.laptop.write(APP, { 'NOTES.md': 'The second release.\n' });
+  let output = '';
+  await broker.expectNoFailedRequest('change of another file', async () => {
+    output = await covey('up');
+  });
   expect(output).not.toContain('Local changes');
   expect(output).not.toContain(WARNING);
-});
-
-it('keeps a retained message in a move', async () => {
-  await publishRetained('node3', TOPIC, '13.0');
-  expect(await covey('move', APP, '--to', 'node2')).not.toContain(WARNING);
-  expect(await readRetained('node3', TOPIC)).toBe('13.0');
+  expect(client.reconnects()).toBe(0);
 });
 
 it('applies an edit in ./config with the command in the note', async () => {
-  const readAnonymously = () => readRetained('node3', TOPIC, { anonymous: true });
-  await expect(readAnonymously()).rejects.toThrow('not authorised');
-  const config = await readFile(laptop.pathOf(`${APP}/${CONFIG}`), 'utf8');
-  await laptop.write(APP, { [CONFIG]: config.replace('allow_anonymous false', 'allow_anonymous true') });
+  const connectAnonymously = async () =>
+    (await connectMqtt(await lab.address(GATEWAY), undefined, AbortSignal.timeout(10_000))).close();
+  await expect(connectAnonymously()).rejects.toThrow('return code 5');
+  const config = await broker.readProjectFile(CONFIG);
+  await broker.laptop.write(APP, {
+    [CONFIG]: config.replace('allow_anonymous false', 'allow_anonymous true'),
+  });
   const note = await covey('up');
-  await laptop.paste(
+  await broker.laptop.paste(
     `cd ${APP} && ${suggestionIn(note, 'mosquitto.conf')} && ${suggestionIn(note, 'restart')}`,
   );
-  await expect.poll(readAnonymously, WAIT).toBe('13.0');
+  await connectAnonymously();
   expect(await covey('up', '--plan')).not.toContain('Local changes');
 });
 
-it('still lists the accepted warning in `up --plan`', async () => {
+testLifeCycle(broker, {
+  service: 'mqtt',
+  breakage: { command: 'mosquitto -c /mosquitto/config/mosquito.conf' },
+  error: 'Unable to open config file',
+});
+
+it('lists the accepted warning in `up --plan`, but not in the plan of a move', async () => {
   expect(await covey('up', '--plan')).toContain(WARNING);
+  expect(await covey('move', APP, '--to', 'node2', '--plan', '--wait')).not.toContain(WARNING);
 });

@@ -3,9 +3,9 @@ import * as lab from '../../../lab/lab.ts';
 import { run } from '../../../lab/run.ts';
 import { covey, eventually, must, record, runOn } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, findLeaks, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
-import type { PublishedPage } from '../examples/application.ts';
-import { type Browser, browser } from '../examples/browser.ts';
-import { wordpress } from '../examples/wordpress.ts';
+import { type Browser, browser } from '../../real-apps/browser.ts';
+import type { PublishedPage } from '../../real-apps/client.ts';
+import { wordpress } from '../../real-apps/wordpress/client.ts';
 
 // WordPress on MariaDB, and an app with PostgreSQL in ./data and its password in an ignored .env.
 const [BLOG, BOOK] = ['blog', 'book'];

@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { type Browser, browser } from '../../real-apps/browser.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
-import { type Browser, browser } from '../examples/browser.ts';
 
 const APP = 'ready';
 const HOST = 'ready.apps.lab';

@@ -1,22 +1,46 @@
-import * as lab from '../../../lab/lab.ts';
-import { run } from '../../../lab/run.ts';
-import { PASSWORD } from '../../full/examples/application.ts';
+import { type AppClient, notesIn, PASSWORD } from '../client.ts';
+import { ConnectionLost, connectMqtt, type MqttConnection } from './mqtt.ts';
 
 /** The user in the project's `pwfile`. */
-const LOGIN = ['-u', 'operator', '-P', PASSWORD];
+const LOGIN = { user: 'operator', password: PASSWORD };
 
-/** Runs one of Mosquitto's clients on the host, against a node's published port. */
-async function runClient(program: string, node: string, args: readonly string[]): Promise<string> {
-  const container = ['docker', 'run', '--rm', '--network', 'host', 'eclipse-mosquitto:covey-lab'];
-  return run([...container, program, '-h', await lab.address(node), '-q', '1', ...args]);
-}
+/**
+ * Returns a client that stores notes as retained messages, over two lasting connections.
+ *
+ * A connection closes with the broker's container. As MQTT specifies, the client then reconnects and
+ * repeats its unacknowledged request. It does so at once and only once, so the request fails unless
+ * covey holds the new connection until a broker accepts it.
+ */
+export function mosquittoClient(address: string): AppClient & { reconnects(): number } {
+  const connections = new Map<'writer' | 'reader', MqttConnection>();
+  let reconnects = 0;
 
-export async function publishRetained(node: string, topic: string, text: string): Promise<void> {
-  await runClient('mosquitto_pub', node, [...LOGIN, '-t', topic, '-m', text, '-r']);
-}
+  async function request<T>(
+    role: 'writer' | 'reader',
+    signal: AbortSignal,
+    send: (connection: MqttConnection) => Promise<T>,
+  ): Promise<T> {
+    const open = connections.get(role);
+    try {
+      if (open) return await send(open);
+    } catch (thrown) {
+      connections.delete(role);
+      if (!(thrown instanceof ConnectionLost)) throw thrown;
+      reconnects++;
+    }
+    const connection = await connectMqtt(address, LOGIN, signal);
+    connections.set(role, connection);
+    return send(connection);
+  }
 
-/** Returns a topic's retained message. Throws if the broker has none, or rejects the client. */
-export async function readRetained(node: string, topic: string, { anonymous = false } = {}): Promise<string> {
-  const args = [...(anonymous ? [] : LOGIN), '-t', topic, '-C', '1', '-W', '10'];
-  return (await runClient('mosquitto_sub', node, args)).trimEnd();
+  return {
+    write: (note, signal) =>
+      request('writer', signal, (each) => each.publishRetained(`notes/${note}`, signal)),
+    read: async (signal) =>
+      notesIn((await request('reader', signal, (each) => each.retainedTopics('notes', signal))).join()),
+    reconnects: () => reconnects,
+    close() {
+      for (const connection of connections.values()) connection.close();
+    },
+  };
 }

@@ -1,30 +1,65 @@
 import { z } from 'zod';
-import type { NodeName } from '../../e2e/support.ts';
-import { PASSWORD } from '../../full/examples/application.ts';
-import type { Browser } from '../../full/examples/browser.ts';
+import { type Browser, bodyOf } from '../browser.ts';
+import { type AppClient, GATEWAY, notesIn, PASSWORD } from '../client.ts';
 
 /** The server name in the project's compose file. */
 export const SYNAPSE_HOST = 'chat.apps.lab';
 
-const sessionSchema = z.object({ user_id: z.string(), access_token: z.string() });
-export type MatrixSession = z.infer<typeof sessionSchema>;
+const API = '/_matrix/client/v3';
+/** The timeout that Matrix clients usually request. */
+const SYNC_TIMEOUT_MS = 30_000;
 
-async function openSession(
-  site: Browser,
-  node: NodeName,
-  path: string,
-  request: object,
-): Promise<MatrixSession> {
-  const { body } = await site.ask(node, `/_matrix/client/v3/${path}`, {
-    body: Buffer.from(JSON.stringify({ ...request, password: PASSWORD })),
-    headers: { 'content-type': 'application/json' },
-  });
-  return sessionSchema.parse(JSON.parse(body));
+const sessionSchema = z.object({ user_id: z.string(), access_token: z.string() });
+const messagesSchema = z.object({ chunk: z.array(z.unknown()) });
+
+/** Returns a function that calls the API and parses the response. It sends a POST if there is a body. */
+function apiOf(site: Browser, token?: string) {
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  return async (path: string, json?: object, signal?: AbortSignal): Promise<unknown> => {
+    const body = json && { body: Buffer.from(JSON.stringify(json)) };
+    return JSON.parse(bodyOf(await site.ask(GATEWAY, path, { ...body, headers, signal })));
+  };
 }
 
-/** Throws unless homeserver.yaml enables registration. */
-export const register = (site: Browser, node: NodeName, user: string): Promise<MatrixSession> =>
-  openSession(site, node, 'register', { username: user, auth: { type: 'm.login.dummy' } });
+/** Registers a user, and returns their ID. Throws unless homeserver.yaml enables registration. */
+export async function register(site: Browser, username: string): Promise<string> {
+  const request = { username, password: PASSWORD, auth: { type: 'm.login.dummy' } };
+  return sessionSchema.parse(await apiOf(site)(`${API}/register`, request)).user_id;
+}
 
-export const logIn = (site: Browser, node: NodeName, user: string): Promise<MatrixSession> =>
-  openSession(site, node, 'login', { type: 'm.login.password', identifier: { type: 'm.id.user', user } });
+/** Logs in as a server administrator, and stores notes as messages in a new room. */
+export async function synapseClient(site: Browser, user: string): Promise<AppClient> {
+  const login = { type: 'm.login.password', identifier: { type: 'm.id.user', user }, password: PASSWORD };
+  const session = sessionSchema.parse(await apiOf(site)(`${API}/login`, login));
+  const call = apiOf(site, session.access_token);
+  // By default, a user may send one message in 5 seconds.
+  await call(`/_synapse/admin/v1/users/${session.user_id}/override_ratelimit`, {});
+  const { room_id } = z.object({ room_id: z.string() }).parse(await call(`${API}/createRoom`, {}));
+  const room = `${API}/rooms/${encodeURIComponent(room_id)}`;
+
+  // The filter hides the notes, so that a poll stays open as in a quiet room.
+  const filter = JSON.stringify({ room: { not_rooms: [room_id] }, presence: { not_types: ['*'] } });
+  const sync = async (parameters: Record<string, string>, signal?: AbortSignal) => {
+    const response = await call(
+      `${API}/sync?${new URLSearchParams({ filter, ...parameters })}`,
+      undefined,
+      signal,
+    );
+    return z.object({ next_batch: z.string() }).parse(response).next_batch;
+  };
+  let since = await sync({});
+
+  return {
+    async write(body, signal) {
+      await call(`${room}/send/m.room.message`, { msgtype: 'm.text', body }, signal);
+    },
+    async read(signal) {
+      const path = `${room}/messages?dir=f&limit=1000`;
+      const { chunk } = messagesSchema.parse(await call(path, undefined, signal));
+      return notesIn(JSON.stringify(chunk));
+    },
+    async poll(signal) {
+      since = await sync({ since, timeout: `${SYNC_TIMEOUT_MS}` }, signal);
+    },
+  };
+}

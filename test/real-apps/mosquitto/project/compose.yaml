@@ -3,6 +3,8 @@ services:
     image: eclipse-mosquitto:covey-lab
     container_name: mqtt
     restart: unless-stopped
+    environment:
+      TZ: ${TZ:-UTC}
     ports:
       - "1883:1883"
       - "9001:9001"

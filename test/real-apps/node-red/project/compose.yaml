@@ -3,7 +3,7 @@ services:
     image: nodered/node-red:covey-lab
     restart: unless-stopped
     environment:
-      - TZ=Europe/Amsterdam
+      TZ: ${TZ:-UTC}
     volumes:
       - ./data:/data
     networks: [proxy]

@@ -4,7 +4,8 @@ services:
     build: ../image
     restart: unless-stopped
     environment:
-      - SYNAPSE_SERVER_NAME=chat.apps.lab
+      TZ: ${TZ:-UTC}
+      SYNAPSE_SERVER_NAME: chat.apps.lab
     volumes:
       - ./files:/data
     ports:

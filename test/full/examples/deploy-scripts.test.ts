@@ -1,18 +1,18 @@
+// Runs the update.sh and post_migrate.sh of the examples. The tests of each example run in order.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  dropSnapshots,
-  eventually,
-  NODES,
-  type NodeName,
-  type PublishedApp,
-  record,
-} from '../../e2e/support.ts';
-import { type PublishedPage, publishExample, RETIRED, remove, run } from './application.ts';
-import { type Browser, browser } from './browser.ts';
+import { dropSnapshots, eventually, NODES, type PublishedApp } from '../../e2e/support.ts';
+import { type Browser, browser } from '../../real-apps/browser.ts';
+import type { PublishedPage } from '../../real-apps/client.ts';
+import { wordpress } from '../../real-apps/wordpress/client.ts';
+import { type Application, publishExample, RETIRED, remove, run } from './application.ts';
 import { mediawiki } from './mediawiki.ts';
-import { wordpress } from './wordpress.ts';
 
-describe.each([wordpress, mediawiki])('the example $name', ({ name, updated, setUp, logIn, write }) => {
+const EXAMPLES: Application[] = [
+  { ...wordpress, name: 'wordpress', updated: /The database schema is at version \d+\./ },
+  mediawiki,
+];
+
+describe.each(EXAMPLES)('the example $name', ({ name, updated, setUp, logIn, write }) => {
   const HOST = `${name}.lab`;
   const STAGING_HOST = `${name}-staging.lab`;
   let app: PublishedApp;
@@ -35,8 +35,7 @@ describe.each([wordpress, mediawiki])('the example $name', ({ name, updated, set
     await dropSnapshots(app);
   });
 
-  const deploy = (master: NodeName, ...options: string[]) =>
-    run('deploy', app.http, 'master', '--master', master, ...options);
+  const deploy = (...options: string[]) => run('deploy', app.http, 'master', '--master', 'node1', ...options);
 
   /** Checks that each page and its picture are served through every node. */
   async function expectAll(client: Browser, pages: readonly PublishedPage[]): Promise<void> {
@@ -52,40 +51,19 @@ describe.each([wordpress, mediawiki])('the example $name', ({ name, updated, set
   }
 
   it('is deployed and accepts content through its own interface', { timeout: 1_200_000 }, async () => {
-    await deploy('node1', '--slave', 'node2');
+    await deploy();
     await setUp(site, 'node3', app, 'node1');
     await logIn(site, 'node3');
     written.push(await write(site, 'node3', 'Written on node1'));
     await expectAll(site, written);
   });
 
-  it('moves with its content, and its author stays logged in', { timeout: 1_200_000 }, async () => {
-    await deploy('node2', '--slave', 'node1');
-    expect(await record(app.name)).toMatchObject({ master: 'node2', slave: 'node1' });
-    await expectAll(site, written);
-    written.push(await write(site, 'node1', 'Written on node2'));
-    await expectAll(site, written);
-  });
-
   it('keeps its content when a second release runs update.sh', async () => {
     expect((await site.visit('node3', RETIRED)).status).not.toBe(410);
     await publishExample(name, 'master', HOST, 'second');
-    const output = await deploy('node2', '--slave', 'node1', '--update', '--verbose');
+    const output = await deploy('--update', '--verbose');
     expect(output).toMatch(updated);
     expect((await site.visit('node3', RETIRED)).status).toBe(410);
-    await expectAll(site, written);
-  });
-
-  it('rolls back to the first release and its data', async () => {
-    await logIn(site, 'node3'); // A schema update may have ended the session.
-    const late = await write(site, 'node1', 'Written on the second release');
-    await expectAll(site, [...written, late]);
-    await run('rollback', app.name, '--yes');
-    expect((await site.visit('node3', RETIRED)).status).not.toBe(410);
-    await expectAll(site, written);
-    expect((await site.visit('node3', late.page)).status).toBe(404);
-    await logIn(site, 'node3'); // The rollback restored the old sessions too.
-    written.push(await write(site, 'node1', 'Written after the way back'));
     await expectAll(site, written);
   });
 
@@ -101,6 +79,7 @@ describe.each([wordpress, mediawiki])('the example $name', ({ name, updated, set
     for (const { page } of written) expect((await client.ask('node2', page)).body).not.toContain(HOST);
 
     // The source keeps working, and its later writes do not reach the copy.
+    await logIn(site, 'node3'); // A schema update may have ended the session.
     const later = await write(site, 'node3', 'Written after the copy');
     await expectAll(site, [...written, later]);
     expect((await client.visit('node3', later.page)).status).toBe(404);

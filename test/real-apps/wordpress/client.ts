@@ -1,8 +1,14 @@
+import { expect } from 'vitest';
 import { z } from 'zod';
-import { type Application, PASSWORD, PICTURE } from './application.ts';
-import type { Browser } from './browser.ts';
+import { type Browser, bodyOf } from '../browser.ts';
+import { type AppClient, GATEWAY, notesIn, PASSWORD, PICTURE, type SiteAuthor } from '../client.ts';
+
+export const WORDPRESS_HOST = 'press.apps.lab';
 
 const USER = 'operator';
+const POSTS = '/?rest_route=/wp/v2/posts';
+/** The largest page that the REST API returns. */
+const PAGE_SIZE = 100;
 const posted = z.looseObject({ link: z.url() });
 const uploaded = z.looseObject({ source_url: z.url() });
 const pathOf = (url: string): string => {
@@ -15,9 +21,6 @@ const pathOf = (url: string): string => {
  * API.
  */
 export const wordpress = {
-  name: 'wordpress',
-  updated: /The database schema is at version \d+\./,
-
   async setUp(site, node) {
     const first = await site.ask(node, '/');
     if (first.headers.location !== `https://${site.host}/wp-admin/install.php`)
@@ -64,7 +67,7 @@ export const wordpress = {
     const { link } = posted.parse(
       JSON.parse(
         (
-          await site.ask(node, '/?rest_route=/wp/v2/posts', {
+          await site.ask(node, POSTS, {
             form: { title: text, content: `<p>${text}</p><img src="${picture}">`, status: 'publish' },
             headers: { 'x-wp-nonce': nonce },
           })
@@ -73,7 +76,34 @@ export const wordpress = {
     );
     return { text, page: pathOf(link), picture: pathOf(picture) };
   },
-} satisfies Application;
+} satisfies SiteAuthor & { setUp: SiteAuthor['logIn'] };
+
+/** Sets up a new site with an uploaded picture, logs in, and stores notes as private posts. */
+export async function wordpressClient(site: Browser): Promise<AppClient> {
+  await wordpress.setUp(site, GATEWAY);
+  await wordpress.logIn(site, GATEWAY);
+  const { text, page, picture } = await wordpress.write(site, GATEWAY, 'The first post');
+  const headers = { 'x-wp-nonce': await nonceOf(site, GATEWAY) };
+  return {
+    async write(title, signal) {
+      const form = { title, status: 'private' };
+      bodyOf(await site.ask(GATEWAY, `${POSTS}&_fields=id`, { form, headers, signal }), 201);
+    },
+    async read(signal) {
+      const notes: string[] = [];
+      for (;;) {
+        const query = `status=private&_fields=title&orderby=id&order=asc&per_page=${PAGE_SIZE}&offset=${notes.length}`;
+        const found = notesIn(bodyOf(await site.ask(GATEWAY, `${POSTS}&${query}`, { headers, signal })));
+        notes.push(...found);
+        if (found.length < PAGE_SIZE) return notes;
+      }
+    },
+    async verify() {
+      expect(bodyOf(await site.ask(GATEWAY, page))).toContain(text);
+      expect(bodyOf(await site.ask(GATEWAY, picture))).toContain('PNG');
+    },
+  };
+}
 
 /** Returns the nonce that the REST API requires as CSRF protection. */
 async function nonceOf(site: Browser, node: Parameters<Browser['ask']>[0]): Promise<string> {

@@ -1,18 +1,15 @@
-import { type Page, requestSite, type SiteRequest } from '../../../lab/http-client.ts';
-import * as lab from '../../../lab/lab.ts';
-import { NODES, type NodeName, rootCertificate } from '../../e2e/support.ts';
+import type { Page, SiteRequest } from '../../lab/http-client.ts';
+import { NODES, type NodeName, requestVia, rootCertificate } from '../e2e/support.ts';
+
+type BrowserRequest = Pick<SiteRequest, 'form' | 'body' | 'headers' | 'signal'>;
 
 /** An HTTPS client for one site that stores the site's cookies. */
 export interface Browser {
   host: string;
   /** Sends one request through a node and returns any response. Does not follow redirects. */
-  visit(
-    node: NodeName,
-    path: string,
-    request?: Pick<SiteRequest, 'form' | 'body' | 'headers'>,
-  ): Promise<Page>;
+  visit(node: NodeName, path: string, request?: BrowserRequest): Promise<Page>;
   /** Like `visit`, but throws if the status is 400 or higher. */
-  ask(node: NodeName, path: string, request?: Pick<SiteRequest, 'form' | 'body' | 'headers'>): Promise<Page>;
+  ask(node: NodeName, path: string, request?: BrowserRequest): Promise<Page>;
 }
 
 /** Returns a browser that trusts only the CAs of the lab's machines. */
@@ -22,8 +19,7 @@ export async function browser(host: string): Promise<Browser> {
 
   const open: Browser['visit'] = async (node, path, { headers, ...request } = {}) => {
     const cookie = [...cookies].map(([name, value]) => `${name}=${value}`).join('; ');
-    const page = await requestSite({
-      via: await lab.address(node),
+    const page = await requestVia(node, {
       host,
       path,
       ca,
@@ -45,4 +41,19 @@ export async function browser(host: string): Promise<Browser> {
       throw new Error(`https://${host}${path} through ${node}: ${page.status} ${page.body.slice(0, 500)}`);
     },
   };
+}
+
+/** Returns a page's body. Throws if its status is another one, such as that of a redirect to the login. */
+export function bodyOf({ status, headers, body }: Page, expectedStatus = 200): string {
+  if (status === expectedStatus) return body;
+  throw new Error(
+    `Expected status ${expectedStatus}, but got ${status} ${headers.location ?? body.slice(0, 500)}`,
+  );
+}
+
+/** Returns the value of a form's hidden field. */
+export function hiddenField(page: Page, name: string): string {
+  const value = new RegExp(`name="${name}" value="([^"]+)"`).exec(bodyOf(page))?.[1];
+  if (value === undefined) throw new Error(`The page has no field ${name}: ${page.body.slice(0, 500)}`);
+  return value;
 }
