@@ -8,6 +8,7 @@ import { SlowestFirst } from './test/slowest-first.ts';
  */
 const CHOSEN = [
   'up/up',
+  'up/wordpress',
   'up/differential',
   'deploy',
   'move',
@@ -43,6 +44,7 @@ const LONG = [
   'cli/recover',
   'cli/clusters',
   'cli/import',
+  'cli/import-network-volume',
   'cli/drain',
   'cli/node-loss',
   'cli/drill',
@@ -60,6 +62,7 @@ const LONG = [
   'cli/start-failure',
   'cli/ui',
   'cli/up',
+  'cli/up-other-project',
   'consul/closing',
   'consul/forgotten-server',
   'consul/rejoin',
@@ -80,6 +83,7 @@ const LONG = [
   'handlers/backups/create-backup',
   'handlers/backups/cluster-backup',
   'handlers/backups/other-names',
+  'handlers/backups/reused-name',
   'handlers/replicas/goal',
   'handlers/backups/restore-architecture',
   'handlers/backups/verification/verify',

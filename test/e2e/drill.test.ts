@@ -14,11 +14,6 @@ describe('a drill over HTTP and HTTPS through every node', () => {
     expectNoFailedRequests(await drill(app, 'node1'));
     await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
   });
-
-  it('fails no request while the app is moved to a third node and back', async () => {
-    expectNoFailedRequests(await drill(app, 'node2', ['--to', 'node3']));
-    await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
-  });
 });
 
 it('the plan of a move estimates the transfer size and the hold time from the last move', async () => {

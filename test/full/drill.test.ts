@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { deployDrillApp, drill, HOST, waitForAllNodes } from '../e2e/drill-app.ts';
+import { deployDrillApp, drill, expectNoFailedRequests, HOST, waitForAllNodes } from '../e2e/drill-app.ts';
+import { expectAt } from '../e2e/placement.ts';
 import { destroy, eventually, type PublishedApp, record, requestVia } from '../e2e/support.ts';
 
 let app: PublishedApp;
@@ -11,6 +12,11 @@ afterAll(async () => {
   await lab.heal('node3');
   await waitForAllNodes();
   await destroy(app.http);
+});
+
+it('a drill fails no request while the app is moved to a third node and back', async () => {
+  expectNoFailedRequests(await drill(app, 'node2', ['--to', 'node3']));
+  await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
 });
 
 it('no request through the other nodes fails if an uninvolved node is partitioned during a drill', async () => {
