@@ -206,7 +206,7 @@ const CAUSES: [DifferenceId, (each: Case) => string[] | undefined][] = [
 
 /** The labels and the image name that only Docker's API shows (`docker-api`). No service has its socket. */
 const API_ONLY =
-  /^Config\.(Image|Labels\.(covey\.(image|scale|pre-stop)|com\.docker\.compose\.(config-hash|image|depends_on|project\.\w+)))$/;
+  /^Config\.(Image|Labels\.(covey\.(image|scale|pre-stop|depends-on)|com\.docker\.compose\.(config-hash|image|depends_on|project\.\w+)))$/;
 
 /** Whether the difference is on the list, but has no effect on this service, so that the summary omits it. */
 function hasNoEffect(each: Case): boolean {
