@@ -49,8 +49,11 @@ export async function createScenarios(context: BenchContext): Promise<Record<Sce
   const moveBack = async () => {
     if (isMoved) await moveTo(master);
   };
+  // After `bare`, Compose would wait up to 30 s for the database's next health check.
+  const waitUntilHealthy = () => plain.run('docker compose up --wait db');
+  const composeUp = () => plain.run('docker compose up -d --build').then(() => []);
   return {
-    compose: changeOneLine(plain, () => plain.run('docker compose up -d --build').then(() => []), signal),
+    compose: changeOneLine(plain, composeUp, signal, waitUntilHealthy),
     up: changeOneLine(shop, () => shop.covey(['up']), signal, moveBack),
     'start-first': changeOneLine(sideBySide, () => sideBySide.covey(['up']), signal),
     broken: {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { build } from '../../lab/host/build.ts';
 import { requestSite, type SiteRequest } from '../../lab/http-client.ts';
+import { STATE_DIR } from '../../lab/identity.ts';
 import * as lab from '../../lab/lab.ts';
 import { root } from '../../lab/settings.ts';
 import type { DrillTarget } from '../../src/drill/connections/client.ts';
@@ -12,6 +13,8 @@ import { type BenchContext, NODES, removeApp, waitForCommand } from '../cutover/
 import { execOn, type StepTimes, stepTimesOf } from '../cutover/commands.ts';
 
 const SOURCE = join(root, 'bench/deploy/shop');
+/** The lab has unpacked the npm package here. The CLI of a checkout starts more slowly. */
+const INSTALLED_CLI = join(STATE_DIR, 'peer/package/bin/covey');
 const DATABASE_IMAGE = 'postgres:covey-bench';
 const PUBLISHED_PORT = 18_090;
 
@@ -89,7 +92,7 @@ export async function startCoveyShop(
     const options = { cwd: directory, env, extendEnv: false, reject: false, cancelSignal: signal };
     const { failed, stdout, stderr } = await execa(
       process.execPath,
-      [join(root, 'bin/covey'), ...args, '--json'],
+      [INSTALLED_CLI, ...args, '--json'],
       options,
     );
     if (failed !== mustFail)
