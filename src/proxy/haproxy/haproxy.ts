@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { readIfExists, writeIfChanged } from '../../lib/files.ts';
+import { hasCode, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { retainedServerState } from '../../render/haproxy/state.ts';
@@ -55,6 +55,9 @@ const VALIDATION_CACHE_SIZE = 4;
 /** How long the new worker may need to start after a reload. */
 const RELOAD_TIMEOUT_MS = 15_000;
 
+/** How long the master's socket may be closed while the master restarts itself. */
+const MASTER_RESTART_MS = 3_000;
+
 export function createHaproxy(options: {
   paths: HaproxyPaths;
   exec: ProxyExec;
@@ -82,13 +85,33 @@ export function createHaproxy(options: {
     }
   };
 
+  /**
+   * After it has started a worker, the master executes itself again and recreates its socket. The
+   * worker already responds by then, but the master drops or refuses connections without reading them.
+   */
+  const requestReload = async (signal: AbortSignal): Promise<string> => {
+    const deadline = performance.now() + MASTER_RESTART_MS;
+    for (;;) {
+      try {
+        return await master('reload', signal, RELOAD_TIMEOUT_MS);
+      } catch (thrown) {
+        const { cause } = asCoveyError(thrown);
+        const isRestarting = ['ECONNRESET', 'ECONNREFUSED', 'EPIPE', 'ENOENT'].some((code) =>
+          hasCode(cause, code),
+        );
+        if (!isRestarting || performance.now() > deadline) throw thrown;
+        await sleep(20, signal);
+      }
+    }
+  };
+
   const reload = async (config: string, desiredDigest: string, signal: AbortSignal): Promise<void> => {
     // Pass the resolved server addresses from the old worker to the new one.
     const state = retainedServerState(await runtime('show servers state', signal), config);
     await writeIfChanged(paths.serverState, state);
     // Since HAProxy 2.7, the master waits for the reload and reports the result. Older versions
     // print nothing.
-    const response = await master('reload', signal, RELOAD_TIMEOUT_MS);
+    const response = await requestReload(signal);
     if (response.startsWith('Success=0')) throw new CoveyError('invalid', alerts(response, paths.config));
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(RELOAD_TIMEOUT_MS)]);
     while ((await readLiveHaproxyDigest(runtime, signal)) !== desiredDigest) {

@@ -34,6 +34,8 @@ async function setUp() {
     refuses: /no-such/,
     /** The duration of a reload, in milliseconds. */
     takes: 0,
+    /** The error codes with which the next connections to the master fail. */
+    masterErrors: [] as string[],
   };
   const files = async () => ({
     config: await readFile(paths.config, 'utf8'),
@@ -68,6 +70,9 @@ async function setUp() {
       return '';
     },
     master: async (_line, _signal, timeoutMs = 5_000) => {
+      const code = live.masterErrors.shift();
+      if (code)
+        throw new CoveyError('unavailable', 'no master', { cause: Object.assign(new Error(), { code }) });
       if (live.takes > timeoutMs) throw new CoveyError('unavailable', 'no answer in time');
       live.reloads.push(clock.now());
       if (live.refuses.test(await readFile(paths.config, 'utf8')))
@@ -95,6 +100,13 @@ it('times out if a reload succeeds but the new configuration never becomes live'
     code: 'unavailable',
     message: 'HAProxy did not load the new configuration in time.',
   });
+});
+
+it('repeats a reload that the master drops or refuses while it restarts itself', async () => {
+  const { haproxy, live } = await setUp();
+  live.masterErrors = ['ECONNRESET', 'ECONNREFUSED'];
+  await haproxy.apply({ config: config('n1'), map: map({}) }, forever);
+  expect(live.reloads).toHaveLength(1);
 });
 
 it('waits for a reload that needs 14 s on a busy machine', async () => {
