@@ -7,6 +7,7 @@ import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import { DEPENDS_ON_LABEL, IMAGE_LABEL, PRE_STOP_LABEL } from './compose/pinned.ts';
 import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/timeouts.ts';
+import { runsDatabaseServer } from './database-command.ts';
 import { abortableUntilStarted, callDocker } from './docker-call.ts';
 import { retainedImageId } from './images/image-name.ts';
 
@@ -62,6 +63,8 @@ export interface Container {
   program?: string;
   /** The TCP ports that the image or the service exposes. Absent if its command or variables change them. */
   exposedPorts?: readonly number[] | undefined;
+  /** Present if it exposes a port, and its command looks like that of a database server. */
+  runsDatabaseServer?: true;
   /** Network -> additional names, such as that of a swarm service, for networks with an address. */
   aliases: Record<string, readonly string[]>;
   /** The `NAME:ALIAS` links through which the container resolves other containers. */
@@ -133,6 +136,8 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(service ? [service] : []),
   ];
   const oneOff = labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
+  const mountTargets = (info.Mounts ?? []).map(({ Destination }) => Destination);
+  const isDatabase = info.Config.ExposedPorts && runsDatabaseServer(info.Config, mountTargets);
   return {
     id: info.Id,
     name: info.Name.replace(/^\//, ''),
@@ -155,6 +160,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     hostNetwork: info.HostConfig.NetworkMode === 'host',
     ...(info.Config.Cmd?.[0] && { program: posix.basename(info.Config.Cmd[0]) }),
     exposedPorts: exposedPortsOf(info.Config),
+    ...(isDatabase && { runsDatabaseServer: true }),
     aliases: Object.fromEntries(joined.map(([name, network]) => [name, aliasesIn(network)])),
     links: [
       ...new Set(Object.values(info.NetworkSettings.Networks ?? {}).flatMap(({ Links }) => Links ?? [])),

@@ -12,6 +12,15 @@ const MIN_PAUSE_MS = 100;
 const SLOW_START_MS = 30_000;
 const SLOW_START_PAUSE_MS = 1_000;
 
+/** A new database may be configured not to listen on its port, so the wait for that has a limit. */
+const NEW_DATABASE_WAIT_MS = 60_000;
+
+/** Whether a container without a baseline should accept clients. A backup job may use the same image. */
+function isStartingDatabase({ health, runsDatabaseServer, startedAt }: Container): boolean {
+  if (health !== 'none') return health === 'starting';
+  return Boolean(runsDatabaseServer) && Date.now() - startedAt.getTime() < NEW_DATABASE_WAIT_MS;
+}
+
 /**
  * Returns the checks for the containers of an app with settings. The database port comes first,
  * because a health check over a socket also passes for the temporary server that initializes the data.
@@ -28,8 +37,7 @@ export function createStartupChecks(
   async function runChecks(container: Container, run: string): ReturnType<StartupChecks> {
     const database = databaseOf(container);
     const { service, health } = container;
-    // A backup job may use a database's image, so without a baseline, Docker's own result ends the wait.
-    const isExpected = baseline?.databases[service] ?? health === 'starting';
+    const isExpected = baseline?.databases[service] ?? isStartingDatabase(container);
     if (database && isExpected && !accepting.has(run)) {
       if (!(await acceptsClients(database, signal))) return 'database';
       accepting.add(run);
