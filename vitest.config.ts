@@ -120,6 +120,7 @@ const LONG = [
   'proxy/hold-drain',
   'proxy/hold-ports',
   'proxy/hold-rename',
+  'proxy/hold-repeat',
   'proxy/hold-slow',
   'proxy/hold-streams',
   'proxy/ipv6',

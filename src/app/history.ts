@@ -48,6 +48,8 @@ const pastOperation = operationDraft.extend({
   generation: z.number().optional(),
   /** How long requests were held, in milliseconds. Absent if none were held. */
   held: z.number().optional(),
+  /** How long the containers took to start and become ready, in milliseconds. */
+  startup: z.number().optional(),
 });
 
 export type PastOperation = z.output<typeof pastOperation>;
@@ -192,6 +194,17 @@ export function expectedHold(history: readonly PastOperation[], isMove: boolean)
   const measured = history.filter(({ held, outcome }) => held !== undefined && outcome === 'done');
   const wasMove = ({ from, to }: PastOperation) => from?.master !== to?.master;
   return (measured.findLast((each) => wasMove(each) === isMove) ?? measured.at(-1))?.held;
+}
+
+/** The number of recent starts from which `usualStartupMs` takes the slowest. */
+const RECENT_STARTS = 5;
+
+/** Returns how long the app needs to start, or 0 if that is unknown. Version 0.3.0 stored only `held`. */
+export function usualStartupMs(history: readonly PastOperation[]): number {
+  const times = history.flatMap(({ outcome, startup, held }) =>
+    outcome === 'done' ? (startup ?? held ?? []) : [],
+  );
+  return Math.max(0, ...times.slice(-RECENT_STARTS));
 }
 
 /** Returns the newest `limit` operations, oldest first. */

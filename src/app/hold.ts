@@ -24,6 +24,11 @@ const holdSchema = z.looseObject({
   from: z.string(),
   /** Seconds to hold beyond `cutover.hold`. Older peers ignore this and stop at `cutover.hold`. */
   longer: z.int().positive().optional(),
+  /**
+   * The record that is about to be committed, if it has sites that the current one is missing. The
+   * app's own containers can use them during their startup. Older peers ignore this.
+   */
+  next: z.string().optional(),
   /** The operation's request ID. */
   operation: z.string(),
   state: z.enum(['preparing', 'held', 'returning', 'open', 'returned']),
@@ -35,6 +40,9 @@ export type HoldState = Hold['state'];
 
 /** Whether requests are no longer held, because the operation was committed or undone. */
 export const isHoldFinished = ({ state }: Hold): boolean => state === 'open' || state === 'returned';
+
+/** The most seconds that covey adds to `cutover.hold`. Browsers give up after 5 minutes. */
+export const MAX_EXTRA_HOLD_S = 240;
 
 export const holdKey = (app: string): string => `${HOLD_PREFIX}${app}`;
 

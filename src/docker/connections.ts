@@ -58,6 +58,28 @@ export function countConnectionsTo(table: string, addresses: readonly string[]):
   }).length;
 }
 
+/** One end of a TCP connection over IPv4. */
+export interface Endpoint {
+  address: string;
+  port: number;
+}
+
+/** Whether `/proc/net/tcp` has a connection whose other end is `client`. */
+export function hasConnectionFrom(table: string, { address, port }: Endpoint): boolean {
+  const remote = `${toKernelFormats(address)[0]}:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  return table.includes(` ${remote} ${ESTABLISHED} `);
+}
+
+/**
+ * Returns the original source address of the TCP connection that other machines see as coming from
+ * `client`, according to `/proc/net/nf_conntrack`.
+ */
+export function translatedSourceOf(table: string, { address, port }: Endpoint): string | undefined {
+  // Each line has the original direction, and then the direction of the replies.
+  const replies = `dst=${address.replaceAll('.', '[.]')} sport=\\d+ dport=${port} `;
+  return new RegExp(` ESTABLISHED src=(\\S+) .* src=\\S+ ${replies}`).exec(table)?.[1];
+}
+
 /**
  * Returns the kernel's spellings of an IPv4 address, plain and mapped to IPv6. The kernel reverses
  * the bytes of each word.

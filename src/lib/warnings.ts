@@ -17,6 +17,7 @@ export const WARNING_REASONS = {
     'docker-socket',
     'host-network',
     'service-unreachable',
+    'upstream-protocol',
     'port-on-master',
     'label-not-applied',
     'client-address-hidden',

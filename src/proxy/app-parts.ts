@@ -166,7 +166,8 @@ export function buildCaddyApp(
   const { hasSite = false, isAside = false } = cutover?.standing ?? {};
   const containers = Object.values(ct);
   const stopped = record.stopped && { stoppedSites: stoppedSiteIndexes(record) };
-  const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance, ...stopped };
+  const fields = { ...stopped, ...(record.settings && { hasSettings: true }) };
+  const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance, ...fields };
   const app = isAside ? { ...own, isAside } : own;
   return withCaddyBalance(withProtectedSites(app, record), record, node);
 }

@@ -42,6 +42,7 @@ const storedSchema = z.object({
       ...named,
       caddyfile: z.string(),
       containers: z.array(z.string()).optional(),
+      hasSettings: z.boolean().optional(),
       balance,
       isAside: z.boolean().optional(),
       remoteSites: z

@@ -32,6 +32,7 @@ export interface NodeProxies {
   /** Resolves once Caddy has released its previous configuration. */
   idle(): Promise<void>;
   requests: CaddyRequests['requests'];
+  closeIdle: CaddyRequests['closeIdle'];
   balance: BalanceControl;
   standIn: SetReplacements;
   /** Makes the proxies reload their complete configuration. */

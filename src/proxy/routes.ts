@@ -10,6 +10,7 @@ import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
 import { createBalanceStates } from './balance-states.ts';
+import { withNextSites } from './cutover/next-sites.ts';
 import { withHoldsOfRenamedApps } from './cutover/renamed-apps.ts';
 import { createReplacementStates } from './replacement-states.ts';
 import type { SetReplacements } from './replacements.ts';
@@ -85,8 +86,9 @@ export function createProxyRoutes(deps: {
 
   const attempt = async (view: ClusterView, superseded: AbortSignal): Promise<boolean> => {
     try {
-      const quarantines = await applier.apply(withHoldsOfRenamedApps(view), signal, superseded);
-      served.applied(view, quarantines);
+      const routed = withNextSites(view);
+      const quarantines = await applier.apply(withHoldsOfRenamedApps(routed), signal, superseded);
+      served.applied(routed, quarantines);
       revisions.applied(view);
       progress = { hasApplied: true, behindSince: view === newest.get().view ? undefined : Date.now() };
       onChange?.();

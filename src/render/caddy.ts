@@ -22,7 +22,7 @@ import { nameLoggers, renameLoggers } from './caddyfile/loggers.ts';
 import { acceptsWildcardCertificate, onDemandOption, withOnDemandTls } from './caddyfile/on-demand.ts';
 import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
-import { markStreams } from './caddyfile/streams.ts';
+import { markStreams, POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from './caddyfile/streams.ts';
 import { withoutV1UnreachableError } from './caddyfile/unreachable.ts';
 import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
@@ -43,6 +43,8 @@ export interface CaddyApp {
   readonly caddyfile: string;
   /** The hostnames by which Caddy reaches the app's containers. Absent if they are unknown. */
   readonly containers?: readonly string[];
+  /** Set if the app has settings. Its long polls are then counted as streams. */
+  readonly hasSettings?: boolean | undefined;
   /** Whether the app's addresses respond with the maintenance page. */
   readonly maintenance: boolean;
   /** The positions of the sites that respond with that page because their service is stopped. */
@@ -91,6 +93,9 @@ export const WILDCARD_CERTIFICATE_VARIABLE = 'covey_wildcard_certificate';
  * directive that covey adds.
  */
 export const HOLD_MARKER_VARIABLE = 'covey_aside';
+
+/** The Caddy variable with the upstream address of a shared proxy (`proxy/caddy/shared.ts`). */
+export const UPSTREAM_VARIABLE = 'covey_upstream';
 
 export interface CaddySettings {
   /**
@@ -176,7 +181,8 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
   // collide with the snippets of other apps.
   const expanded = withoutSnippets(readCaddyfile(app.caddyfile));
   const adjusted = app.isAside ? withoutHealthChecks(expanded) : expanded;
-  const file = markStreams(prefixLoggerNames(adjusted, app.name), app.containers ?? []);
+  const dotVariable = app.hasSettings ? POLL_DOT_VARIABLE : STREAM_DOT_VARIABLE;
+  const file = markStreams(prefixLoggerNames(adjusted, app.name), app.containers ?? [], dotVariable);
   const paths = settings.paths ?? defaultCaddyPaths;
   const addresses = servedAddresses(file.sites);
   const rendered: Caddyfile = {

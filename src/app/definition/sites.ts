@@ -9,8 +9,12 @@ import { isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 export const upstreamSchema = z.object({
   container: z.string(),
   port: z.int(),
-  /** True for plain HTTP. Otherwise, covey can assume only that the port accepts connections. */
+  /** True for plain HTTP/1.1. */
   http: z.boolean(),
+  /** Set for HTTP in another form. With neither field, the port is only known to accept connections. */
+  protocol: z.enum(['https', 'h2c']).optional(),
+  /** The name that the site uses in its TLS handshake, if it is fixed. */
+  serverName: z.string().optional(),
 });
 
 export type Upstream = z.output<typeof upstreamSchema>;
@@ -26,8 +30,7 @@ export function upstreamsOf({ caddyfile, ct }: SiteFields): Upstream[] {
   const found = proxiesIn(directivesOf(caddyfile)).flatMap((proxy) =>
     targetsOf(proxy).flatMap(({ scheme, host, port }) => {
       const container = names.get(host);
-      const isPlain = scheme === 'http' && !usesOtherTransport(proxy);
-      return container === undefined ? [] : [{ container, port, http: isPlain }];
+      return container === undefined ? [] : [{ container, port, ...protocolOf(proxy, scheme) }];
     }),
   );
   return found.filter(
@@ -102,15 +105,18 @@ function targetsOf({ args, block = [], name }: Directive): { scheme: string; hos
   });
 }
 
-/** Whether the directive's transport is TLS, HTTP/2 only, or not HTTP at all. */
-function usesOtherTransport({ name, block = [] }: Directive): boolean {
-  if (name.text === 'php_fastcgi') return true;
+/** Returns how a proxy directive connects to an upstream with this scheme. */
+function protocolOf({ name, block = [] }: Directive, scheme: string): Omit<Upstream, 'container' | 'port'> {
   const transport = block.find((line) => line.name.text === 'transport');
-  if (transport === undefined) return false;
-  if (transport.args[0]?.text !== 'http') return true;
-  return (transport.block ?? []).some(
-    (line) => line.name.text.startsWith('tls') || argTexts(line).includes('h2c'),
-  );
+  if (name.text === 'php_fastcgi' || (transport && transport.args[0]?.text !== 'http'))
+    return { http: false };
+  const options = transport?.block ?? [];
+  if (scheme === 'https' || options.some((line) => line.name.text.startsWith('tls'))) {
+    const serverName = options.find((line) => line.name.text === 'tls_server_name')?.args[0]?.text ?? '';
+    return { http: false, protocol: 'https', ...(/^[\w.-]+$/.test(serverName) && { serverName }) };
+  }
+  const isH2c = scheme === 'h2c' || options.some((line) => argTexts(line).includes('h2c'));
+  return isH2c ? { http: false, protocol: 'h2c' } : { http: scheme === 'http' };
 }
 
 /** Returns the hosts of an app's sites, or an empty list if one of them is invalid. */

@@ -1,3 +1,5 @@
+import type { Upstream } from '../../app/definition/sites.ts';
+import type { Hold } from '../../app/hold.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
 import type { StepResults } from '../results.ts';
 
@@ -11,10 +13,21 @@ export interface ActionOptions {
   mandate: Mandate;
 }
 
+/** Specifies a hold. Requests are held on `node` instead of being served on `from`. */
+export interface HoldRequest extends Pick<Hold, 'node' | 'from' | 'longer' | 'next'> {
+  /** Also extend the hold by the time that the app usually needs to start. */
+  isAdaptive?: boolean | undefined;
+}
+
 /** The dependencies of the steps that run on the coordinator. The operation's app is locked. */
 export interface CoordinatorDeps {
-  /** Holds requests on `node` instead of `from`, for `longer` seconds more than usual. */
-  hold(ends: { node: string; from: string; longer?: number }, signal: AbortSignal): Promise<void>;
+  hold(request: HoldRequest, signal: AbortSignal): Promise<void>;
+  /** Returns the result of the step `baseline` on a node. */
+  measureBaseline(
+    node: string,
+    target: { project: string; sites: Upstream[] },
+    signal: AbortSignal,
+  ): Promise<unknown>;
   /** Releases the held requests to the node that served them before. */
   releaseHold(signal: AbortSignal): Promise<void>;
   /** Returns functions that start and end the app's maintenance for the operation with this ID. */

@@ -1,9 +1,11 @@
 import { z } from 'zod';
+import { upstreamSchema } from '../../app/definition/sites.ts';
 import { defineCoordinatorStep } from './kind.ts';
 
 /**
  * Holds requests on the node `to`, instead of sending them to the step's node, which serves them
  * now. Undo: releases them to the step's node, which runs the previous release again by then.
+ * Result: that of the step `baseline`, which runs first so that no request waits for it.
  */
 export const holdStep = defineCoordinatorStep({
   schema: z.object({
@@ -11,9 +13,16 @@ export const holdStep = defineCoordinatorStep({
     to: z.string(),
     /** The seconds to add to `cutover.hold` for containers that stop slowly. */
     longer: z.int().positive().optional(),
+    /** Set for a running app with settings. Its hold also adapts to its usual startup time. */
+    running: z.object({ project: z.string(), sites: z.array(upstreamSchema) }).optional(),
+    /** See `Hold.next`. */
+    next: z.string().optional(),
   }),
-  run: ({ hold }, { to: node, longer }, { step, signal }) =>
-    hold({ node, from: step.node, ...(longer && { longer }) }, signal),
+  run: async ({ hold, measureBaseline }, { to: node, longer, running, next }, { step, signal }) => {
+    const result = running && (await measureBaseline(step.node, running, signal));
+    await hold({ node, from: step.node, longer, next, isAdaptive: running !== undefined }, signal);
+    return result;
+  },
   undo: ({ releaseHold }, _action, signal) => releaseHold(signal),
   // In a move, requests are held on another node, and need not wait for the undo of the old
   // master's other steps, because none of those changes data. If the app stays on its node they

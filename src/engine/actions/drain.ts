@@ -5,13 +5,13 @@ import { countConnectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { UpstreamRequests } from '../../proxy/caddy/requests.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
 import { type CutoverTimes, type HealthDeps, siteUpstreamsSchema, waitUntilUp } from './health.ts';
 import { defineNodeStep, serviceSubsetSchema } from './kind.ts';
-import { baselineOf, measureBaseline } from './readiness/baseline.ts';
+import { baselineFieldOf, baselineOf, baselineSchema } from './readiness/baseline.ts';
 
 /** Dependencies for waiting until Caddy has no requests in flight to an app. */
 export interface InFlightDeps {
@@ -25,7 +25,17 @@ export interface InFlightDeps {
   caddyRequests(signal: AbortSignal): Promise<UpstreamRequests[]>;
 }
 
+interface DrainDeps extends InFlightDeps, HealthDeps {
+  store: VolumeStore;
+  /** Closes Caddy's idle connections to these hosts. @throws CoveyError `unavailable` */
+  closeIdleConnections(hosts: readonly string[], signal: AbortSignal): Promise<void>;
+}
+
 const POLL_INTERVAL_MS = 50;
+
+/** The stop waits this long for Caddy to close its idle connections, which then continues meanwhile. */
+const CLOSE_IDLE_WAIT_MS = 50;
+const CLOSE_IDLE_TIMEOUT_MS = 10_000;
 
 /**
  * The minimum waits before an app is treated as drained.
@@ -52,29 +62,34 @@ export const createDrainStep = (network: string) =>
       flush: z.boolean().optional(),
       /** The sites neither check access nor buffer bodies before they proxy a request. */
       direct: z.boolean().optional(),
-      /** The app has settings, so the result has its `Baseline`. */
+      /** The app has settings, so Caddy's idle connections to its containers are closed too. */
       hasSettings: z.boolean().optional(),
+      /** The result of the `hold` step. The coordinator fills it in, and the undo needs it. */
+      baseline: baselineSchema.optional(),
       /** How long requests have been held, in ms. Coordinators after version 0.1.0 fill it in. */
       aside: z.number().nonnegative().optional(),
     }),
     light: true,
     // Without a hold, new requests keep arriving, and waiting would only waste time.
-    fill: (action, { heldFor }) => (heldFor === undefined ? undefined : { ...action, aside: heldFor }),
+    fill: (action, { heldFor, results }) =>
+      heldFor === undefined ? undefined : { ...action, aside: heldFor, ...baselineFieldOf(results) },
     run: async (
-      deps: InFlightDeps & HealthDeps & { store: VolumeStore },
-      { project, sites, hasSettings, flush, direct, aside: heldFor = 0 },
+      deps: DrainDeps,
+      { project, hasSettings, baseline, flush, direct, aside: heldFor = 0 },
       options,
     ) => {
       const finished = new AbortController();
       if (flush) flushInBackground(deps.store, options, finished.signal);
       try {
-        const { signal } = options;
-        const measure = async () =>
-          measureBaseline(await deps.engine.containers({ project, signal }), { sites, network }, signal);
-        const [baseline] = await Promise.all([
-          hasSettings ? measure() : undefined,
-          waitForRequests(deps, { project, network, heldFor, direct }, options),
-        ]);
+        let listed: Promise<string[]> | undefined;
+        const hostsOf = (signal: AbortSignal) => {
+          listed ??= deps.engine
+            .containers({ project, signal })
+            .then((all) => all.flatMap((each) => containerHostNames(each, network)));
+          return listed;
+        };
+        await waitForRequests(deps, { hostsOf, heldFor, direct }, options);
+        if (hasSettings) await closeIdleConnections(deps, hostsOf, options);
         return baseline && { baseline };
       } finally {
         finished.abort();
@@ -102,6 +117,22 @@ export const createDrainStep = (network: string) =>
  */
 export const drainStep = createDrainStep(CLUSTER_NETWORK);
 
+type HostsOf = (signal: AbortSignal) => Promise<string[]>;
+
+/** A graceful stop, such as Apache's, waits for idle connections until they time out. */
+async function closeIdleConnections(
+  deps: DrainDeps,
+  hostsOf: HostsOf,
+  { report }: Pick<ActionOptions, 'report'>,
+): Promise<void> {
+  const signal = AbortSignal.timeout(CLOSE_IDLE_TIMEOUT_MS);
+  const closing = hostsOf(signal).then((hosts) => deps.closeIdleConnections(hosts, signal));
+  // A failure only makes the stop slower.
+  await Promise.race([closing, sleep(CLOSE_IDLE_WAIT_MS)]).catch((thrown: unknown) =>
+    report(-1, asCoveyError(thrown).message),
+  );
+}
+
 /** Starts a flush without waiting for it. Even a partial flush leaves less to write at the stop. */
 function flushInBackground(
   store: VolumeStore,
@@ -120,23 +151,13 @@ function flushInBackground(
  * configuration must still route to the containers.
  */
 async function waitForRequests(
-  { engine, caddyRequests, cutover }: InFlightDeps,
-  {
-    project,
-    network,
-    heldFor,
-    direct,
-  }: { project: string; network: string; heldFor: number; direct: boolean | undefined },
+  { caddyRequests, cutover }: InFlightDeps,
+  { hostsOf, heldFor, direct }: { hostsOf: HostsOf; heldFor: number; direct: boolean | undefined },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
   const since = performance.now() - heldFor;
-  let hosts: string[] | undefined;
-  const countInFlight = async (signal: AbortSignal) => {
-    hosts ??= (await engine.containers({ project, signal })).flatMap((each) =>
-      containerHostNames(each, network),
-    );
-    return countInFlightRequests(hosts, await caddyRequests(signal));
-  };
+  const countInFlight = async (signal: AbortSignal) =>
+    countInFlightRequests(await hostsOf(signal), await caddyRequests(signal));
   // The short wait starts at Caddy's first response, so that it grows if Caddy is short of CPU time.
   const timing = direct ? { quiet: QUIET_MS.direct } : { quiet: QUIET_MS.held, since };
   await pollUntilZero(countInFlight, { within: cutover.drain, ...timing }, options);

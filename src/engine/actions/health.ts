@@ -7,14 +7,28 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, lastRunLogTail, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
+import { warningFields } from '../../lib/warnings.ts';
 import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
 import type { ActionOptions } from './action.ts';
 import { createCrashLoopFinder, findLongCrashLoop } from './crash-loops.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
-import { type Baseline, baselineOf, baselineSchema, measureBaseline, sitesOf } from './readiness/baseline.ts';
-import { checkReadiness, type PendingContainer, pendingFor } from './readiness/container-readiness.ts';
+import {
+  type Baseline,
+  baselineFieldOf,
+  baselineSchema,
+  measureBaseline,
+  sitesOf,
+} from './readiness/baseline.ts';
+import {
+  checkReadiness,
+  type PendingContainer,
+  pendingFor,
+  type ReadinessOptions,
+} from './readiness/container-readiness.ts';
+import { otherProtocolWarning, protocolWarningsOf } from './readiness/protocol-warning.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 
 /** The durations for readiness checks, in milliseconds. */
@@ -77,23 +91,27 @@ export const healthStep = defineNodeStep({
     known: knownImagesSchema.optional(),
     /** How long requests have been held, in milliseconds. The coordinator fills it in. */
     waited: z.number().nonnegative().optional(),
-    /** The result of the operation's `drain` step. The coordinator fills it in. */
+    /** The app's usual startup time in ms. The hold is longer by twice this. The coordinator fills it in. */
+    startup: z.number().nonnegative().optional(),
+    /** The result of the operation's `hold` step. The coordinator fills it in. */
     baseline: baselineSchema.optional(),
   }),
   light: true,
-  fill: (action, { waited, results }) => {
-    if (waited === undefined) return action;
-    const baseline = [...results.values()].map(baselineOf).find(Boolean);
-    return { ...action, waited, ...(baseline && { baseline }) };
-  },
+  fill: (action, { waited, startup, results }) =>
+    waited === undefined
+      ? action
+      : { ...action, waited, ...(startup && { startup }), ...baselineFieldOf(results) },
+  warnings: protocolWarningsOf,
   run: async (
     deps: HealthDeps & { cutover: CutoverTimes },
     { waited, known: knownImages = {}, ...action },
     options,
   ) => {
     const { hold } = deps.cutover;
-    const hangTimeoutMs = hangTimeoutOf(hold, waited);
-    const holdEnds = waited === undefined ? undefined : performance.now() + hold - waited;
+    const { startup = 0 } = action;
+    // The second half of the extension is reserved for the start of the previous release.
+    const hangTimeoutMs = hangTimeoutOf(hold + startup, waited);
+    const holdEnds = waited === undefined ? undefined : performance.now() + hold + 2 * startup - waited;
     const isKnown = ({ service, imageId }: Container) =>
       knownImages[service] === null || knownImages[service] === imageId;
     const startedAt = performance.now();
@@ -105,14 +123,21 @@ export const healthStep = defineNodeStep({
     const baseline =
       action.baseline ?? (hasSettings ? await baselineOfReplaced(deps, action, options) : undefined);
     const target = { ...action, baseline, hasSettings, isKnown, hangTimeoutMs, holdEnds, onPending };
-    const up = await waitUntilUp(deps, target, options);
+    const warnings = new Map<Upstream, Problem>();
+    const onOtherProtocol: ReadinessTarget['onOtherProtocol'] = (site, protocol) =>
+      warnings.set(site, otherProtocolWarning(site, protocol));
+    const up = await waitUntilUp(deps, hasSettings ? { ...target, onOtherProtocol } : target, options);
     const delay = last && delayField(last.reason, [last.service], performance.now() - startedAt);
-    return { unnamed: writableAnonymousVolumes(up), ...delay };
+    return {
+      unnamed: writableAnonymousVolumes(up),
+      ...delay,
+      ...(warnings.size > 0 && warningFields([...warnings.values()])),
+    };
   },
   undo: null,
 });
 
-/** Measures the containers that a start-first deploy replaces. No `drain` step has done that. */
+/** Measures the containers that a start-first deploy replaces. No `hold` step has done that. */
 async function baselineOfReplaced(
   { engine }: HealthDeps,
   { project, sites, except = [] }: Pick<ReadinessTarget, 'project' | 'sites' | 'except'>,
@@ -184,6 +209,7 @@ export async function waitUntilUp(
         silent: unresponsive,
         startupChecks,
         baseline,
+        onOtherProtocol: target.onOtherProtocol,
         signal: probeSignal,
       };
       const check = async (container: Container) => {
@@ -216,7 +242,8 @@ export async function waitUntilUp(
       // Status 503 announces that the app is starting. Other errors are final once nothing else is.
       const isFailing = waiting.length > 0 && waiting.every(({ status }) => status && status !== 503);
       failingSince = isFailing ? (failingSince ?? performance.now()) : undefined;
-      if (failingSince !== undefined && performance.now() - failingSince >= SERVER_ERROR_WAIT_MS) {
+      const errorWaitMs = SERVER_ERROR_WAIT_MS + (target.startup ?? 0);
+      if (failingSince !== undefined && performance.now() - failingSince >= errorWaitMs) {
         const after = performance.now() - waitStartedAt;
         throw await timeoutError(engine, waiting, { after, isEarly: true, containers, signal });
       }
@@ -259,6 +286,9 @@ interface ReadinessTarget {
   /** The app has settings, so covey runs its health checks early and waits for its databases. */
   hasSettings?: boolean | undefined;
   baseline?: Baseline | undefined;
+  /** The app's usual startup time in milliseconds, during which it may return server errors. */
+  startup?: number | undefined;
+  onOtherProtocol?: ReadinessOptions['onOtherProtocol'];
   /** Time out after `health.timeout`, even if a healthcheck allows more. */
   isUrgent?: boolean;
   /** Called whenever a container delays the result. */

@@ -62,7 +62,7 @@ export interface NodeStepKind<A, Deps = unknown> extends Traits<A> {
 /** A step kind that runs on the coordinator. */
 export interface CoordinatorStepKind<A> extends Traits<A> {
   by: 'coordinator';
-  run(deps: CoordinatorDeps, action: A, options: CoordinatorOptions): Promise<void>;
+  run(deps: CoordinatorDeps, action: A, options: CoordinatorOptions): Promise<unknown>;
   undo: ((deps: CoordinatorDeps, action: A, signal: AbortSignal) => Promise<void>) | null;
 }
 
@@ -73,6 +73,8 @@ export interface FillContext {
   waited: number | undefined;
   /** How long both nodes have been holding new requests, in ms. Undefined if there is no hold. */
   heldFor: number | undefined;
+  /** The app's usual startup time in ms, if the hold was extended for it. */
+  startup?: number | undefined;
   /** The operation's own app and fencing number, if the step works on another app. */
   landsFor: { app: string; fence: number } | undefined;
 }

@@ -30,6 +30,7 @@ import { saveLastStateStep } from './last-state.ts';
 import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
 import { compareStep } from './partial/compare.ts';
 import { detachStep, prepareStep } from './partial/prepare.ts';
+import { baselineStep } from './readiness/baseline.ts';
 import { withRedactedOutput } from './redacted-output.ts';
 import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
 import { renameSecretsStep } from './rename-secrets.ts';
@@ -58,7 +59,7 @@ export const containerSteps = stepGroup(
   commandStep,
   healthStep,
 );
-export const proxySteps = stepGroup(checkStep, drainStep, balanceStep, standInStep, retireStep);
+export const proxySteps = stepGroup(checkStep, baselineStep, drainStep, balanceStep, standInStep, retireStep);
 export const lifecycleSteps = stepGroup(haltStep, resumeStep, restartStep);
 export const certificateSteps = stepGroup(certificatesStep);
 export const registrationSteps = stepGroup(registerStep);

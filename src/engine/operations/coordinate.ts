@@ -15,6 +15,7 @@ import type { FenceAction } from '../actions/coordinator.ts';
 import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
 import { type Journal, lockLostError } from '../journal.ts';
+import type { ActionKind } from '../plan.ts';
 import type { Performer } from '../runner.ts';
 import { commitWrites, type RecordChange, recordUpdateOf } from './change.ts';
 import { createRequestHold, describeUnconfirmedNodes, findUnconfirmedNodes } from './hold.ts';
@@ -27,6 +28,9 @@ const NO_RECORD_GENERATION = 0;
 
 /** The delay between two attempts to find out whether a commit was applied. */
 const COMMIT_RETRY_DELAY_MS = 500;
+
+/** The kinds of the steps in which an app starts. */
+const START_KINDS: readonly ActionKind[] = ['start', 'resume', 'restart'];
 
 /** The operation whose steps a coordinator runs. */
 export interface CoordinatedOperation {
@@ -58,6 +62,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   let generation = context.generation ?? NO_RECORD_GENERATION;
   let heldForMs: number | undefined;
   const heldSteps: HeldStep[] = [];
+  let startupMs: number | undefined;
   let unreachable: string[] = [];
   const warnings: Problem[] = [];
   const warn = (warning: Problem) => void warnings.push(warning);
@@ -144,6 +149,12 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
 
   const coordinatorDeps: CoordinatorDeps = {
     hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
+    measureBaseline: (node, target, signal) => {
+      const action = { kind: 'baseline', ...target } as const;
+      const step = { id: `baseline@${node}`, node, title: 'probe the app', afterCommit: false, action };
+      // The step changes nothing and is not in the journal, where an older peer could not read it.
+      return run(step, { signal, results: new Map(), report: () => undefined });
+    },
     releaseHold: async (signal) => {
       await hold.returnRequests(signal);
       heldForMs = hold.age();
@@ -161,7 +172,13 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     const kind = stepKindOf(action);
     if (kind.by === 'coordinator') return kind.run(coordinatorDeps, action, { step, signal, results });
     const landsFor = step.app === undefined ? undefined : { app, fence: lock.fence };
-    const fillContext = { results, waited: hold.waited(), heldFor: hold.heldFor(), landsFor };
+    const fillContext = {
+      results,
+      waited: hold.waited(),
+      heldFor: hold.heldFor(),
+      startup: hold.startup(),
+      landsFor,
+    };
     const filled = kind.fill ? kind.fill(action, fillContext) : action;
     if (filled === undefined) return undefined;
     const running = performer.run({ ...step, action: filled }, options);
@@ -170,12 +187,18 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
 
   /** Runs a step, and records for how long it kept requests waiting. */
   const runTimed: Performer['run'] = async (step, options) => {
+    const { action } = step;
     const before = hold.age() ?? 0;
+    const startedAt = performance.now();
     let result: unknown;
     try {
       result = await run(step, options);
       return result;
     } finally {
+      // A partial deploy that holds no requests does not start the services for which they wait.
+      const isStart = START_KINDS.includes(action.kind) && !('partial' in action && hold.age() === undefined);
+      if (isStart || (action.kind === 'health' && startupMs !== undefined))
+        startupMs = (startupMs ?? 0) + performance.now() - startedAt;
       const after = heldForMs ?? hold.age();
       if (after !== undefined && !step.afterCommit) heldSteps.push({ step, ms: after - before, result });
     }
@@ -185,6 +208,8 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     generation: () => generation,
     /** Describes the wait of the held requests, once the commit or an undo has released them. */
     wait: () => (heldForMs === undefined ? undefined : describeWait(heldForMs, heldSteps)),
+    /** Returns how long the app's containers took to start and become ready, if they were started. */
+    startupMs: () => startupMs,
     silentNodes: () => unreachable,
     warnings: (): readonly Problem[] => warnings,
     performer: {

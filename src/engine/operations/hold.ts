@@ -1,4 +1,13 @@
-import { formatHold, type Hold, type HoldState, holdKey, isHoldFinished, parseHold } from '../../app/hold.ts';
+import { usualStartupMs } from '../../app/history.ts';
+import {
+  formatHold,
+  type Hold,
+  type HoldState,
+  holdKey,
+  isHoldFinished,
+  MAX_EXTRA_HOLD_S,
+  parseHold,
+} from '../../app/hold.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
@@ -6,11 +15,16 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { HoldRequest } from '../actions/action.ts';
 import type { EngineContext } from '../context.ts';
 import { lockLostError } from '../journal.ts';
+import { loadHistory } from './log.ts';
 
 /** How long a node's proxies may take to serve a generation. */
 const GENERATION_DEADLINE_MS = 60_000;
+
+/** A startup that is quicker than this fits into `cutover.hold`, together with an undo. */
+const MIN_SLOW_STARTUP_S = 5;
 
 /** One operation's hold on the requests for its app. */
 export interface RequestHold {
@@ -18,16 +32,22 @@ export interface RequestHold {
    * Starts holding requests on `node` instead of serving them on `from`, and resolves once both
    * nodes have applied the hold. Any other node that keeps sending to `from` causes a warning,
    * possibly later. If either node cannot even serve the app's current record, nothing is held,
-   * because the operation may be the fix for that.
+   * because the operation may be the fix for that. For a new app, whose `generation` is 0, the hold
+   * only makes the sites in `next` reachable for its own containers, and is not timed.
    * Errors: `unavailable` if a node that served the record does not apply the hold; `conflict` if
    * the lock is lost; those of `Kv`.
    */
-  begin(masters: HoldEndpoints, generation: number, signal: AbortSignal): Promise<void>;
+  begin(request: HoldRequest, generation: number, signal: AbortSignal): Promise<void>;
   /**
-   * Returns how long requests have waited beyond `longer`, in milliseconds, or undefined if none
-   * are held.
+   * Returns how long requests have waited beyond the request's `longer`, in milliseconds, or
+   * undefined if none are held.
    */
   waited(): number | undefined;
+  /**
+   * Returns the app's usual startup time in milliseconds, if the hold was extended by twice that
+   * time: once for the new release, and once for an undo.
+   */
+  startup(): number | undefined;
   /** Returns the milliseconds since both nodes applied the hold, or undefined if none is active. */
   heldFor(): number | undefined;
   /** Returns the milliseconds since the first request may have been held, or undefined. */
@@ -48,7 +68,7 @@ export interface RequestHold {
  * The node that will serve the app (`node`) and the one that serves it now (`from`). They are the
  * same unless the app moves.
  */
-type HoldEndpoints = Pick<Hold, 'node' | 'from' | 'longer'>;
+type HoldEndpoints = Pick<Hold, 'node' | 'from' | 'longer' | 'next'>;
 
 export function createRequestHold(
   deps: EngineContext,
@@ -56,7 +76,8 @@ export function createRequestHold(
 ): RequestHold {
   const { app, lock, requestId: operation, warn } = options;
   const key = holdKey(app);
-  let held: (HoldEndpoints & { since: number; ready: number }) | undefined;
+  let active: HoldEndpoints | undefined;
+  let held: { since: number; ready: number; stopSeconds: number; startupSeconds: number } | undefined;
 
   /** Writes the hold and returns its index. */
   const write = async (endpoints: HoldEndpoints, state: HoldState, signal: AbortSignal): Promise<number> => {
@@ -84,9 +105,28 @@ export function createRequestHold(
     return unconfirmed;
   };
 
+  const loadStartupSeconds = async (stopSeconds: number, signal: AbortSignal): Promise<number> => {
+    const history = await loadHistory(deps.kv, app, signal).catch((thrown: unknown) => {
+      signal.throwIfAborted();
+      deps.logger.warn(`Cannot adapt the hold to the app's startup time: ${asCoveyError(thrown).message}`);
+      return undefined;
+    });
+    const seconds = Math.ceil(usualStartupMs(history ?? []) / 1_000);
+    return seconds < MIN_SLOW_STARTUP_S
+      ? 0
+      : Math.min(seconds, Math.floor((MAX_EXTRA_HOLD_S - stopSeconds) / 2));
+  };
+
   return {
-    begin: async (endpoints, generation, signal) => {
-      const { node, from } = endpoints;
+    begin: async ({ node, from, longer: stopSeconds = 0, next, isAdaptive }, generation, signal) => {
+      if (generation === 0 && next !== undefined) {
+        active = { node, from, next };
+        // Most apps start without their sites, so a node that does not confirm them is no error.
+        await findUnconfirmed(await write(active, 'held', signal), [node], [], signal);
+        return;
+      }
+      const startupSeconds = isAdaptive ? await loadStartupSeconds(stopSeconds, signal) : 0;
+      const endpoints = { node, from, longer: stopSeconds + 2 * startupSeconds };
       const masters = [...new Set([from, node])];
       const failing = (await findUnconfirmed(generation, masters, [], signal)).filter(
         ({ isUnreachable }) => !isUnreachable,
@@ -127,13 +167,18 @@ export function createRequestHold(
         () => undefined, // the operation has ended, so there is no caller left to warn
       );
       await applied;
-      held = { ...endpointsOf(endpoints), since, ready: performance.now() };
+      held = { since, ready: performance.now(), stopSeconds, startupSeconds };
+      active = { ...endpoints, next };
+      // No client may reach the next sites, so they follow the hold. They load while the app stops.
+      if (next !== undefined) await write(active, 'held', signal);
     },
-    waited: () => held && Math.max(0, performance.now() - held.since - (held.longer ?? 0) * 1_000),
+    waited: () => held && Math.max(0, performance.now() - held.since - held.stopSeconds * 1_000),
+    startup: () => (held?.startupSeconds ? held.startupSeconds * 1_000 : undefined),
     heldFor: () => held && performance.now() - held.ready,
     age: () => held && performance.now() - held.since,
     endOps: (state) => {
-      if (held) return [{ op: 'set', key, value: formatHold({ ...endpointsOf(held), operation, state }) }];
+      if (active)
+        return [{ op: 'set', key, value: formatHold({ ...endpointsOf(active), operation, state }) }];
       return state === 'open' ? [{ op: 'delete', key }] : [];
     },
     returnRequests: async (signal) => {
@@ -152,8 +197,8 @@ export function createRequestHold(
   };
 }
 
-function endpointsOf({ node, from, longer }: HoldEndpoints): HoldEndpoints {
-  return { node, from, ...(longer && { longer }) };
+function endpointsOf({ node, from, longer, next }: HoldEndpoints): HoldEndpoints {
+  return { node, from, ...(longer && { longer }), ...(next && { next }) };
 }
 
 export const describeUnconfirmedNodes = (unconfirmed: readonly UnconfirmedNode[]): string =>

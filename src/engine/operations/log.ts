@@ -31,8 +31,8 @@ export interface OperationLog {
   journal: Journal;
   /** Records the plan, and the app's placement before and after the operation. */
   plan(plan: Plan, placement: Pick<OperationDraft, 'from' | 'to' | 'commit'>): void;
-  /** Records the commit, and how long requests were held until then. */
-  committed(generation: number, heldMs: number | undefined): void;
+  /** Records the commit, how long requests were held until then, and how long the startup took. */
+  committed(generation: number, heldMs: number | undefined, startupMs?: number): void;
   /**
    * Closes the journal if nothing remains to be done, and reports the outcome. Never rejects.
    * Returns whether this was the first entry in the app's history.
@@ -67,7 +67,7 @@ export function openOperationLog(
     ...(source !== undefined && { source }),
   };
   let isPlanned = false;
-  let done: Pick<PastOperation, 'generation' | 'held'> = {};
+  let done: Pick<PastOperation, 'generation' | 'held' | 'startup'> = {};
   // Only deploys and rollbacks prepare steps. The name is only used in messages.
   const unplanned = { operation: 'deploy' as const, steps: [] };
   const entry = newJournalEntry({ requestId, coordinator: node, plan: unplanned, draft });
@@ -88,8 +88,9 @@ export function openOperationLog(
       draft = { ...draft, ...placement };
       journal.plan(plan, draft);
     },
-    committed: (generation, heldMs) => {
+    committed: (generation, heldMs, startupMs) => {
       done = { generation, ...(heldMs !== undefined && { held: Math.round(heldMs) }) };
+      if (startupMs) done.startup = Math.round(startupMs);
     },
     end: async (failure, hasLeftovers) => {
       const pending = hasLeftovers || journal.isPending() || !(await tryClose());

@@ -176,7 +176,7 @@ export async function runOperation(
         });
         const wait = withStartFirstAdvice(coordinator.wait(), plan);
         if (wait) logger.info(joinSentences([waitText(wait), wait.fix]));
-        log.committed(coordinator.generation(), wait?.heldMs);
+        log.committed(coordinator.generation(), wait?.heldMs, coordinator.startupMs());
         const volumeWarnings = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];
         reportWarnings([...coordinator.warnings(), ...warnings, ...volumeWarnings]);
         const outcome = {

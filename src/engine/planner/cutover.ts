@@ -1,10 +1,12 @@
 import { hasOwnPorts, proxiesDirectly, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
+import { MAX_EXTRA_HOLD_S } from '../../app/hold.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder, Step } from '../plan.ts';
+import type { DeployInput } from './deploy-input.ts';
 
 /** An app that is about to be stopped. */
 interface Cutover {
@@ -29,12 +31,19 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
   const { master: from } = old;
   const { master: to } = next;
   const longer = Math.min(MAX_EXTRA_HOLD_S, Math.ceil(cutover.survey.slowStop ?? 0));
-  const hold = { kind: 'hold', to, ...(longer > 0 && { longer }) } as const;
+  const sites = upstreamsOf(old);
+  const hold = {
+    kind: 'hold',
+    to,
+    ...(longer > 0 && { longer }),
+    ...(old.settings && { running: { project, sites } }),
+    ...(needsNextSites(cutover) && { next: JSON.stringify(next) }),
+  } as const;
   steps.add(from, `hold new requests${from === to ? '' : ` on ${to}`}`, hold);
   steps.add(from, 'wait for in-flight requests', {
     kind: 'drain',
     project,
-    sites: upstreamsOf(old),
+    sites,
     ...onlyRunningField(old),
     ...(old.settings && { hasSettings: true }),
     ...(old.volumes.length > 0 && { flush: true }),
@@ -42,8 +51,32 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
   });
 }
 
-/** The most extra time to hold requests for a slow stop. Browsers give up after 5 minutes. */
-const MAX_EXTRA_HOLD_S = 240;
+/**
+ * Adds a hold before the first start of an app. Its services can then call each other's sites, while
+ * all other clients wait for the commit.
+ */
+export function addFirstHold(
+  steps: PlanBuilder,
+  { existing, record, survey, inMaintenance }: DeployInput,
+): void {
+  if (existing || !survey.holds || inMaintenance || !mayCallOwnSites(record)) return;
+  const { master } = record;
+  steps.add(master, 'hold new requests', { kind: 'hold', to: master, next: JSON.stringify(record) });
+}
+
+const mayCallOwnSites = (record: AppRecord): boolean =>
+  Boolean(record.settings) &&
+  record.domains.length > 0 &&
+  Object.keys(record.ct).length > 1 &&
+  !record.balanced &&
+  !isAppStopped(record);
+
+/** Whether the next sites differ, and can replace the old ones without dropping a held client. */
+const needsNextSites = ({ old, next }: Cutover): boolean =>
+  mayCallOwnSites(next) &&
+  !old.balanced &&
+  old.caddyfile !== next.caddyfile &&
+  old.domains.every((domain) => next.domains.includes(domain));
 
 /** Warns if the plan stops containers that have a long `stop_grace_period`. */
 export function slowStopWarnings(steps: readonly Step[], { slowStop = 0 }: NodeSurvey): Problem[] {

@@ -9,6 +9,7 @@ import { isAppStopped, onlyRunningField, stoppedServicesOf } from '../../app/sto
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
+import { addFirstHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 interface ContainerScript {
@@ -102,7 +103,7 @@ export function addSlaveImages(steps: PlanBuilder, input: DeployInput, built: st
  */
 export function addStart(
   steps: PlanBuilder,
-  { identity, folder, record, existing }: DeployInput,
+  input: DeployInput,
   /**
    * `known`: the services that ran before. `script`: runs in a container before the health check.
    */
@@ -112,6 +113,7 @@ export function addStart(
     script,
   }: { newVolumes: string[]; known: KnownServiceImages; script: ContainerScript | undefined },
 ): void {
+  const { identity, folder, record, existing } = input;
   const { name, project } = identity;
   const { master } = record;
   const registered = existing?.record.master === master ? existing.record : undefined;
@@ -129,6 +131,7 @@ export function addStart(
     newVolumes,
     ...(record.trial && { isPreview: true }),
   } as const;
+  addFirstHold(steps, input);
   steps.add(master, title, { ...start, ...inherits, ...only, ...created });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);

@@ -40,6 +40,7 @@ export function routesFeature({
         checkRoutes: proxies.check,
         proxiesIdle: proxies.idle,
         caddyRequests: proxies.requests,
+        closeIdleConnections: proxies.closeIdle,
         balance: proxies.balance,
         standIn: proxies.standIn,
       }),

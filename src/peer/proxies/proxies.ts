@@ -45,6 +45,7 @@ import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
 import { openNodeTlsNegotiation } from './node-tls.ts';
 import { caddySettingsOf, followLiveSettings, haproxySettingsOf } from './settings.ts';
+import { createStartupCallCheck } from './startup-calls.ts';
 
 /** The DNS server at which HAProxy resolves container names. */
 const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
@@ -97,6 +98,7 @@ export async function startProxies(deps: {
     },
   });
   let currentContainers: readonly Container[] = [];
+  let newestView: ClusterView | undefined;
   const countInFlight = createInFlightCounter({
     apps: () => recordedAppsIn(view() ?? { apps: [] }).map(({ name }) => name),
     containers: () => currentContainers,
@@ -104,7 +106,17 @@ export async function startProxies(deps: {
     signal,
   });
   const diversions = createDiversions(config.run, { inFlight: countInFlight, holdMs: config.cutover.hold });
-  const holdServer = await serveHoldSubrequests(diversions, HOLD_SERVER_ADDRESS);
+  const isStartupCall = createStartupCallCheck({
+    view: () => newestView,
+    containers: () => currentContainers,
+    heldSince: diversions.heldSince,
+  });
+  const holdServer = await serveHoldSubrequests(diversions, HOLD_SERVER_ADDRESS, (request, held) =>
+    isStartupCall(request, held).catch((thrown) => {
+      logger.warn(`Holding a request because its origin is unknown: ${asCoveyError(thrown).message}`);
+      return false;
+    }),
+  );
   const haproxyFailsToStart = () =>
     isHaproxyFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
   const nodeTls = await openNodeTlsNegotiation({ ...deps, node: config.node, state: config.state });
@@ -145,6 +157,7 @@ export async function startProxies(deps: {
     signal,
     remembered,
     onChange: () => {
+      newestView = routes.view();
       // Check only the configuration that is being served, and do not make the proxies wait.
       if (routes.progress().behindSince === undefined)
         warnAboutLegacyConfig(routes.view()).catch((thrown) =>
@@ -260,6 +273,7 @@ export async function startProxies(deps: {
     },
     idle: () => caddy.idle(),
     requests: caddy.requests,
+    closeIdle: caddy.closeIdle,
     standIn: routes.standIn,
     balance: {
       set: routes.balance,

@@ -17,6 +17,7 @@ import {
   prepareCaddyConfig,
 } from './config.ts';
 import type { CaddyConfig } from './config-schema.ts';
+import { closeIdleConnections } from './idle-connections.ts';
 import { serializeCaddyConfig } from './json.ts';
 import { withManagedCertificates } from './managed.ts';
 import { CADDY_UPSTREAMS_PATH, parseUpstreamRequests, type UpstreamRequests } from './requests.ts';
@@ -73,13 +74,18 @@ export interface CaddyDetour {
   ): Promise<boolean>;
 }
 
-/** Reports the traffic through Caddy. */
+/** Gives access to the traffic between Caddy and its upstreams. */
 export interface CaddyRequests {
   /**
    * Returns the in-flight requests, including those of previous configurations.
    * @throws CoveyError `unavailable` if Caddy does not respond
    */
   requests(signal: AbortSignal): Promise<UpstreamRequests[]>;
+  /**
+   * Closes the idle connections to these hosts, without a reload.
+   * @throws CoveyError `unavailable` if Caddy does not respond
+   */
+  closeIdle(hosts: readonly string[], signal: AbortSignal): Promise<void>;
 }
 
 export interface CaddyDeps {
@@ -117,6 +123,8 @@ export function createCaddy({
   /** Resolves once the servers that the last load replaced have shut down. */
   let oldServersClosed: Promise<void> = Promise.resolve();
   let live: CaddyConfig | undefined;
+  /** The configuration that Caddy serves, as `prepareCaddyConfig` returned it. */
+  let served: CaddyConfig = {};
   /** The tail of the queue that serializes loads. */
   let queue: Promise<unknown> = Promise.resolve();
   const serialize = <T>(work: () => Promise<T>): Promise<T> => {
@@ -196,6 +204,7 @@ export function createCaddy({
       if (!(await sockets.areOpen(addresses))) throw caddyNotListening();
       sockets.switchTo(slot);
     }
+    served = config;
     oldServersClosed = loadResponse.catch((thrown) => onLost(asCoveyError(thrown)));
   };
 
@@ -249,6 +258,7 @@ export function createCaddy({
         return true;
       }),
     idle: () => oldServersClosed,
+    closeIdle: (hosts, signal) => closeIdleConnections(served, { hosts, paths }, signal),
     requests: async (signal) =>
       parseUpstreamRequests(await callCaddyAdmin(paths.admin, CADDY_UPSTREAMS_PATH, signal)),
   };

@@ -4,13 +4,14 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { RELAY_VARIABLE } from '../../render/caddy.ts';
-import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
+import { POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import type { CaddyAdminResponse } from './admin.ts';
 import { type CaddyConfig, caddyConfigSchema } from './config-schema.ts';
-import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute } from './hold-routes.ts';
+import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, repeatRoute } from './hold-routes.ts';
 import { withoutRepeatedLoggers } from './loggers.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
+import { closingEntryRoute } from './pools.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { withUnreachablePage } from './unreachable.ts';
@@ -163,7 +164,20 @@ const markStreams = {
     { header: { Upgrade: ['websocket', 'WebSocket'] } },
     { method: ['GET'], header: { Accept: ['text/event-stream'] } },
   ],
-  handle: [{ handler: 'vars', [STREAM_DOT_VARIABLE]: '.' }],
+  handle: [{ handler: 'vars', [STREAM_DOT_VARIABLE]: '.', [POLL_DOT_VARIABLE]: '.' }],
+};
+
+/**
+ * The URLs with which common protocols wait for an event: `timeout` (Matrix), `wait` (Consul),
+ * `transport=polling` (Socket.IO), and paths or values such as `longpoll` and `/poll`.
+ */
+const LONG_POLL_URL =
+  '[?&](?:(?:timeout|wait)=[1-9]|transport=polling)|long[-_]?[pP]oll|/poll(?:ing)?/?(?:[?]|$)';
+
+/** Marks the long polls that may be repeated after a stop, so that a drain need not wait for them. */
+const markLongPolls = {
+  match: [{ method: ['GET'], vars_regexp: { '{http.request.uri}': { pattern: LONG_POLL_URL } } }],
+  handle: [{ handler: 'vars', [POLL_DOT_VARIABLE]: '.' }],
 };
 
 /**
@@ -186,6 +200,7 @@ const traitsOf = memoizeByObject((route: object) => {
   return {
     compresses: text.includes('"handler":"encode"'),
     namesSocket: text.includes('.sock"'),
+    countsPolls: text.includes(POLL_DOT_VARIABLE),
     relays: text.includes(RELAY_VARIABLE),
     isProtected: hasProtectionMarker(text),
   };
@@ -269,7 +284,7 @@ export function prepareCaddyConfig(
     const scheme = isTlsServer(server) ? 'https' : 'http';
     const routes = withExactHostsFirst(withSelfDialsInSlot(server.routes, own, slot), scheme);
     const hasProtectedSites = server.routes.some((each) => traitsOf(each).isProtected);
-    const siteErrors = withUnreachablePage(server.errors);
+    const siteErrors = withUnreachablePage(server.errors, repeatRoute(scheme, holdPaths));
     const errors = hasProtectedSites ? withUncheckedRequestErrors(siteErrors) : siteErrors;
     const named_routes = {
       ...server.named_routes,
@@ -281,8 +296,10 @@ export function prepareCaddyConfig(
     const limits = hasIdleLimits ? noIdleLimits : {};
     const all = [
       closeOnShutdown,
+      closingEntryRoute,
       removeFinalDot,
       markStreams,
+      ...(server.routes.some((each) => traitsOf(each).countsPolls) ? [markLongPolls] : []),
       ...trust.routes,
       ...(server.routes.some((each) => traitsOf(each).compresses) ? [stripEtagEncoding] : []),
       ...routing.routes,

@@ -1,12 +1,21 @@
 import type { JsonObject } from '../../lib/json.ts';
-import { HOLD_MARKER_VARIABLE, RELAY_VARIABLE } from '../../render/caddy.ts';
-import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
+import { HOLD_MARKER_VARIABLE, RELAY_VARIABLE, UPSTREAM_VARIABLE } from '../../render/caddy.ts';
+import { UNREACHABLE_VARIABLE } from '../../render/caddyfile/unreachable.ts';
+import {
+  forwardSocket,
+  HELD_REQUEST_HEADERS,
+  HOLD_RELEASED_STATUS,
+  holdSocket,
+  localCaddySocket,
+  STARTUP_CALL_STATUS,
+} from '../../render/haproxy/hold.ts';
 import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
 import {
   accessCheckRoute,
+  isAdmitted,
   isProtectedSitesHandler,
   protectionMarkerRoutes,
   stripCredentialsRoutes,
@@ -28,11 +37,23 @@ export interface HoldRoutePaths {
 const FORWARDED_HEADER = 'Covey-Passed-On';
 const FORWARDED_TOO_OFTEN = '1111*';
 
+/** The Caddy variable that retains `FORWARDED_HEADER`, which apps must not receive. */
+const FORWARDED_VARIABLE = 'covey_forwarded';
+
 /**
  * The subrequest is the same for every request. It has no body, and an empty query replaces the
  * original one.
  */
 const SUBREQUEST = { method: 'HEAD', uri: `/{http.vars.${HOLD_MARKER_VARIABLE}}?` };
+
+const SUBREQUEST_HEADERS = {
+  Host: ['covey'],
+  [HELD_REQUEST_HEADERS.client]: ['{http.request.remote}'],
+  [HELD_REQUEST_HEADERS.upstream]: [`{http.vars.${UPSTREAM_VARIABLE}}`],
+};
+
+/** The Caddy variable that is `yes` if a request has skipped the hold (`STARTUP_CALL_STATUS`). */
+const STARTUP_CALL_VARIABLE = 'covey_startup_call';
 
 /**
  * HAProxy listens before requests are diverted to it, but on a reload the old process may release
@@ -149,7 +170,13 @@ function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonO
   const routes: ConditionalRoute[] = [
     restoreForwardedHeaders,
     { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
-    { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
+    {
+      match: [wasForwarded],
+      handle: [
+        { handler: 'vars', [FORWARDED_VARIABLE]: `{http.request.header.${FORWARDED_HEADER}}` },
+        { handler: 'headers', request: { delete: [FORWARDED_HEADER] } },
+      ],
+    },
     ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
     ...stripCredentialsRoutes,
   ];
@@ -178,7 +205,7 @@ function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObj
     upstreams: [{ dial: `unix/${holdSocket(run, HOLD_ID, scheme)}` }],
     load_balancing: { ...RETRY_UNTIL_HAPROXY_LISTENS, retry_match: [{ method: [SUBREQUEST.method] }] },
     rewrite: SUBREQUEST,
-    headers: { request: { delete: ['*'], set: { Host: ['covey'] } } },
+    headers: { request: { delete: ['*'], set: SUBREQUEST_HEADERS } },
     transport: { protocol: 'http', keep_alive: { enabled: false }, versions: ['1.1'], compression: false },
     handle_response: [
       {
@@ -197,6 +224,10 @@ function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObj
         ],
       },
       {
+        match: { status_code: [STARTUP_CALL_STATUS] },
+        routes: [{ handle: [{ handler: 'vars', [STARTUP_CALL_VARIABLE]: 'yes' }] }],
+      },
+      {
         match: { status_code: [502] },
         // Check the limit first. A route placed after the retry would also run once the retry has
         // succeeded.
@@ -209,6 +240,70 @@ function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObj
     ],
   };
 }
+
+/**
+ * Returns the error route for a read that a cutover has interrupted before any response, such as a
+ * long poll. It sends the request to this node's Caddy again, which holds, forwards or serves it. A
+ * request that crashes its app at any other time is not repeated.
+ */
+export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObject {
+  const errorMatches = (pattern: string) => ({ vars_regexp: { '{http.error.message}': { pattern } } });
+  const forward = forwardHandler(scheme, {
+    socket: localCaddySocket(run, scheme),
+    serverName: '{http.request.host}',
+  });
+  const routes = [
+    // The site has already set its response headers once.
+    { handle: [{ handler: 'headers', response: { delete: ['*'] } }] },
+    // The credentials for a protected site are gone from the request, so the client must repeat it.
+    { match: [isAdmitted], handle: [REDIRECT_TO_SAME_URL], terminal: true },
+    {
+      match: [{ not: [fileExists(run, divertMarkerName(HOLD_ID)), IS_SERVER_REPLACED] }],
+      handle: [{ handler: 'headers', request: { set: { [FORWARDED_HEADER]: ['1'] } } }],
+    },
+    { handle: [forward] },
+  ];
+  const isInterruptedRead = {
+    method: ['GET', 'HEAD'],
+    header: { 'Transfer-Encoding': null },
+    vars: { [UNREACHABLE_VARIABLE]: ['yes'] },
+  };
+  const excluded = [
+    { header_regexp: { 'Content-Length': { pattern: '[1-9]' } } },
+    // These errors come from HAProxy's sockets, and not from the app.
+    errorMatches('^dial unix'),
+    { vars: { [STARTUP_CALL_VARIABLE]: ['yes'] } },
+  ];
+  return {
+    match: [
+      { ...isInterruptedRead, ...fileExists(run, divertMarkerName(HOLD_ID)), not: excluded },
+      // A start-first deploy holds nothing, but replaces the configuration.
+      { ...isInterruptedRead, not: [...excluded, { not: [IS_SERVER_REPLACED] }] },
+      // Go redials after an interruption, which may fail only after the hold. This is repeated once,
+      // which a redirect could not ensure.
+      {
+        ...isInterruptedRead,
+        ...fileExists(run, stayMarkerName(HOLD_ID)),
+        ...errorMatches('^dial tcp'),
+        not: [...excluded, isAdmitted, { vars: { [FORWARDED_VARIABLE]: ['11', '111', '1111'] } }],
+      },
+    ],
+    handle: [{ handler: 'subroute', routes }],
+    terminal: true,
+  };
+}
+
+const IS_SERVER_REPLACED = { vars: { '{http.shutting_down}': ['true'] } };
+
+const REDIRECT_TO_SAME_URL = {
+  handler: 'static_response',
+  status_code: 307,
+  headers: {
+    Location: ['{http.request.scheme}://{http.request.hostport}{http.request.uri}'],
+    'Cache-Control': ['no-store'],
+  },
+  close: true,
+};
 
 /**
  * Removes the headers that `forwardHandler` added. Any client can claim to have been forwarded, so

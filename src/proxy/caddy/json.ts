@@ -1,6 +1,6 @@
 import { memoizeByObject } from '../../lib/memoize.ts';
 import type { CaddyConfig } from './config-schema.ts';
-import { extractSharedRoutes } from './shared.ts';
+import { type ConnectionPool, closingEntryRoute, extractNamedRoutes, namedClosingRoute } from './pools.ts';
 
 /**
  * Serializes a configuration, with the handlers that sites have in common defined once. Caddy
@@ -19,9 +19,11 @@ export function serializeCaddyConfig(config: CaddyConfig): string {
       const { text, names } = serializeRoute(route);
       // There are few distinct named routes, so rebuild them for the first route that uses them.
       if (names.some((each) => !Object.hasOwn(named, each)))
-        Object.assign(named, extractSharedRoutes(route).named);
+        Object.assign(named, extractNamedRoutes(route).named);
       return text;
     });
+    const pooled = new Set(server.routes.flatMap(connectionPoolsOf).map(({ route }) => route));
+    if (server.routes.includes(closingEntryRoute)) Object.assign(named, namedClosingRoute(pooled));
     return [name, serializeObject({ ...server, named_routes: named }, { routes: `[${texts.join()}]` })];
   });
   const http = serializeObject(apps.http, {
@@ -30,10 +32,13 @@ export function serializeCaddyConfig(config: CaddyConfig): string {
   return serializeObject(config, { apps: serializeObject(apps, { http }) });
 }
 
-const serializeRoute = memoizeByObject((original: object): { text: string; names: readonly string[] } => {
-  const { route, named } = extractSharedRoutes(original);
-  return { text: JSON.stringify(route), names: Object.keys(named) };
+const serializeRoute = memoizeByObject((original: object) => {
+  const { route, named, pools } = extractNamedRoutes(original);
+  return { text: JSON.stringify(route), names: Object.keys(named), pools };
 });
+
+/** Returns the connection pools that a route uses once it is serialized. */
+export const connectionPoolsOf = (route: object): readonly ConnectionPool[] => serializeRoute(route).pools;
 
 /**
  * Serializes an object.

@@ -33,6 +33,9 @@ export const ACCESS_COOKIE_PREFIX = 'covey-access-';
 const ACCESS_VARIABLE = 'covey_access';
 const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
 
+/** Matches a request that the peer has admitted to a protected site. */
+export const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
+
 /** Returns the route that marks the protected requests of a site, or no route for a public app. */
 export function protectionMarkerRoutes(siteHandlers: readonly JsonObject[]): JsonObject[] {
   const listed = siteHandlers.find(isProtectedSitesHandler)?.[PROTECTED_SITES_VARIABLE];

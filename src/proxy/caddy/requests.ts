@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
+import { STREAM_PLACEHOLDER } from '../../render/caddyfile/streams.ts';
 import type { CaddyAdminResponse } from './admin.ts';
 import { SHARED_DIAL } from './shared.ts';
 
@@ -20,9 +20,6 @@ export interface UpstreamRequests {
 }
 
 const upstreams = z.array(z.object({ address: z.string(), num_requests: z.number() }));
-
-/** The suffix of a host as it is configured, before the stream variable is resolved. */
-const STREAM_PLACEHOLDER = `{http.vars.${STREAM_DOT_VARIABLE}}`;
 
 /**
  * Parses the response to `CADDY_UPSTREAMS_PATH`. Caddy reports the upstreams of previous
@@ -50,8 +47,8 @@ export function parseUpstreamRequests({ body }: CaddyAdminResponse): UpstreamReq
 
 function requestsOf({ address, num_requests: count }: z.output<typeof upstreams>[number]): UpstreamRequests {
   const host = address.slice(0, address.lastIndexOf(':')).toLowerCase();
-  if (host.endsWith(STREAM_PLACEHOLDER))
-    return { host: host.slice(0, -STREAM_PLACEHOLDER.length), kind: 'both', count };
+  if (STREAM_PLACEHOLDER.test(host))
+    return { host: host.replace(STREAM_PLACEHOLDER, ''), kind: 'both', count };
   if (host.endsWith('.')) return { host: host.slice(0, -1), kind: 'streams', count };
   return { host, kind: 'requests', count };
 }

@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
-import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
+import { UPSTREAM_VARIABLE } from '../../render/caddy.ts';
+import { STREAM_PLACEHOLDER } from '../../render/caddyfile/streams.ts';
 import { isAppMarkerHandler, isDivertHandler } from './hold-routes.ts';
 import { DEFAULT_UPSTREAM_POOL } from './upstream-defaults.ts';
-
-/** The Caddy variable with the upstream address of a shared proxy. */
-const UPSTREAM_VARIABLE = 'covey_upstream';
 
 /**
  * The address that a shared proxy dials. Caddy reports the requests of all shared proxies under it.
@@ -35,7 +33,7 @@ const SHAREABLE_TRANSPORT_KEYS: ReadonlySet<string> = new Set([
 ]);
 
 /** Matches `host:port`, with an optional stream placeholder after the host. */
-const ADDRESS = new RegExp(`^[\\w.-]+(\\{http\\.vars\\.${STREAM_DOT_VARIABLE}\\})?:\\d+$`);
+const ADDRESS = new RegExp(`^[\\w.-]+(${STREAM_PLACEHOLDER.source})?:\\d+$`);
 
 /**
  * Returns the route, and the named routes that it shares with other sites. Caddy provisions every

@@ -30,8 +30,9 @@ const servePage = {
 /**
  * Returns a server's `errors` with the maintenance page for unreachable containers. A site's own
  * error handlers run first. A response from the app is not an error, whatever its status.
+ * @param repeat the route that sends an interrupted request again, and precedes all of these
  */
-export function withUnreachablePage(errors: unknown): JsonObject {
+export function withUnreachablePage(errors: unknown, repeat: JsonObject): JsonObject {
   const own = isJsonObject(errors) ? errors : {};
   const sites = Array.isArray(own.routes) ? own.routes.filter(isJsonObject) : [];
   // The error route of a site is terminal even if it does not respond.
@@ -40,5 +41,5 @@ export function withUnreachablePage(errors: unknown): JsonObject {
       ? { ...site, handle: [...site.handle, { handler: 'subroute', routes: [servePage] }] }
       : site,
   );
-  return { ...own, routes: [logCause, markUnreachable, ...extended, servePage] };
+  return { ...own, routes: [logCause, markUnreachable, repeat, ...extended, servePage] };
 }

@@ -32,6 +32,8 @@ export interface Diversion {
    * True if released requests are forwarded to another node, false if they continue on this one.
    */
   passes: boolean;
+  /** The seconds by which its requests may be held longer than usual. */
+  longer?: number;
 }
 
 /**
@@ -67,6 +69,8 @@ export interface HeldRequests {
    * @returns a function that cancels the registration
    */
   register(id: string, release: () => void): () => void;
+  /** Returns since when an app's requests are held, in unix milliseconds, or undefined if they are not. */
+  heldSince(id: string): number | undefined;
 }
 
 /**
@@ -87,7 +91,7 @@ export interface HeldRequestLimits {
    * @param id the app's `holdId`
    */
   inFlight(id: string, limit: number): Promise<number | undefined>;
-  /** The maximum time that a request is held. */
+  /** The maximum time that a request is held, without `Diversion.longer`. */
   holdMs: number;
 }
 
@@ -96,16 +100,18 @@ export function createDiversions(
   run: string,
   { inFlight, holdMs }: HeldRequestLimits,
 ): Diversions & HeldRequests {
-  /**
-   * The IDs of the apps whose requests are held. Undefined until the first `set` after the peer has
-   * started.
-   */
-  let heldIds: ReadonlySet<string> | undefined;
-  const pending = new Map<() => void, { id: string; since: number }>();
+  /** The apps whose requests are held, by ID. Undefined until the first `set` after the peer has started. */
+  let heldApps: ReadonlyMap<string, { since: number; limitMs: number }> | undefined;
+  const pending = new Map<() => void, { id: string; expiresAt: number }>();
   /** The IDs of the apps whose requests are being released. */
   const releasing = new Set<string>();
-  const setHeld = (now: ReadonlySet<string>) => {
-    heldIds = now;
+  const setHeld = (apps: readonly Diversion[]) => {
+    heldApps = new Map(
+      apps.map(({ name, longer = 0 }) => {
+        const since = heldApps?.get(holdId(name))?.since ?? Date.now();
+        return [holdId(name), { since, limitMs: holdMs + longer * 1_000 }];
+      }),
+    );
     for (const id of new Set([...pending.values()].map((request) => request.id))) void releaseRequests(id);
   };
   /** Releases requests in batches, oldest first. Stops if the app is held again in the meantime. */
@@ -114,10 +120,10 @@ export function createDiversions(
     releasing.add(id);
     let batchSize = INITIAL_BATCH_SIZE;
     let remaining = 0;
-    while (!heldIds?.has(id)) {
+    while (!heldApps?.has(id)) {
       const own = [...pending].filter(([, request]) => request.id === id);
-      const late = performance.now() - holdMs + TIMEOUT_MARGIN_MS;
-      const next = own.filter(([, { since }], at) => at < batchSize || since < late);
+      const late = performance.now() + TIMEOUT_MARGIN_MS;
+      const next = own.filter(([, { expiresAt }], at) => at < batchSize || expiresAt < late);
       for (const [release] of next) {
         pending.delete(release);
         release();
@@ -156,13 +162,15 @@ export function createDiversions(
           /^aside-[0-9a-f]+$/,
           apps.map(({ name }) => divertMarkerName(holdId(name))),
         );
-        setHeld(new Set(apps.flatMap(({ name, waits }) => (waits ? [holdId(name)] : []))));
+        setHeld(apps.filter(({ waits }) => waits));
       }),
     register: (id, release) => {
-      if (heldIds && !heldIds.has(id)) release();
-      else pending.set(release, { id, since: performance.now() });
+      const limitMs = heldApps?.get(id)?.limitMs ?? holdMs;
+      if (heldApps && !heldApps.has(id)) release();
+      else pending.set(release, { id, expiresAt: performance.now() + limitMs });
       return () => pending.delete(release);
     },
+    heldSince: (id) => heldApps?.get(id)?.since,
     clear: (apps) =>
       withDirectoryInError(run, async () => {
         const needed = apps.filter(({ waits, passesTo }) => waits !== undefined || passesTo !== undefined);
@@ -179,7 +187,12 @@ export function createDiversions(
 export const divertedApps = (parts: ReadonlyMap<string, HaproxyConfigPart>): Diversion[] =>
   splitHaproxyParts(parts)
     .apps.filter(({ isAside }) => isAside)
-    .map(({ name, passesTo }) => ({ name, waits: passesTo === undefined, passes: passesTo !== undefined }));
+    .map(({ name, passesTo, longer }) => ({
+      name,
+      waits: passesTo === undefined,
+      passes: passesTo !== undefined,
+      ...(longer && { longer }),
+    }));
 
 /**
  * Marks the stored HAProxy parts as held if their apps have a marker file. A killed peer may not

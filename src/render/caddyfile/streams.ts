@@ -6,6 +6,14 @@ import { type Caddyfile, type Directive, NESTING_DIRECTIVES, type Word, word } f
  */
 export const STREAM_DOT_VARIABLE = 'covey_stream';
 
+/** Like `STREAM_DOT_VARIABLE`, but also a dot for a long poll. Apps with settings use this one. */
+export const POLL_DOT_VARIABLE = 'covey_poll';
+
+export const STREAM_VARIABLES: readonly string[] = [STREAM_DOT_VARIABLE, POLL_DOT_VARIABLE];
+
+/** Matches either variable after the host of an upstream, before Caddy has resolved it. */
+export const STREAM_PLACEHOLDER = new RegExp(`\\{http\\.vars\\.(?:${STREAM_VARIABLES.join('|')})\\}`);
+
 /** Matches a plain HTTP upstream. The `http://` prefix is optional because it is the default. */
 const PLAIN_UPSTREAM = /^(?:http:\/\/)?([a-z0-9][\w.-]*)(?::(\d+))?$/i;
 
@@ -31,16 +39,20 @@ const NAME_DEPENDENT_TRANSPORT =
  * behavior is unchanged. A proxy that depends on the name in any other way is not modified.
  * @param containers the names of the app's containers
  */
-export function markStreams(file: Caddyfile, containers: readonly string[]): Caddyfile {
+export function markStreams(
+  file: Caddyfile,
+  containers: readonly string[],
+  variable: string = STREAM_DOT_VARIABLE,
+): Caddyfile {
   const names = new Set(containers.map((name) => name.toLowerCase()));
   if (names.size === 0 || file.sites.some(({ directives }) => revealsUpstreamName(directives))) return file;
   const markAll = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
       const isProxy = item.name.text === 'reverse_proxy';
       if (item.block === undefined || !(isProxy || NESTING_DIRECTIVES.has(item.name.text)))
-        return isProxy ? mark(item, names) : item;
+        return isProxy ? mark(item, names, variable) : item;
       const inside = { ...item, block: markAll(item.block) };
-      return isProxy ? mark(inside, names) : inside;
+      return isProxy ? mark(inside, names, variable) : inside;
     });
   return {
     ...file,
@@ -55,7 +67,7 @@ function revealsUpstreamName(directives: readonly Directive[]): boolean {
   );
 }
 
-function mark(item: Directive, names: ReadonlySet<string>): Directive {
+function mark(item: Directive, names: ReadonlySet<string>, variable: string): Directive {
   const block = item.block ?? [];
   const to = block.filter(({ name }) => name.text === 'to');
   // A scheme applies to all upstreams and cannot be combined with a variable, so it must be
@@ -64,7 +76,7 @@ function mark(item: Directive, names: ReadonlySet<string>): Directive {
     args.every(({ text }) => !text.includes('://') || PLAIN_UPSTREAM.test(text)),
   );
   if (!needsNoScheme || block.some(dependsOnName)) return item;
-  const hosts = ({ args }: Directive) => args.map((each) => markHost(each, names));
+  const hosts = ({ args }: Directive) => args.map((each) => markHost(each, names, variable));
   return {
     ...item,
     args: hosts(item),
@@ -79,12 +91,9 @@ function dependsOnName({ name, args, block = [] }: Directive): boolean {
   return args[0]?.text !== 'http' || block.some((line) => NAME_DEPENDENT_TRANSPORT.test(line.name.text));
 }
 
-function markHost(upstream: Word, names: ReadonlySet<string>): Word {
+function markHost(upstream: Word, names: ReadonlySet<string>, variable: string): Word {
   const [text, host = '', port = '80'] = PLAIN_UPSTREAM.exec(upstream.text) ?? [];
   const isOwnContainer = names.has(host.toLowerCase());
   if (text === undefined || !(isOwnContainer || text.includes('://'))) return upstream;
-  return word(
-    `${host}${isOwnContainer ? `{http.vars.${STREAM_DOT_VARIABLE}}` : ''}:${port}`,
-    upstream.position,
-  );
+  return word(`${host}${isOwnContainer ? `{http.vars.${variable}}` : ''}:${port}`, upstream.position);
 }

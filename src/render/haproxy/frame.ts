@@ -1,7 +1,7 @@
 import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRules } from './balance.ts';
 import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
-import { HOLD_RETRY_INTERVAL_MS, holdRetryCount } from './hold.ts';
+import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, localCaddySocket } from './hold.ts';
 import { nodeConnectionLines, tcpProxySections } from './node-connections.ts';
 import {
   httpNodeAuthentication,
@@ -288,7 +288,7 @@ const caddyServer = (socket: string): string =>
  */
 function localSections(backend: string, settings: HaproxySettings): string[] {
   const { caddyHttp, caddyHttps, run } = settings.paths;
-  const waiting = `unix@${run}/wait-http.sock`;
+  const waiting = `unix@${localCaddySocket(run, 'http')}`;
   return [
     formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
@@ -315,6 +315,13 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
       ...awaitCaddy(caddyHttp, settings),
     ]),
     formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...awaitCaddy(caddyHttps, settings)]),
+    // Caddy repeats interrupted requests through this frontend and through `wait-http`.
+    formatHaproxySection('frontend wait-https', [
+      'mode tcp',
+      UNLIMITED_MAXCONN,
+      `bind unix@${localCaddySocket(run, 'https')} mode 600 accept-proxy`,
+      `default_backend ${backend}-https`,
+    ]),
   ];
 }
 

@@ -51,6 +51,9 @@ export const holdSocket = (run: string, id: string, scheme: Scheme): string =>
 export const forwardSocket = (run: string, id: string, scheme: Scheme): string =>
   `${run}/pass-${id}-${scheme}.sock`;
 
+/** Returns the socket that leads to the current configuration of this node's Caddy, once it listens. */
+export const localCaddySocket = (run: string, scheme: Scheme): string => `${run}/wait-${scheme}.sock`;
+
 /** How a node handles requests for an app's sites that must not reach its local containers. */
 export interface HaproxyHold {
   /** Set if requests are held on this node, or were until a moment ago. */
@@ -61,6 +64,12 @@ export interface HaproxyHold {
 
 /** The status that Caddy receives when a held request may continue. */
 export const HOLD_RELEASED_STATUS = 204;
+
+/** The status for a request that is not held, because a starting container of the app has sent it. */
+export const STARTUP_CALL_STATUS = 205;
+
+/** The headers in which Caddy describes a held request to the peer. */
+export const HELD_REQUEST_HEADERS = { client: 'covey-client', upstream: 'covey-upstream' } as const;
 
 /**
  * Renders the sections that hold and forward an app's requests.

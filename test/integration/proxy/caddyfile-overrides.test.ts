@@ -42,8 +42,8 @@ interface LiveConfig {
 }
 
 /**
- * Returns the transport of each reverse proxy in a site, including shared proxies. Skips the route
- * that handles held requests.
+ * Returns the transport of each reverse proxy in a site, including shared proxies. Skips the routes
+ * that hold requests and close idle connections.
  */
 async function transports(): Promise<unknown[]> {
   const found: unknown[] = [];
@@ -52,7 +52,8 @@ async function transports(): Promise<unknown[]> {
     const collect = (part: unknown) => {
       JSON.stringify(part, (_, value) => {
         if (value?.handler === 'reverse_proxy') found.push(value.transport);
-        if (value?.handler === 'invoke' && value.name !== 'covey-aside') collect(named[value.name]);
+        if (value?.handler === 'invoke' && !['covey-aside', 'covey-close-idle'].includes(value.name))
+          collect(named[value.name]);
         return value;
       });
     };

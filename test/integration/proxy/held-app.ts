@@ -25,8 +25,15 @@ export interface HeldApp {
   start(by: string): Promise<void>;
   /** Sends a close frame to WebSockets and closes all connections, like a program that exits. */
   stop(): Promise<void>;
-  /** Completes the pending responses to `/slow`, whose first half is sent immediately. */
+  /**
+   * Completes the pending responses to `/slow`, whose first half is sent immediately, and to the long
+   * poll `/events-since`, which sends nothing until then.
+   */
   finish(): void;
+  /** Returns the number of pending long polls. */
+  polling(): number;
+  /** Closes the connections of the pending long polls. */
+  interrupt(): void;
 }
 
 export async function startHeldApp(): Promise<HeldApp> {
@@ -35,6 +42,7 @@ export async function startHeldApp(): Promise<HeldApp> {
   const ports = { http: 0, tcp: 0 };
   const open = new Set<Duplex>();
   const slow = new Set<ServerResponse>();
+  const polls = new Map<ServerResponse, string>();
   const bridge = networkInterfaces().docker0?.find(({ family }) => family === 'IPv4');
 
   const serveEcho = (socket: Duplex, instance: string, closeFrame?: Buffer) => {
@@ -52,6 +60,11 @@ export async function startHeldApp(): Promise<HeldApp> {
     if (url === '/events') {
       response.setHeader('content-type', 'text/event-stream');
       response.write(`data: ready ${by}\n\n`);
+      return;
+    }
+    if (url?.startsWith('/events-since')) {
+      polls.set(response, JSON.stringify({ by, url, client: headers['x-forwarded-for'] }));
+      response.on('close', () => polls.delete(response));
       return;
     }
     if (url === '/slow') {
@@ -105,6 +118,7 @@ export async function startHeldApp(): Promise<HeldApp> {
     const closed = stopping.map((server) => server && new Promise((resolve) => server.close(resolve)));
     for (const socket of open) socket.emit('goodbye');
     http?.closeAllConnections();
+    polls.clear();
     [http, tcp] = [undefined, undefined];
     await Promise.all(closed);
   };
@@ -119,6 +133,12 @@ export async function startHeldApp(): Promise<HeldApp> {
     finish: () => {
       for (const response of slow) response.end('second half');
       slow.clear();
+      for (const [response, body] of polls) response.end(body);
+    },
+    polling: () => polls.size,
+    interrupt: () => {
+      http?.closeAllConnections();
+      polls.clear();
     },
   };
 }

@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -23,7 +25,7 @@ import { type Scheme, upgrade, visitAt } from './direct-client.ts';
 import { get } from './http-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
-import { httpUpstream, type Upstream, type UpstreamRequest } from './upstream.ts';
+import { httpUpstream, listening, type Upstream, type UpstreamRequest } from './upstream.ts';
 
 const NODES = ['n1', 'n2'] as const;
 type NodeName = (typeof NODES)[number];
@@ -312,4 +314,23 @@ it('an app in quarantine is protected with its last good sites', async () => {
   expect(await apply({ front })).toEqual(['front']);
   expect(await statusOf('https://shared.test/')).toBe(401);
   expect(await statusOf('https://shared.test/', basic(PASSWORD))).toBe(200);
+});
+
+it('redirects an interrupted long poll, so that the client sends its credentials again', async () => {
+  const server = createServer();
+  const app = await listening(server);
+  const shop = {
+    urls: ['https://shop.test'],
+    protection: [withPassword('*')],
+    lines: `reverse_proxy /poll ${app.address}`,
+  };
+  await apply({ shop });
+  const poll = visit('https://shop.test/poll?id=7', basic(PASSWORD));
+  await once(server, 'request');
+  await apply({ shop }, 'held');
+  app.close();
+  server.closeAllConnections();
+  expect(await poll).toMatchObject({ status: 307, headers: { location: 'https://shop.test/poll?id=7' } });
+  await apply({ shop }, 'returned');
+  expect(await statusOf('https://shop.test/poll', basic(PASSWORD))).toBe(503);
 });

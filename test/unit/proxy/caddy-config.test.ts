@@ -40,8 +40,9 @@ describe('the Caddy configuration', () => {
     });
     expect(moved.apps?.http?.servers.srv0?.routes).toEqual([
       expect.objectContaining({ match: [{ vars: { '{http.shutting_down}': ['true'] } }] }),
+      expect.objectContaining({ match: [{ method: ['CLOSE-IDLE'] }] }),
       expect.objectContaining({ handle: [expect.objectContaining({ handler: 'headers' })] }),
-      expect.objectContaining({ handle: [{ handler: 'vars', covey_stream: '.' }] }),
+      expect.objectContaining({ handle: [{ handler: 'vars', covey_stream: '.', covey_poll: '.' }] }),
       { terminal: true },
     ]);
   });
@@ -52,8 +53,10 @@ describe('the Caddy configuration', () => {
     const routes = dials('unix//run/covey/caddy-https.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80');
     Object.assign(withProxy.apps.http.servers.srv0, { routes });
     expect(
-      prepareCaddyConfig(parseAdaptResponse(adaptResponse(withProxy)), at).apps?.http?.servers.srv0
-        ?.routes[3],
+      prepareCaddyConfig(
+        parseAdaptResponse(adaptResponse(withProxy)),
+        at,
+      ).apps?.http?.servers.srv0?.routes.at(-1),
     ).toEqual(dials('unix//run/covey/caddy-https.17.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80')[0]);
   });
 

@@ -61,14 +61,18 @@ it.each([
   ['TLS', proxy('a:443', { transport: { protocol: 'http', tls: {} } })],
   ['another protocol', proxy('a:9000', { transport: { protocol: 'fastcgi' } })],
   ['a connection limit', proxy('a:80', { transport: { protocol: 'http', max_conns_per_host: 3 } })],
-  [
-    'its own connection pool',
-    proxy('a:80', { transport: { protocol: 'http', keep_alive: { max_idle_conns: 3 } } }),
-  ],
   ['a socket as its upstream', proxy('unix//run/a.sock')],
   ['an upstream that depends on the request', proxy('{http.request.host}:80')],
 ])('does not share a proxy that has %s', (_, own) => {
   expect(shared(site(own))).toEqual({ sites: [served(own)], named: { own: {} } });
+});
+
+it('gives each proxy with its own connection pool a named route of its own', () => {
+  const own = proxy('a:80', { transport: { protocol: 'http', keep_alive: { max_idle_conns: 3 } } });
+  const { sites, named } = shared(site(own), { ...site(own), match: [{ host: ['b.test'] }] });
+  const [, ...names] = Object.keys(named);
+  expect(names.map((name) => named[name])).toEqual([{ handle: [own] }, { handle: [own] }]);
+  expect(sites).toMatchObject(names.map((name) => ({ handle: [{ handler: 'invoke', name }] })));
 });
 
 describe('a site with the diversion route', () => {

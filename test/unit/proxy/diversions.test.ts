@@ -149,6 +149,15 @@ it('releases held requests in batches of constant size if the in-flight count is
   expect(limits).toEqual([8, 8, 8]);
 });
 
+it('releases the requests of a longer hold in batches after the usual timeout has passed', async () => {
+  const diversions = createDiversions(run, { inFlight: () => new Promise(() => undefined), holdMs: 1 });
+  await diversions.set([{ ...waiting('a'), longer: 60 }]);
+  let released = 0;
+  for (let i = 0; i < 100; i++) diversions.register(holdId('a'), () => released++);
+  await diversions.set([]);
+  expect(released).toBe(32);
+});
+
 it('releases requests that are close to their timeout with the first batch', async () => {
   const diversions = createDiversions(run, { inFlight: () => new Promise(() => undefined), holdMs: 1 });
   await diversions.set([waiting('a')]);

@@ -1,9 +1,11 @@
 import { z } from 'zod';
-import { proxyNetworkOf } from '../../../access/people.ts';
-import type { Upstream } from '../../../app/definition/sites.ts';
+import { CLUSTER_NETWORK, proxyNetworkOf } from '../../../access/people.ts';
+import { type Upstream, upstreamSchema } from '../../../app/definition/sites.ts';
 import { isDatabasePort } from '../../../app/settings/routes/known-images.ts';
-import type { Container } from '../../../docker/engine.ts';
+import type { Container, Engine } from '../../../docker/engine.ts';
+import type { StepResults } from '../../results.ts';
 import { canonicalContainerName } from '../container-names.ts';
+import { defineNodeStep } from '../kind.ts';
 import { acceptsClients, type ProbeTarget, requestStatus } from './probes.ts';
 
 /** How an app behaved just before it was stopped. It is not ready again until it does as well. */
@@ -17,9 +19,15 @@ export type Baseline = z.output<typeof baselineSchema>;
 
 const resultSchema = z.object({ baseline: baselineSchema });
 
-/** Returns the baseline in the result of a `drain` step. Peers before version 0.4.0 report none. */
+/** Returns the baseline in the result of a `hold` or `drain` step. Peers before version 0.4.0 report none. */
 export const baselineOf = (result: unknown): Baseline | undefined =>
   resultSchema.safeParse(result).data?.baseline;
+
+/** Returns the field that passes an operation's baseline to a later step, if there is a baseline. */
+export function baselineFieldOf(results: StepResults): { baseline: Baseline } | undefined {
+  const baseline = [...results.values()].map(baselineOf).find(Boolean);
+  return baseline && { baseline };
+}
 
 export const upstreamKeyOf = ({ container, port }: Upstream): string => `${container}:${port}`;
 
@@ -38,8 +46,19 @@ export function databaseOf({ exposedPorts = [], networks }: Container): ProbeTar
   return host === undefined || port === undefined ? undefined : { host, port };
 }
 
-/** Requests are held meanwhile, so an upstream that takes longer is left out. */
-const BASELINE_TIMEOUT_MS = 1_000;
+/** The operation waits meanwhile, so an upstream that takes longer is left out. */
+const BASELINE_TIMEOUT_MS = 2_000;
+
+/** Measures how a running app behaves. The `hold` step runs it before any request is held. */
+export const baselineStep = defineNodeStep({
+  schema: z.object({ kind: z.literal('baseline'), project: z.string(), sites: z.array(upstreamSchema) }),
+  optional: true,
+  run: async ({ engine }: { engine: Engine }, { project, sites }, { signal }) => {
+    const containers = await engine.containers({ project, signal });
+    return { baseline: await measureBaseline(containers, { sites, network: CLUSTER_NETWORK }, signal) };
+  },
+  undo: null,
+});
 
 export async function measureBaseline(
   containers: readonly Container[],
@@ -51,7 +70,8 @@ export async function measureBaseline(
   const serving = running.flatMap((container) => {
     const host = container.networks[proxyNetworkOf(container.networks, network)];
     return sitesOf(container, sites).map(async (site) => {
-      const status = host && site.http ? await requestStatus({ host, port: site.port }, signal) : undefined;
+      const status =
+        host && (site.http || site.protocol) ? await requestStatus({ ...site, host }, signal) : undefined;
       return status === undefined || isServerError(status) ? [] : [upstreamKeyOf(site)];
     });
   });

@@ -3,7 +3,7 @@ import type { Upstream } from '../../../app/definition/sites.ts';
 import type { Container } from '../../../docker/engine.ts';
 import type { AppDelay } from '../../delays.ts';
 import { type Baseline, isServerError, sitesOf, upstreamKeyOf } from './baseline.ts';
-import { acceptsConnections, requestStatus } from './probes.ts';
+import { acceptsConnections, detectOtherProtocol, type OtherProtocol, requestStatus } from './probes.ts';
 import type { StartupChecks } from './startup-checks.ts';
 
 /** A container that is not up yet. */
@@ -35,6 +35,8 @@ export interface ReadinessOptions {
   /** Absent for an app without settings, for which only Docker runs health checks. */
   startupChecks: StartupChecks | undefined;
   baseline: Baseline | undefined;
+  /** Called if a site sends plain HTTP to a port that responds only to another protocol. */
+  onOtherProtocol?: ((site: Upstream, protocol: OtherProtocol) => void) | undefined;
   signal: AbortSignal;
 }
 
@@ -68,20 +70,43 @@ export async function checkReadiness(
 async function probeSites(
   container: Container,
   sites: readonly Upstream[],
-  { network, silent, baseline, signal }: ReadinessOptions,
+  options: ReadinessOptions,
 ): Promise<PendingContainer | undefined> {
+  const { network, silent, baseline, signal } = options;
   const { id, networks } = container;
   for (const site of sites) {
     const { port, http } = site;
+    const wasServing = baseline?.serving.includes(upstreamKeyOf(site));
     const pending = { ...pendingFor(container, 'slow-start'), port };
     const host = networks[proxyNetworkOf(networks, network)];
     silent.add(id);
     if (host === undefined) return pending;
-    const status = http ? await requestStatus({ host, port }, signal) : undefined;
-    if (http ? status === undefined : !(await acceptsConnections({ host, port }, signal))) return pending;
+    // A TLS port may require a client certificate, so it must respond only if it did before.
+    const needsStatus = http || wasServing;
+    const status = needsStatus ? await requestStatus({ ...site, host }, signal) : undefined;
+    const isOther =
+      http && !wasServing && isRejection(status) && (await usesOtherProtocol(site, host, options));
+    const responds = needsStatus ? status !== undefined : await acceptsConnections({ host, port }, signal);
+    if (!responds && !isOther) return pending;
     silent.delete(id);
-    if (status && isServerError(status) && baseline?.serving.includes(upstreamKeyOf(site)))
-      return { ...pending, status };
+    if (status && isServerError(status) && wasServing) return { ...pending, status };
   }
   return undefined;
+}
+
+/** A TLS or h2c server closes the connection of a plain HTTP request, or responds with status 400. */
+const isRejection = (status: number | undefined): boolean => status === undefined || status === 400;
+
+async function usesOtherProtocol(
+  site: Upstream,
+  host: string,
+  { onOtherProtocol, signal }: ReadinessOptions,
+): Promise<boolean> {
+  const target = { host, port: site.port };
+  const protocol = onOtherProtocol && (await detectOtherProtocol(target, signal));
+  if (protocol === undefined) return false;
+  // A server for several protocols may have finished its startup between the probes.
+  const status = await requestStatus(target, signal);
+  if (status === undefined || (status === 400 && protocol === 'https')) onOtherProtocol?.(site, protocol);
+  return true;
 }

@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
-import { connect } from 'node:net';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import type { Upstream } from '../../../app/definition/sites.ts';
 import { hasCode } from '../../../lib/files.ts';
 
 /** A probe is repeated after this time, because one that was sent too early may get no response. */
@@ -15,6 +18,11 @@ export interface ProbeTarget {
   port: number;
 }
 
+/** A port that serves a site. Without a protocol, it gets plain HTTP/1.1. */
+export type SiteTarget = ProbeTarget & Pick<Upstream, 'protocol' | 'serverName'>;
+
+export type OtherProtocol = NonNullable<Upstream['protocol']>;
+
 const within = (timeoutMs: number, signal: AbortSignal): AbortSignal =>
   AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
 
@@ -22,7 +30,7 @@ const within = (timeoutMs: number, signal: AbortSignal): AbortSignal =>
  * Returns the status of `GET /`, or undefined without a response. A port that closes the connection
  * instead, as an MQTT broker's does, is asked for a WebSocket.
  */
-export async function requestStatus(target: ProbeTarget, signal: AbortSignal): Promise<number | undefined> {
+export async function requestStatus(target: SiteTarget, signal: AbortSignal): Promise<number | undefined> {
   const upgrade = {
     connection: 'Upgrade',
     upgrade: 'websocket',
@@ -39,23 +47,68 @@ export async function requestStatus(target: ProbeTarget, signal: AbortSignal): P
   return undefined;
 }
 
-function sendRequest(
+/** Returns the protocol on which a port responds instead of plain HTTP/1.1, if there is one. */
+export async function detectOtherProtocol(
   target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<OtherProtocol | undefined> {
+  for (const protocol of ['https', 'h2c'] as const)
+    if (await requestStatus({ ...target, protocol }, within(GREETING_TIMEOUT_MS, signal))) return protocol;
+  return undefined;
+}
+
+async function sendRequest(
+  { host, port, protocol, serverName }: SiteTarget,
   headers: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  return new Promise((resolve, reject) => {
-    const onResponse = ({ statusCode, socket }: IncomingMessage) => {
-      resolve(statusCode);
-      socket.destroy();
-    };
-    // Use no agent: a keep-alive connection to the container would look like traffic in flight.
-    request({ ...target, path: '/', headers, agent: false, signal })
-      .on('response', onResponse)
-      .on('upgrade', onResponse)
-      .on('error', reject)
-      .end();
-  });
+  const servername = serverName && !isIP(serverName) ? serverName : undefined;
+  // As in the generated sites, the container's certificate is not verified.
+  const tls = { host, port, servername, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] };
+  const socket = protocol === 'https' ? connectTls(tls) : connect({ host, port });
+  // The first error rejects a promise below. Later ones only come from discarding the connection.
+  socket.on('error', () => undefined);
+  try {
+    await once(socket, protocol === 'https' ? 'secureConnect' : 'connect', { signal });
+    const authority = serverName ?? `${host}:${port}`;
+    if (protocol === 'h2c' || ('alpnProtocol' in socket && socket.alpnProtocol === 'h2'))
+      return await sendHttp2Request(
+        socket,
+        `${protocol === 'h2c' ? 'http' : 'https'}://${authority}`,
+        signal,
+      );
+    return await new Promise((resolve, reject) => {
+      const onResponse = ({ statusCode }: IncomingMessage) => resolve(statusCode);
+      request({ path: '/', headers: { host: authority, ...headers }, createConnection: () => socket, signal })
+        .on('response', onResponse)
+        .on('upgrade', onResponse)
+        .on('error', reject)
+        .end();
+    });
+  } finally {
+    // An open connection to the container would look like traffic in flight.
+    socket.destroy();
+  }
+}
+
+async function sendHttp2Request(
+  socket: Socket,
+  origin: string,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const session = connectHttp2(origin, { createConnection: () => socket });
+  try {
+    return await new Promise((resolve, reject) => {
+      session.on('error', reject);
+      session
+        .request({ ':path': '/' }, { signal })
+        .on('response', (headers) => resolve(headers[':status']))
+        .on('close', () => resolve(undefined))
+        .on('error', reject);
+    });
+  } finally {
+    session.destroy();
+  }
 }
 
 function postgresStartupMessage(): Buffer {

@@ -34,12 +34,12 @@ it.each<[string, string, Upstream[]]>([
   ],
   [
     'upstreams that are not plain HTTP',
-    'a {\n reverse_proxy https://shop-web-1\n}\nb {\n reverse_proxy h2c://shop-api-1:81\n}\nc {\n php_fastcgi shop-php-1:9000\n}\nd {\n reverse_proxy shop-web-1:8443 {\n transport http {\n tls_insecure_skip_verify\n }\n }\n}',
+    'a {\n reverse_proxy https://shop-web-1\n}\nb {\n reverse_proxy h2c://shop-api-1:81\n}\nc {\n php_fastcgi shop-php-1:9000\n}\nd {\n reverse_proxy shop-web-1:8443 {\n transport http {\n tls_server_name shop.test\n }\n }\n}',
     [
-      notPlain('shop-web-1', 443),
-      notPlain('Shop-Api-1', 81),
+      { ...notPlain('shop-web-1', 443), protocol: 'https' },
+      { ...notPlain('Shop-Api-1', 81), protocol: 'h2c' },
       notPlain('shop-php-1', 9000),
-      notPlain('shop-web-1', 8443),
+      { ...notPlain('shop-web-1', 8443), protocol: 'https', serverName: 'shop.test' },
     ],
   ],
   [

@@ -19,7 +19,7 @@ type Responses = Partial<Record<string, Partial<Record<HoldState | 'record', str
 /** Nodes n1 to n3 with an in-memory Consul. `did` lists the writes and the responses in order. */
 function cluster(
   responses: Responses = {},
-  { before, lost = false }: { before?: Hold; lost?: boolean } = {},
+  { before, lost = false, history = [] }: { before?: Hold; lost?: boolean; history?: object[] } = {},
 ) {
   const did: string[] = [];
   const warnings: string[] = [];
@@ -29,7 +29,10 @@ function cluster(
     timeouts: { acknowledge: 60, hold: 20 },
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' })),
     kv: {
-      get: async () => (stored === undefined ? undefined : { value: stored, modifyIndex: 7 }),
+      get: async (key: string) => {
+        if (key !== KEY) return { value: JSON.stringify({ operations: history }) };
+        return stored === undefined ? undefined : { value: stored, modifyIndex: 7 };
+      },
       transaction: async (ops: { op: string; key: string; value: string }[]) => {
         if (lost) return { ok: false, failures: [{ op: 0 }] };
         expect(ops.map(({ op, key }) => `${op} ${key}`)).toEqual(['check lock', `set ${KEY}`]);
@@ -68,6 +71,46 @@ it('a move prepares both masters before it holds requests, and then queries all 
   ]);
   expect(stored()).toEqual({ ...move, operation: 'r', state: 'held' });
   expect([held.waited() !== undefined, warnings]).toEqual([true, []]);
+});
+
+const past = (fields: object) => ({
+  ...{ operation: 'deploy', by: '', begun: 0, id: 'o', coordinator: 'n1', ended: 0 },
+  ...{ outcome: 'done', pending: false, ...fields },
+});
+
+it.each<[string, object[], number | undefined, number | undefined]>([
+  ['not for a quick app', [past({ startup: 3_000, held: 9_000 })], undefined, undefined],
+  ['by twice the slowest recent startup', [past({ startup: 40_000 }), past({ startup: 900 })], undefined, 80],
+  ['by the wait that version 0.3.0 recorded', [past({ held: 20_000 })], 5, 45],
+  ['not for a failed start', [past({ startup: 40_000, outcome: 'failed' })], undefined, undefined],
+  ['not for an old start', [90_000, 1, 1, 1, 1, 1].map((startup) => past({ startup })), undefined, undefined],
+  ['by at most 240 s, including a slow stop', [past({ startup: 600_000 })], 100, 240],
+])('the hold of an app with settings is extended %s', async (_, history, longer, expected) => {
+  const { held, stored } = cluster({}, { history });
+  await held.begin({ ...redeploy, longer, isAdaptive: true }, 5, signal);
+  expect(stored()).toEqual({ ...redeploy, operation: 'r', state: 'held', longer: expected });
+  expect(held.startup()).toBe(expected && (expected - (longer ?? 0)) * 500);
+});
+
+it('the hold of an app without settings ignores its history', async () => {
+  const { held, stored } = cluster({}, { history: [past({ startup: 40_000 })] });
+  await held.begin(redeploy, 5, signal);
+  expect(stored()).toEqual({ ...redeploy, operation: 'r', state: 'held' });
+});
+
+it('the next sites are published only after the master holds requests', async () => {
+  const { held, did, stored } = cluster();
+  await held.begin({ ...redeploy, next: '{}' }, 5, signal);
+  expect(did).toEqual(['n1 record', 'held', 'n1 held', 'held']);
+  expect(stored()).toMatchObject({ next: '{}' });
+});
+
+it('the hold of a new app is not timed, and continues if the master does not confirm it', async () => {
+  const { held } = cluster({ n1: { held: 'silent' } });
+  await held.begin({ ...redeploy, next: '{}' }, 0, signal);
+  expect([held.waited(), held.age()]).toEqual([undefined, undefined]);
+  const value = formatHold({ ...redeploy, next: '{}', operation: 'r', state: 'open' });
+  expect(held.endOps('open')).toEqual([{ op: 'set', key: KEY, value }]);
 });
 
 it('a redeploy holds requests without preparation and without querying other nodes', async () => {

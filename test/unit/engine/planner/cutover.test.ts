@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { planRestore } from '../../../../src/engine/planner/restore.ts';
 import { planSnapshot } from '../../../../src/engine/planner/snapshot.ts';
@@ -11,6 +12,35 @@ const at = (master: string, more: Partial<App> = {}): App => ({ master, caddyfil
 const WITH_DATA = { volumes: ['d'] };
 const FRONT = ['build@n1', 'check@n1'];
 const RUN = ['start@n1', 'health@n1', 'register@n1', 'commit@n4', 'acknowledge@n4', 'clear@n1'];
+
+describe("the services of an app with settings can call each other's sites", () => {
+  const AUTH = `${SITE}\nauth.example.com {\n reverse_proxy foo-auth-1:80\n}`;
+  const [web, both] = [{ domains: ['foo'] }, { domains: ['foo', 'auth'], caddyfile: AUTH }];
+  const holdOf = (each: Case, ct: Record<string, string> = { web: 'foo-web-1', auth: 'foo-auth-1' }) => {
+    const base = input(each);
+    const fields = { settings: appSettingsSchema.parse({}), ct };
+    const existing = base.existing && { ...base.existing, record: { ...base.existing.record, ...fields } };
+    const planned = planDeploy({ ...base, existing, record: { ...base.record, ...fields } });
+    return planned.steps.find(({ action }) => action.kind === 'hold')?.action;
+  };
+  const withNext = { next: expect.stringContaining('auth.example.com') };
+
+  it('in the first deploy, which holds requests unless the app has a single service', () => {
+    expect(holdOf({ after: at('n1', both) })).toEqual({ kind: 'hold', to: 'n1', ...withNext });
+    expect(holdOf({ after: at('n1', web) }, { web: 'foo-web-1' })).toBeUndefined();
+  });
+
+  it('through the next sites, if a deploy adds a domain and removes none', () => {
+    expect(holdOf({ before: at('n1', web), after: at('n1', both) })).toMatchObject(withNext);
+    const running = { project: identity.project, sites: [UPSTREAM] };
+    for (const after of [web, { ...both, domains: ['auth'] }])
+      expect(holdOf({ before: at('n1', web), after: at('n1', after) })).toEqual({
+        kind: 'hold',
+        to: 'n1',
+        running,
+      });
+  });
+});
 
 describe('requests are held', () => {
   it.each<[string, Case, string[]]>([

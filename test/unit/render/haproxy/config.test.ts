@@ -89,6 +89,12 @@ backend node-node1-https
     server caddy unix@/var/lib/covey/haproxy/caddy-https.sock send-proxy-v2 check inter 60s fastinter 100ms downinter 100ms fall 1 rise 1 observe layer4 error-limit 1 on-error mark-down
     server nobody 127.0.0.1:1 backup
 
+frontend wait-https
+    mode tcp
+    maxconn 1000000
+    bind unix@/run/covey/wait-https.sock mode 600 accept-proxy
+    default_backend node-node1-https
+
 backend node-node2-http
     mode http
     option abortonclose

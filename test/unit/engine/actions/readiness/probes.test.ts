@@ -1,9 +1,13 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createServer as createH2c, createSecureServer } from 'node:http2';
+import { createServer as createHttps } from 'node:https';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Container, Engine } from '../../../../../src/docker/engine.ts';
 import { waitUntilUp } from '../../../../../src/engine/actions/health.ts';
 import { requestStatus } from '../../../../../src/engine/actions/readiness/probes.ts';
+import { createStartupChecks } from '../../../../../src/engine/actions/readiness/startup-checks.ts';
+import { createSiteCa } from '../../../../support/certificates.ts';
 
 const { signal } = new AbortController();
 const options = { signal, report: () => undefined };
@@ -13,6 +17,10 @@ async function listen(respond: (request: string, socket: Socket) => void) {
   const server = createServer((socket) =>
     socket.on('error', () => undefined).once('data', (data) => respond(`${data}`, socket)),
   );
+  return start(server);
+}
+
+async function start(server: Server) {
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
@@ -52,6 +60,78 @@ it.each([
   await waitUntilUp(depsWith(['web']), { project: 'shop', sites, baseline }, options);
   expect(statuses).toHaveLength(remaining);
 });
+
+const { certificate: cert, key } = await (await createSiteCa()).certificate('web');
+
+type Respond = (request: unknown, response: { statusCode: number; end(): unknown }) => void;
+const SERVERS: [string, 'https' | 'h2c', (respond: Respond) => Server][] = [
+  ['TLS with HTTP/1.1', 'https', (respond) => createHttps({ cert, key }, respond)],
+  ['TLS with only HTTP/2', 'https', (respond) => createSecureServer({ cert, key }, respond)],
+  ['h2c', 'h2c', (respond) => createH2c(respond)],
+];
+
+const respondWith =
+  (statuses: number[]): Respond =>
+  (_, response) => {
+    response.statusCode = statuses.shift() ?? 200;
+    response.end();
+  };
+
+it.each(SERVERS)('waits until a site that uses %s has no server error', async (_, protocol, create) => {
+  const statuses = [500, 503, 404];
+  const { port } = await start(create(respondWith(statuses)));
+  const baseline = { serving: [`web:${port}`], databases: {} };
+  const sites = [{ container: 'web', port, http: false, protocol }];
+  await waitUntilUp(depsWith(['web']), { project: 'shop', sites, baseline }, options);
+  expect(statuses).toEqual([]);
+});
+
+it('a TLS port that requires a client certificate is ready once it accepts connections', async () => {
+  const { port } = await start(createHttps({ cert, key, requestCert: true, rejectUnauthorized: true }));
+  const sites = [{ container: 'web', port, http: false, protocol: 'https' as const }];
+  expect(await waitUntilUp(depsWith(['web']), { project: 'shop', sites }, options)).toHaveLength(1);
+});
+
+it.each(SERVERS)(
+  'a plain site whose port uses %s is ready and reported, unless it served plain HTTP before',
+  async (_, protocol, create) => {
+    const { port } = await start(create(respondWith([])));
+    const reported: string[] = [];
+    const target = {
+      project: 'shop',
+      sites: [{ container: 'web', port, http: true }],
+      onOtherProtocol: (_site: unknown, found: string) => reported.push(found),
+    };
+    await waitUntilUp(depsWith(['web']), target, options);
+    expect(reported).toEqual([protocol]);
+    const baseline = { serving: [`web:${port}`], databases: {} };
+    await expect(waitUntilUp(depsWith(['web'], 200), { ...target, baseline }, options)).rejects.toThrow(
+      'did not respond',
+    );
+  },
+);
+
+it.each([
+  ['waits for a new database server', true, 0, 'database'],
+  ['does not wait for a job that uses the image of a database', undefined, 0, undefined],
+  ['stops waiting for a server that never listens', true, 61_000, undefined],
+])(
+  'without a baseline or a health check, the startup check %s',
+  async (_, runsDatabaseServer, ageMs, expected) => {
+    const container = {
+      ...{
+        id: 'db',
+        service: 'db',
+        health: 'none',
+        runsDatabaseServer,
+        startedAt: new Date(Date.now() - ageMs),
+      },
+      ...{ exposedPorts: [26257], networks: { default: '127.0.0.77' } },
+    };
+    const checks = createStartupChecks({ checkHealthNow: async () => false }, undefined, signal);
+    expect(await checks(container as unknown as Container)).toBe(expected);
+  },
+);
 
 it('a timeout names the container that does not respond, and not one whose last probe it aborted', async () => {
   let hasResponded = false;

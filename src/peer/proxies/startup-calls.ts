@@ -1,0 +1,124 @@
+import { networkInterfaces } from 'node:os';
+import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
+import { projectOf } from '../../app/identity.ts';
+import { type ClusterView, recordOf } from '../../cluster/view.ts';
+import { type Endpoint, hasConnectionFrom, translatedSourceOf } from '../../docker/connections.ts';
+import type { Container } from '../../docker/engine.ts';
+import { containerHostNames } from '../../engine/actions/drain.ts';
+import { acceptsConnections } from '../../engine/actions/readiness/probes.ts';
+import { readIfExists } from '../../lib/files.ts';
+import { sleep } from '../../lib/sleep.ts';
+import type { HeldRequest, StartupCallCheck } from '../../proxy/cutover/hold-server.ts';
+import { withNextSites } from '../../proxy/cutover/next-sites.ts';
+import { holdId } from '../../render/haproxy/hold.ts';
+
+const POLL_INTERVAL_MS = 100;
+
+/** A container can send a request this long before the peer has learned of its start. */
+const CONTAINER_LIST_DELAY_MS = 2_000;
+
+/** The addresses that Docker assigns to containers by default, and other private ones. */
+const PRIVATE_ADDRESS = /^(10|172\.(1[6-9]|2\d|3[01])|192\.168|100)\./;
+
+export interface StartupCallDeps {
+  view(): ClusterView | undefined;
+  containers(): readonly Container[];
+  /** Returns since when the requests of the app with this `holdId` are held, in unix milliseconds. */
+  heldSince(id: string): number | undefined;
+  /** The kernel's directory with the tables `tcp` and `nf_conntrack`. Tests change it. */
+  tables?: string;
+}
+
+/**
+ * Recognizes the requests that a container sends to its own app's sites during its startup. Holding
+ * them would block the startup for which the hold waits. Containers that kept running are held like
+ * any client.
+ */
+export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck {
+  const { view, containers, heldSince, tables = '/proc/net' } = deps;
+  const readSockets = sharedReader(`${tables}/tcp`);
+  const readTranslations = sharedReader(`${tables}/nf_conntrack`);
+
+  function projectWithSettings(id: string): string | undefined {
+    const current = view();
+    const name = [...(current?.holds?.keys() ?? [])].find((each) => holdId(each) === id);
+    if (current === undefined || name === undefined) return undefined;
+    const record = recordOf(current, name) ?? recordOf(withNextSites(current), name);
+    return record?.settings ? projectOf(name) : undefined;
+  }
+
+  /**
+   * Returns the local address from which a connection comes, or null. A request that went through
+   * another node has this node's address. Containers on other nodes have the same addresses as the
+   * local ones, so the kernel must confirm the connection.
+   */
+  async function originOf(client: Endpoint, isFromNode: boolean): Promise<string | null> {
+    if (isFromNode) return translatedSourceOf(await readTranslations(), client) ?? null;
+    return hasConnectionFrom(await readSockets(), client) ? client.address : null;
+  }
+
+  async function findCaller({ id, client }: HeldRequest, project: string, signal: AbortSignal) {
+    const endpoint = parseEndpoint(client);
+    if (endpoint === undefined) return undefined;
+    const isFromNode = Object.values(networkInterfaces())
+      .flat()
+      .some((each) => each?.address === endpoint.address && !each.internal);
+    if (!isFromNode && !PRIVATE_ADDRESS.test(endpoint.address)) return undefined;
+    const deadline = performance.now() + CONTAINER_LIST_DELAY_MS;
+    let origin: string | null | undefined;
+    while (!signal.aborted && origin !== null && performance.now() < deadline) {
+      const since = heldSince(id) ?? Number.POSITIVE_INFINITY;
+      const started = containers().filter((each) => each.project === project && +each.startedAt >= since);
+      const at = (address: string) =>
+        started.find(({ networks }) => Object.values(networks).includes(address));
+      if (isFromNode ? started.length > 0 : at(endpoint.address))
+        origin ??= await originOf(endpoint, isFromNode);
+      const caller = origin && at(origin);
+      if (caller) return caller;
+      await sleep(POLL_INTERVAL_MS, signal);
+    }
+    return undefined;
+  }
+
+  /** The caller may try only once, so its request waits for a sibling that does not listen yet. */
+  async function awaitUpstream(upstream: string, caller: Container, signal: AbortSignal): Promise<void> {
+    const [, name, port] = /^(.+?)\.?:(\d{1,5})$/.exec(upstream.toLowerCase()) ?? [];
+    const isUpstream = (container: Container) =>
+      container.project === caller.project &&
+      containerHostNames(container, CLUSTER_NETWORK).some((host) => host.toLowerCase() === name);
+    if (name === undefined || isUpstream(caller)) return;
+    while (!signal.aborted) {
+      const { networks = {} } = containers().find(isUpstream) ?? {};
+      const host = networks[proxyNetworkOf(networks, CLUSTER_NETWORK)];
+      if (host && (await acceptsConnections({ host, port: Number(port) }, signal))) return;
+      await sleep(POLL_INTERVAL_MS, signal);
+    }
+  }
+
+  return async (request, signal) => {
+    const project = projectWithSettings(request.id);
+    const caller = project === undefined ? undefined : await findCaller(request, project, signal);
+    if (caller) await awaitUpstream(request.upstream, caller, signal);
+    return caller !== undefined && !signal.aborted;
+  };
+}
+
+function parseEndpoint(text: string): Endpoint | undefined {
+  const [, address, port] = /^(\d+(?:\.\d+){3}):(\d{1,5})$/.exec(text) ?? [];
+  return address === undefined ? undefined : { address, port: Number(port) };
+}
+
+/**
+ * Returns a function that reads a kernel table, which is empty if it is missing. The table is slow to
+ * read, so calls that arrive within a short time share one read, which starts after all of them.
+ */
+function sharedReader(path: string): () => Promise<string> {
+  let next: Promise<string> | undefined;
+  return () => {
+    next ??= sleep(POLL_INTERVAL_MS).then(async () => {
+      next = undefined;
+      return (await readIfExists(path)) ?? '';
+    });
+    return next;
+  };
+}

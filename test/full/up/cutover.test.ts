@@ -1,0 +1,112 @@
+// The tests run in order, on one app. `web` needs the public URL of `auth` before it listens.
+
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { address, copyImageToMachines } from '../../../lab/lab.ts';
+import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { type Browser, browser } from '../../real-apps/browser.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
+
+const APP = 'siblings';
+const [HOST, AUTH_HOST] = ['siblings.apps.lab', 'auth.siblings.apps.lab'];
+const DOMAINS = ['--domain', `${HOST}=web:8080`, '--domain', `${AUTH_HOST}=auth:8080`];
+const UP = ['up', ...DOMAINS, '--master', 'node1', '--slave', 'node2', '--yes'];
+let laptop: Laptop;
+let site: Browser;
+
+/**
+ * `web` calls `auth` once. On its stop signal, it waits for idle connections as Apache does, and cuts
+ * its long polls.
+ */
+const SERVERS = `
+const http = require('node:http');
+const [, , role] = process.argv;
+const polls = new Set();
+const open = new Set();
+const listen = (text) => {
+  const server = http.createServer((request, response) => {
+    if (request.url.startsWith('/sync') && request.url.endsWith('=' + process.env.RELEASE)) polls.add(request.socket);
+    else response.end(text);
+  });
+  server.keepAliveTimeout = 600000;
+  server.on('connection', (socket) => open.add(socket.on('close', () => open.delete(socket))));
+  server.listen(8080);
+};
+process.on('SIGTERM', () => {
+  for (const socket of polls) socket.destroy();
+  setInterval(() => open.size === 0 && process.exit(), 20);
+});
+if (role === 'auth') setTimeout(listen, 1000, 'issuer');
+else require('node:https').get('https://${AUTH_HOST}/', { rejectUnauthorized: false, agent: false }, (response) =>
+  response.on('data', (data) => {
+    if (process.env.RELEASE === 'broken') throw new Error('received ' + data);
+    listen(data + ' ' + process.env.RELEASE);
+  }));
+`;
+
+const composeWith = (nodeAddress: string) => `
+x-common: &common {build: ., stop_grace_period: 9s}
+services:
+  auth: {<<: *common, command: node /servers.js auth}
+  web:
+    <<: *common
+    command: node /servers.js web
+    environment: {RELEASE: "\${RELEASE:-1}"}
+    extra_hosts: ["${AUTH_HOST}:${nodeAddress}"]
+`;
+
+const covey = (...args: string[]) => laptop.covey(APP, ...args);
+
+/** Runs an operation while a client sends requests, and expects a quick one without any failure. */
+async function expectQuickCutover(...args: string[]): Promise<void> {
+  const visit = async () => expect((await site.ask('node3', '/')).body).toMatch(/^issuer \d$/);
+  let output = '';
+  const operation = async () => {
+    output = await covey(...args);
+  };
+  expect(await failuresDuring(operation, visit)).toEqual([]);
+  expect(output).not.toMatch(/had to be killed|earlier requests that were still running/);
+}
+
+beforeAll(async () => {
+  await copyImageToMachines('node:24-trixie-slim');
+  laptop = await createLaptop();
+  await laptop.write(APP, {
+    Dockerfile: 'FROM node:24-trixie-slim\nCOPY servers.js /\n',
+    'servers.js': SERVERS,
+    'compose.yaml': composeWith(await address('node1')),
+  });
+});
+afterAll(async () => {
+  await removeApp(APP);
+  await laptop.remove();
+});
+
+it('a first deploy that fails after a call to a sibling serves no outside client', async () => {
+  const auth = await browser(AUTH_HOST);
+  let served = 0;
+  const visit = async () => {
+    await auth.ask('node1', '/');
+    served += 1;
+  };
+  const deploy = async () =>
+    expect((await laptop.attempt(APP, [...UP, '-e', 'RELEASE=broken'])).all).toContain('received issuer');
+  await failuresDuring(deploy, visit);
+  expect(served).toBe(0);
+});
+
+it("a service can call its sibling's site during the first deploy", async () => {
+  await covey(...UP);
+  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 1');
+  site = await browser(HOST);
+});
+
+it('a deploy waits for neither idle connections nor a long poll, which the new release serves', async () => {
+  const poll = site.ask('node3', '/sync?timeout=30000&release=1');
+  await expectQuickCutover('env', 'set', APP, 'RELEASE=2');
+  expect((await poll).body).toBe('issuer 2');
+});
+
+it('a service can call a sibling that keeps running', () => expectQuickCutover('restart', APP, 'web'));
+
+it("a service can call its sibling's site through the old master during a move", () =>
+  expectQuickCutover('move', APP, '--to', 'node2', '--slave', 'node1'));
