@@ -1,6 +1,5 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { SimpleGit } from 'simple-git';
 import { type CommandResult, feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { pathExists, syncDirectory } from '../lib/files.ts';
@@ -99,32 +98,14 @@ export function createPushedRepositories(
     });
   };
 
-  const localGit = (
-    app: string,
-    label: string,
-    command: (git: SimpleGit) => Promise<string>,
-    { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
-  ) =>
-    runLocalGit(label, command, {
-      cwd: pathOf(app),
-      env: { ...ISOLATED_ENV, ...env },
-      signal,
-      accept,
-      timeoutMs: GIT_TIMEOUT_MS,
-    });
-
   /** Also returns false if either commit is missing. */
   async function isAncestor(
     app: string,
     [earlier, later]: readonly [string, string],
     options: { signal: AbortSignal; env?: Environment },
   ): Promise<boolean> {
-    const { exitCode } = await localGit(
-      app,
-      'git merge-base',
-      (git) => git.raw(['merge-base', '--is-ancestor', earlier, later]),
-      { ...options, accept: [0, 1, 128] },
-    );
+    const args = ['merge-base', '--is-ancestor', earlier, later];
+    const { exitCode } = await git(app, args, { ...options, accept: [0, 1, 128] });
     return exitCode === 0;
   }
 
@@ -137,11 +118,10 @@ export function createPushedRepositories(
 
   async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
     if (!(await pathExists(pathOf(app)))) return undefined;
-    const { stdout } = await localGit(
-      app,
+    const { stdout } = await runLocalGit(
       'git rev-parse',
       (git) => git.revparse(['--quiet', '--verify', 'HEAD']),
-      { signal, accept: [0, 1, 128] },
+      { cwd: pathOf(app), env: ISOLATED_ENV, signal, accept: [0, 1, 128], timeoutMs: GIT_TIMEOUT_MS },
     );
     return stdout || undefined;
   }
@@ -217,8 +197,7 @@ export function createPushedRepositories(
       } finally {
         await rm(incoming, { recursive: true, force: true });
       }
-      const updateRef = (...args: string[]) =>
-        localGit(app, 'git update-ref', (git) => git.raw(['update-ref', ...args]), { signal });
+      const updateRef = (...args: string[]) => git(app, ['update-ref', ...args], { signal });
       if (upload) {
         const { running } = upload;
         const isRetained = running !== undefined && (await has(app, running, signal));

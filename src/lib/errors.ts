@@ -19,6 +19,7 @@ export const ERROR_REASONS = [
   'unknown-consul-token',
   'provider-elsewhere',
   'unprotected-writes',
+  'data-risk',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
+import { dataLossWarningsOf, dataRisksOf } from '../../app/changes/data-risks.ts';
 import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
@@ -15,7 +16,6 @@ import { planLines } from '../progress-text.ts';
 import type { CliSession } from '../session.ts';
 import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
-import { dataLossWarningsOf, dataRisksOf } from './data-risks.ts';
 import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
 import { askYesOrNo, terminalPrompt } from './prompt.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
@@ -50,12 +50,30 @@ export async function deployWithSettings(
   changes: UpRequest,
   options: UpDeployOptions,
 ): Promise<boolean> {
+  const { stored, yes, plan, planned, start } = options;
+  // A dry run would delay every redeploy by a second, although few of them need a confirmation.
+  if (stored?.canRefuseDataRisks && !yes && !plan && !planned && start !== false) {
+    try {
+      return await reviewAndDeploy(session, { ...changes, refuseDataRisks: true }, options);
+    } catch (thrown) {
+      if (asCoveyError(thrown).reason !== 'data-risk') throw thrown;
+    }
+  }
+  return reviewAndDeploy(session, changes, options);
+}
+
+async function reviewAndDeploy(
+  session: CliSession,
+  changes: UpRequest,
+  options: UpDeployOptions,
+): Promise<boolean> {
   const { stored, yes = false, wait = false } = options;
   const noStart = options.start === false;
   const requestId = options.requestId || randomUUID();
   const request = { ...changes, wait, noStart, acceptDefaults: yes, requestId };
   if (request.protect?.length || request.ignoreLabels?.length) await assertLabelsSupported(session);
-  const needsReview = options.plan || !yes || (stored === undefined && !session.json);
+  const needsReview =
+    !request.refuseDataRisks && (options.plan || !yes || (stored === undefined && !session.json));
   const planned =
     needsReview || noStart ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
   if (planned && noStart) assertPlanStartsNothing(planned.plan);
@@ -141,9 +159,12 @@ interface ReviewContext extends Pick<UpDeployOptions, 'stored'> {
   isAdoption: boolean;
 }
 
+const dataRisksOfPlan = (plan: Plan, stored: SettingsReply): string[] =>
+  dataRisksOf({ warnings: readWarnings(plan), paths: plan.summary?.paths }, stored);
+
 /** A redeploy that risks no data and leaves the app running needs no review. */
 function hasToBeReviewed(plan: Plan, { stored, plan: isPlanOnly = false }: UpDeployOptions): boolean {
-  return isPlanOnly || !stored || stopsRunningApp(plan) || dataRisksOf(plan, stored).length > 0;
+  return isPlanOnly || !stored || stopsRunningApp(plan) || dataRisksOfPlan(plan, stored).length > 0;
 }
 
 /** Shows as much of a plan as the user has to see. Returns true if the deploy should run. */
@@ -153,14 +174,16 @@ async function reviewPlan(
   { stored, isAdoption, plan: isPlanOnly = false, yes = false }: UpDeployOptions & ReviewContext,
 ): Promise<boolean> {
   const { app } = planned.plan;
-  const risks = stored ? dataRisksOf(planned.plan, stored) : [];
+  const risks = stored ? dataRisksOfPlan(planned.plan, stored) : [];
   const stops = stopsRunningApp(planned.plan);
   // `--plan` is the way to see the accepted warnings again.
   const accepted = isPlanOnly ? readWarnings({ warningDetails: planned.plan.acceptedWarnings }) : [];
   const reviewed = { ...planned, warnings: [...planned.warnings, ...accepted] };
   // These warnings appear in the question instead.
   if (stored && !isPlanOnly && !yes)
-    session.shownWarnings.push(...dataLossWarningsOf(planned.plan).map((warning) => ({ app, ...warning })));
+    session.shownWarnings.push(
+      ...dataLossWarningsOf(readWarnings(planned.plan)).map((warning) => ({ app, ...warning })),
+    );
   printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly });
   if (isPlanOnly || yes) return !isPlanOnly;
   const riskList = [

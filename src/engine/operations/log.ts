@@ -96,10 +96,14 @@ export function openOperationLog(
       const pending = hasLeftovers || journal.isPending() || !(await tryClose());
       // Not awaited, because Consul itself may be the cause of the failure.
       if (pending) void rescueJournal(journal, lock, logger);
-      const outcome = failure === undefined ? 'done' : failure.code === 'cancelled' ? 'cancelled' : 'failed';
+      // The CLI asks for confirmation after this refusal, so nobody should be alerted.
+      const isQuestion = failure?.reason === 'data-risk';
+      const isCancelled = isQuestion || failure?.code === 'cancelled';
+      const outcome = failure === undefined ? 'done' : isCancelled ? 'cancelled' : 'failed';
       // An operation with neither a plan nor an error repeats a request ID that is in the history
       // already.
-      const belongsInHistory = !dryRun && !isAutomaticOperation(kind) && (isPlanned || failure !== undefined);
+      const belongsInHistory =
+        !dryRun && !isAutomaticOperation(kind) && !isQuestion && (isPlanned || failure !== undefined);
       const ended: PastOperation = {
         ...draft,
         id: requestId,

@@ -16,6 +16,7 @@ import type { Action, Plan, Step } from '../plan.ts';
 import { createdSnapshotsOf, runAndReportStep, runPlan, sentBytesOf, stepWarningsOf } from '../runner.ts';
 import { findUnnamedVolumes, type RecordChange, recordUpdateOf } from './change.ts';
 import { createCoordinator } from './coordinate.ts';
+import { dataRiskError } from './data-risk-error.ts';
 import { loadDestroyedRevision, restoreKnownRecord } from './known-record.ts';
 import { acquireOperationLocks } from './locks.ts';
 import { isAutomaticOperation, openOperationLog, removeOldHistories } from './log.ts';
@@ -36,6 +37,7 @@ export interface AppOperation {
   dryRun: boolean;
   /** See `OperationRequest`. */
   discardsWrites?: boolean | undefined;
+  refusesDataRisks?: boolean | undefined;
   /** The requester, as stored in the record. Absent if no user requested the operation. */
   caller?: OperationRequest['caller'] | undefined;
   /** Set if the requester is a tenant. */
@@ -129,6 +131,7 @@ export async function runOperation(
       emit,
       dryRun,
       discardsWrites: request.discardsWrites,
+      refusesDataRisks: request.refusesDataRisks,
       caller: request.caller,
       tenant,
       prepare: async (node, title, action, sourceApp) => {
@@ -150,6 +153,11 @@ export async function runOperation(
           existing?.record.accepted_warnings?.plan ?? [],
           { isMove: placement.from?.master !== placement.to?.master },
         );
+        const refusal = request.refusesDataRisks && dataRiskError(plan, existing);
+        if (refusal) {
+          for (const prepared of journal.prepared()) await undoPrepared(prepared);
+          throw refusal;
+        }
         emitPlan(emit, { ...plan, warnings: open }, accepted);
         if (dryRun) return;
         log.plan(plan, placement);

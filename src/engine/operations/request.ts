@@ -30,6 +30,8 @@ export interface OperationRequest {
   dryRun?: boolean;
   /** The app may continue without the data that it has written into its release directory. */
   discardsWrites?: boolean;
+  /** Fails with the reason `data-risk` instead of running a plan that drops data or ends its protection. */
+  refusesDataRisks?: boolean;
   /** Pending undos on the master do not block this operation. See `recoverOperation`. */
   isMasterLost?: boolean;
   /** The slave's replicas replace the master's data. */

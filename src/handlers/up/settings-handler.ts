@@ -86,6 +86,7 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
     startFirst: settings.start_first ?? [],
     protectedSites: record.protection?.map(({ site }) => site) ?? [],
     volumes: record.volumes,
+    canRefuseDataRisks: true,
     urls: siteUrls(record),
     acceptedUploadWarnings: record.accepted_warnings?.upload ?? [],
   };

@@ -61,7 +61,10 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
       const { app } = request;
       // The CLI of 0.3.0 sends `--yes` only as `accept_defaults`.
       const discardWrites = request.discardWrites || request.acceptDefaults;
-      const baseRequest = commonRequestFields(call, { ...request, discardWrites }, emit);
+      const baseRequest = {
+        ...commonRequestFields(call, { ...request, discardWrites }, emit),
+        refusesDataRisks: request.refuseDataRisks,
+      };
       const records = await loadRecords(deps.kv, call.signal);
       const record = records.readable.find(({ name }) => name === app)?.record;
       // A repeated request may no longer be valid, for example because it has removed its domain.

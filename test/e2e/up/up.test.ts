@@ -68,6 +68,24 @@ it('deploys new code and variables with a second `up`, and does not seed the dat
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(SECOND_PASSWORD);
 });
 
+it.each([
+  [
+    'a volume',
+    notesCompose()
+      .replace(/^.*uploads:.*\n/gm, '')
+      .replace(/^volumes:\n/m, ''),
+    [],
+  ],
+  ['the slave', notesCompose(), ['--no-slave']],
+])('asks before a redeploy removes %s, and records no failure', async (_, compose, flags) => {
+  const state = async () => [await record(APP), await laptop.covey(APP, 'history', APP, '--json')];
+  const before = await state();
+  await laptop.write(APP, { 'compose.yaml': compose });
+  const { exitCode, all } = await laptop.attempt(APP, ['up', ...flags]);
+  expect([exitCode, all]).toEqual([65, expect.stringContaining('This deploy affects data:')]);
+  expect(await state()).toEqual(before);
+});
+
 it('moves the app with the data of every volume, and keeps a replica', async () => {
   const before = await record(APP);
   const output = await laptop.covey(APP, 'move', APP, '--to', String(before?.slave));

@@ -102,7 +102,7 @@ it('restarts nothing for a domain, even if it is the first one of its service', 
   const other = 'store.partial.apps.lab';
   expect((await change(['domain', 'add', APP, `${other}=store:9000`])).restarted).toEqual([]);
   expect(await page('/all', other)).toContain('entry-0');
-  expect((await change(['domain', 'rm', APP, other])).restarted).toEqual([]);
+  expect((await change(['domain', 'remove', APP, other])).restarted).toEqual([]);
   const networks = await must(
     'node1',
     'docker',

@@ -58,7 +58,9 @@ export async function guardReleaseWrites(
   const isAccepted = operation.discardsWrites || isAdoption;
   const accept = (writes: ReleaseWrites): Plan => {
     if (writes.paths.length === 0) return plan;
-    if (!operation.dryRun && !isAccepted) throw unprotectedWritesError(name, writes);
+    // With `refusesDataRisks`, the warning leads to a refusal that lists all risks.
+    if (!operation.dryRun && !isAccepted && !operation.refusesDataRisks)
+      throw unprotectedWritesError(name, writes);
     const warning = createWarning('unprotected-writes', {
       node: record.master,
       message: `${unprotectedWritesMessage(name, writes)} The files stay on ${record.master}, in ${deps.deployRoot}/.written.`,

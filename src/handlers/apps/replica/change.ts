@@ -10,6 +10,7 @@ import { liveMemberNames } from '../../../cluster/view.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { readJournal } from '../../../engine/journal.ts';
 import { runWithoutLock } from '../../../engine/operations/background-preparation.ts';
+import { dataRiskError } from '../../../engine/operations/data-risk-error.ts';
 import { updateHistory } from '../../../engine/operations/log.ts';
 import { runOperation } from '../../../engine/operations/operation.ts';
 import { assertTenantOwnsApp } from '../../../engine/operations/ownership.ts';
@@ -143,6 +144,8 @@ async function attemptChange(deps: EngineContext, request: ReplicaRequest, chang
       });
     const planned = await planChange(deps, request, change, existing);
     const { copySteps: steps, commit } = planned;
+    const refusal = request.refusesDataRisks && dataRiskError(commit, existing);
+    if (refusal) throw refusal;
     if (steps.length > 0) await assertReplicaPossible(runner, existing, change.slave);
     emitPlan(emit, { ...commit, steps: [...steps, ...commit.steps] });
     if (dryRun) return undefined;

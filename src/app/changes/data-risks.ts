@@ -1,7 +1,5 @@
-import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
-import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
-import { hasReason, readWarnings, type WarningReason } from '../../lib/warnings.ts';
+import { hasReason, type WarningReason } from '../../lib/warnings.ts';
 
 /** The warnings about data that a deploy drops or no longer replicates. */
 const DATA_LOSS_REASONS: readonly WarningReason[] = [
@@ -13,25 +11,32 @@ const DATA_LOSS_REASONS: readonly WarningReason[] = [
 ];
 
 /** Returns the warnings that `dataRisksOf` includes. */
-export const dataLossWarningsOf = (plan: Pick<Plan, 'warnings' | 'warningDetails'>): Problem[] =>
-  readWarnings(plan).filter((warning) => DATA_LOSS_REASONS.some((reason) => hasReason(warning, reason)));
+export const dataLossWarningsOf = (warnings: readonly Problem[]): Problem[] =>
+  warnings.filter((warning) => DATA_LOSS_REASONS.some((reason) => hasReason(warning, reason)));
+
+interface PlannedPath {
+  path: string;
+  volume?: string | undefined;
+  protection: string;
+  unprotected: boolean;
+}
 
 /** Returns a sentence for each way in which a plan drops an app's data or ends its protection. */
 export function dataRisksOf(
-  plan: Pick<Plan, 'warnings' | 'warningDetails' | 'summary'>,
-  stored: Pick<SettingsReply, 'paths' | 'volumes'>,
+  { warnings, paths = [] }: { warnings: readonly Problem[]; paths: readonly PlannedPath[] | undefined },
+  stored: { paths: readonly { path: string; use: string }[]; volumes: readonly string[] },
 ): string[] {
-  const wasProtected = ({ path, volume }: { path: string; volume: string }) =>
+  const wasProtected = ({ path, volume = '' }: PlannedPath) =>
     stored.volumes.includes(volume) || stored.paths.some((each) => each.path === path && each.use === 'data');
-  const exposed = (plan.summary?.paths ?? []).filter(
+  const exposed = paths.filter(
     (path) => wasProtected(path) && !['replicated', 'per-node'].includes(path.protection),
   );
-  const replaced = (plan.summary?.paths ?? []).filter(
+  const replaced = paths.filter(
     (path) => path.unprotected && path.protection === 'release' && !exposed.includes(path),
   );
   return [
     ...replaced.map(({ path }) => `${path} is replaced by the copy in the source.`),
     ...exposed.map(({ path }) => `${path} is no longer replicated or backed up.`),
-    ...dataLossWarningsOf(plan).map(problemText),
+    ...dataLossWarningsOf(warnings).map(problemText),
   ];
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dataRisksOf } from '../../../../src/cli/up/data-risks.ts';
+import { dataRisksOf } from '../../../../src/app/changes/data-risks.ts';
 
 const stored = { paths: [{ path: './data', use: 'data' }], volumes: ['shop_data'] };
 
@@ -17,6 +17,5 @@ it.each([
     ['./app.db is replaced by the copy in the source.'],
   ],
 ])('lists the risks of a path that %s', (_, path, risks) => {
-  const plan = { warnings: [], warningDetails: [], summary: { paths: [path] } };
-  expect(dataRisksOf(plan, stored)).toEqual(risks);
+  expect(dataRisksOf({ warnings: [], paths: [path] }, stored)).toEqual(risks);
 });
