@@ -91,9 +91,9 @@ async function recordFailure(
   { kv, logger, node }: EngineContext,
   { app, requestId: id, by, signal }: ReplicaRequest,
   startedAt: number,
-  { code, message }: CoveyError,
+  { code, message, reason }: CoveyError,
 ): Promise<void> {
-  if (code === 'locked' || code === 'not-found') return;
+  if (code === 'locked' || code === 'not-found' || reason === 'data-risk') return;
   const failure: PastOperation = {
     operation: 'replica',
     id,
