@@ -24,6 +24,9 @@ const RETAINED_REF = 'refs/heads/retained';
 /** The timeout is long because git checks every received object. */
 const GIT_TIMEOUT_MS = 10 * 60_000;
 
+/** All objects are in packs, so this has the effect of `git gc`, with a third of its processes. */
+const DROP_UNREACHABLE = ['repack', '-a', '-d', '-n', '--quiet', '--no-write-bitmap-index'];
+
 /** The update of a pushed branch. */
 export interface BranchUpdate {
   commit: string;
@@ -70,7 +73,13 @@ const ISOLATED_ENV = {
   GIT_CONFIG_GLOBAL: '/dev/null',
   GIT_CONFIG_NOSYSTEM: '1',
   GIT_ALLOW_PROTOCOL: 'none',
-  ...gitConfigEnv({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
+  // A commit graph from an earlier `git gc` may list commits that have been dropped since.
+  ...gitConfigEnv({
+    'core.commitGraph': 'false',
+    'core.hooksPath': '/dev/null',
+    'gc.autoDetach': 'false',
+    'gc.pruneExpire': 'now',
+  }),
 };
 
 export function createPushedRepositories(
@@ -206,7 +215,7 @@ export function createPushedRepositories(
       await updateRef('HEAD', commit);
       const isReplaced = previous !== undefined && !(await isAncestor(app, [previous, commit], { signal }));
       // After a forced push, unreachable objects would count toward the size limit forever.
-      await git(app, ['gc', '--quiet', ...(isReplaced ? [] : ['--auto'])], { signal });
+      await git(app, isReplaced ? DROP_UNREACHABLE : ['gc', '--quiet', '--auto'], { signal });
     },
     sendPack: async function* (app, commit, base, signal) {
       if (!(await has(app, commit, signal)))
