@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { dump, load } from 'js-yaml';
+import { dump, load, YAML11_SCHEMA } from 'js-yaml';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { z } from 'zod';
 import { projectOf } from '../../src/app/identity.ts';
@@ -97,7 +97,7 @@ export function useDeployment(app: RealApp, name: string) {
     /** Edits a service in compose.yaml. Returns a function that reverts the edit. */
     async editService(service: string, edit: ServiceEdit): Promise<() => Promise<void>> {
       const before = await readProjectFile('compose.yaml');
-      const compose = composeSchema.parse(load(before));
+      const compose = composeSchema.parse(load(before, { schema: YAML11_SCHEMA }));
       const { environment, ...keys } = serviceSchema.parse(compose.services[service]);
       compose.services[service] = { ...keys, ...edit, environment: { ...environment, ...edit.environment } };
       await laptop.write(name, { 'compose.yaml': dump(compose) });
