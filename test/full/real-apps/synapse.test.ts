@@ -51,6 +51,6 @@ it('applies a local edit of homeserver.yaml with the command in the note', async
 
 testLifeCycle(chat, {
   service: 'synapse',
-  breakage: { command: 'python -m synapse.app.homserver' },
-  error: 'No module named synapse.app.homserver',
+  breakage: { command: 'python -m synaps.app.homeserver' },
+  error: "No module named 'synaps'",
 });
