@@ -25,7 +25,7 @@ const holdSchema = z.looseObject({
   /** Seconds to hold beyond `cutover.hold`. Older peers ignore this and stop at `cutover.hold`. */
   longer: z.int().positive().optional(),
   /**
-   * The record that is about to be committed, if it has sites that the current one is missing. The
+   * The record that is about to be committed, if it has sites that are not being served. The
    * app's own containers can use them during their startup. Older peers ignore this.
    */
   next: z.string().optional(),

@@ -35,13 +35,13 @@ async function replicatedAt(name: string): Promise<number> {
   return Math.min(...volumes.map(({ lastReplicatedAt }) => lastReplicatedAt));
 }
 
-async function failoverProblems(name: string): Promise<Problem[]> {
+export async function failoverProblems(name: string): Promise<Problem[]> {
   const { details }: { details: Problem[] } = JSON.parse((await coveyOn(GATEWAY, 'status', '--json')).stdout);
   return details.filter(({ app, kind }) => app === name && ['failover', 'master'].includes(kind));
 }
 
 /** Boots the former master, and waits until it has given up its copy of the app. */
-async function restoreNode(node: string, name: string): Promise<void> {
+export async function restoreNode(node: string, name: string): Promise<void> {
   await lab.start(node);
   await eventually(
     () => must(node, 'sh', '-c', 'covey health && ls /var/lib/buttervolume/volumes'),

@@ -17,6 +17,8 @@ export interface ActionOptions {
 export interface HoldRequest extends Pick<Hold, 'node' | 'from' | 'longer' | 'next'> {
   /** Also extend the hold by the time that the app usually needs to start. */
   isAdaptive?: boolean | undefined;
+  /** The app serves no requests. The hold only lets its containers reach the sites in `next`. */
+  isDown?: boolean | undefined;
 }
 
 /** The dependencies of the steps that run on the coordinator. The operation's app is locked. */

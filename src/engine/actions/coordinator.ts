@@ -17,17 +17,20 @@ export const holdStep = defineCoordinatorStep({
     running: z.object({ project: z.string(), sites: z.array(upstreamSchema) }).optional(),
     /** See `Hold.next`. */
     next: z.string().optional(),
+    /** See `HoldRequest.isDown`. */
+    isDown: z.boolean().optional(),
   }),
-  run: async ({ hold, measureBaseline }, { to: node, longer, running, next }, { step, signal }) => {
+  run: async ({ hold, measureBaseline }, { to: node, longer, running, next, isDown }, { step, signal }) => {
     const result = running && (await measureBaseline(step.node, running, signal));
-    await hold({ node, from: step.node, longer, next, isAdaptive: running !== undefined }, signal);
+    await hold({ node, from: step.node, longer, next, isDown, isAdaptive: running !== undefined }, signal);
     return result;
   },
   undo: ({ releaseHold }, _action, signal) => releaseHold(signal),
   // In a move, requests are held on another node, and need not wait for the undo of the old
   // master's other steps, because none of those changes data. If the app stays on its node they
-  // must wait, because restoring a snapshot afterwards would discard the clients' writes.
-  undoneAlone: ({ to }, node) => to !== node,
+  // must wait, because restoring a snapshot afterwards would discard the clients' writes. The
+  // requests for an app that was down never continue to the containers that the undo removes.
+  undoneAlone: ({ to, isDown = false }, node) => isDown || to !== node,
 });
 
 /**

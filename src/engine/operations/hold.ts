@@ -32,8 +32,8 @@ export interface RequestHold {
    * Starts holding requests on `node` instead of serving them on `from`, and resolves once both
    * nodes have applied the hold. Any other node that keeps sending to `from` causes a warning,
    * possibly later. If either node cannot even serve the app's current record, nothing is held,
-   * because the operation may be the fix for that. For a new app, whose `generation` is 0, the hold
-   * only makes the sites in `next` reachable for its own containers, and is not timed.
+   * because the operation may be the fix for that. The hold of an app that `isDown` is not
+   * timed, and needs no confirmation.
    * Errors: `unavailable` if a node that served the record does not apply the hold; `conflict` if
    * the lock is lost; those of `Kv`.
    */
@@ -118,8 +118,8 @@ export function createRequestHold(
   };
 
   return {
-    begin: async ({ node, from, longer: stopSeconds = 0, next, isAdaptive }, generation, signal) => {
-      if (generation === 0 && next !== undefined) {
+    begin: async ({ node, from, longer: stopSeconds = 0, next, isAdaptive, isDown }, generation, signal) => {
+      if (isDown) {
         active = { node, from, next };
         // Most apps start without their sites, so a node that does not confirm them is no error.
         await findUnconfirmed(await write(active, 'held', signal), [node], [], signal);

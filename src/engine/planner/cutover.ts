@@ -52,16 +52,27 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
 }
 
 /**
- * Adds a hold before the first start of an app. Its services can then call each other's sites, while
- * all other clients wait for the commit.
+ * Adds a hold before the start of an app that is new, is stopped or has lost its master. Its services
+ * can then call each other's sites, while all other clients wait for the commit. Only the master of
+ * `record`, which is about to be committed, takes part.
  */
-export function addFirstHold(
+export function addStartupHold(
   steps: PlanBuilder,
-  { existing, record, survey, inMaintenance }: DeployInput,
+  {
+    existing,
+    record,
+    survey,
+    inMaintenance,
+  }: Pick<DeployInput, 'existing' | 'record' | 'survey' | 'inMaintenance'>,
 ): void {
-  if (existing || !survey.holds || inMaintenance || !mayCallOwnSites(record)) return;
+  if (existing?.record.balanced || !survey.holds || inMaintenance || !mayCallOwnSites(record)) return;
   const { master } = record;
-  steps.add(master, 'hold new requests', { kind: 'hold', to: master, next: JSON.stringify(record) });
+  steps.add(master, 'hold new requests', {
+    kind: 'hold',
+    to: master,
+    next: JSON.stringify(record),
+    isDown: true,
+  });
 }
 
 const mayCallOwnSites = (record: AppRecord): boolean =>

@@ -1,14 +1,14 @@
 import { additionalNodes, balancedServicesOn, isFullyBalanced } from '../../app/definition/balanced.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
-import { isBalancingSuspended, staysStoppedWarnings } from '../../app/stopped.ts';
+import { isAppStopped, isBalancingSuspended, staysStoppedWarnings } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, registerAction } from '../plan.ts';
 import { updateRankOf } from './balanced.ts';
-import { addHold, slowStopWarnings } from './cutover.ts';
+import { addHold, addStartupHold, slowStopWarnings } from './cutover.ts';
 import { runningImagesOf } from './release-steps.ts';
 import type { VolumePlanInput } from './snapshot.ts';
 
@@ -44,7 +44,7 @@ export function planStop(input: LifecycleInput, next: AppRecord): Plan {
 }
 
 /**
- * Plans a start. Clients get the maintenance page until the services are healthy.
+ * Plans a start. Clients get the maintenance page, or are held, until the services are healthy.
  * @param next the record after the start, or undefined if no recorded stop changes
  * @param known the services that have run before with this release
  */
@@ -66,6 +66,7 @@ export function planStart(
   if (tenant)
     for (const node of nodes)
       steps.add(node, `prepare the node for tenant ${tenant}`, { kind: 'admit', tenant, grows });
+  if (next && isAppStopped(record)) addStartupHold(steps, { ...input, record: next });
   for (const node of nodes)
     steps.add(node, `start ${describeSelection(input, node)}`, {
       kind: 'resume',

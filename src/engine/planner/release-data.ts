@@ -4,6 +4,7 @@ import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
+import { addStartupHold } from './cutover.ts';
 import type { DeployInput, ReleaseData } from './deploy-input.ts';
 import { addHidingVolumeRemoval, addVolumeImport } from './driver-change.ts';
 import { addCertificates } from './release-steps.ts';
@@ -179,6 +180,8 @@ function addReplicaData(
 ): ReleaseSources['data'] {
   const { record, survey } = input;
   const { master } = record;
+  // The proxies apply the hold in the time that `fence` would otherwise spend waiting.
+  addStartupHold(steps, input);
   // Nothing of the app may run on the new master before the lease is revoked.
   if (fence) steps.add(master, `revoke the lease of ${fence.holder}`, fence);
   const volumes = arrivingVolumes(input);

@@ -9,7 +9,7 @@ import { isAppStopped, onlyRunningField, stoppedServicesOf } from '../../app/sto
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
-import { addFirstHold } from './cutover.ts';
+import { addStartupHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 interface ContainerScript {
@@ -131,7 +131,9 @@ export function addStart(
     newVolumes,
     ...(record.trial && { isPreview: true }),
   } as const;
-  addFirstHold(steps, input);
+  // A failover has its hold already.
+  if (!existing || (isAppStopped(existing.record) && input.data.from !== 'replicas'))
+    addStartupHold(steps, input);
   steps.add(master, title, { ...start, ...inherits, ...only, ...created });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);

@@ -1,9 +1,12 @@
 // The tests run in order, on one app. `web` needs the public URL of `auth` before it listens.
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { address, copyImageToMachines } from '../../../lab/lab.ts';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { address, copyImageToMachines, kill } from '../../../lab/lab.ts';
+import { arm, disarm } from '../../e2e/fault-injection.ts';
+import { eventually, record } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { type Browser, browser } from '../../real-apps/browser.ts';
+import { failoverProblems, restoreNode } from '../../real-apps/life-cycle.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
 
 const APP = 'siblings';
@@ -110,3 +113,54 @@ it('a service can call a sibling that keeps running', () => expectQuickCutover('
 
 it("a service can call its sibling's site through the old master during a move", () =>
   expectQuickCutover('move', APP, '--to', 'node2', '--slave', 'node1'));
+
+it('a start that fails after a call to a sibling shows the maintenance page again', async () => {
+  await covey('stop', APP);
+  await covey('env', 'set', APP, 'RELEASE=broken');
+  const auth = await browser(AUTH_HOST);
+  let visits = 0;
+  const visit = () => {
+    visits += 1;
+    return auth.ask('node3', '/');
+  };
+  const start = async () =>
+    expect((await laptop.attempt(APP, ['start', APP])).all).toContain('received issuer');
+  const failures = await failuresDuring(start, visit);
+  expect(failures).toEqual(Array(visits).fill(expect.stringMatching(/503.*maintenance/is)));
+});
+
+it("a service can call its sibling's site when the stopped app starts", async () => {
+  await covey('env', 'set', APP, 'RELEASE=3');
+  await covey('start', APP);
+  expect((await site.ask('node3', '/')).body).toBe('issuer 3');
+});
+
+it("a service can call its sibling's site when `covey up` starts the stopped app", async () => {
+  await covey('up', '--no-start', '--yes');
+  await covey('up', '--yes', '-e', 'RELEASE=4');
+  expect((await site.ask('node3', '/')).body).toBe('issuer 4');
+});
+
+it("a service can call its sibling's site in an automatic failover, also after one that was undone", async () => {
+  await eventually(
+    () => failoverProblems(APP),
+    (problems) => problems.length === 0,
+    60_000,
+  );
+  onTestFinished(() => restoreNode('node2', APP), 240_000);
+  onTestFinished(() => disarm('node1'));
+  const commit = await arm('node1', 'begin:commit@node1', 'fail');
+  const healthy = await arm('node1', 'end:health@node1', 'wait');
+  await kill('node2');
+  await healthy.reached();
+  const held = site.visit('node1', '/');
+  await healthy.release();
+  await commit.reached();
+  expect((await held).status).toBe(503);
+  await eventually(
+    () => record(APP),
+    (found) => found?.master === 'node1',
+    60_000,
+  );
+  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 4');
+});

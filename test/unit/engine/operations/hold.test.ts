@@ -105,9 +105,9 @@ it('the next sites are published only after the master holds requests', async ()
   expect(stored()).toMatchObject({ next: '{}' });
 });
 
-it('the hold of a new app is not timed, and continues if the master does not confirm it', async () => {
+it('the hold of an app that is down is not timed, and continues if the master does not confirm it', async () => {
   const { held } = cluster({ n1: { held: 'silent' } });
-  await held.begin({ ...redeploy, next: '{}' }, 0, signal);
+  await held.begin({ ...redeploy, next: '{}', isDown: true }, 5, signal);
   expect([held.waited(), held.age()]).toEqual([undefined, undefined]);
   const value = formatHold({ ...redeploy, next: '{}', operation: 'r', state: 'open' });
   expect(held.endOps('open')).toEqual([{ op: 'set', key: KEY, value }]);

@@ -1,8 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { assert, describe, expect, it } from 'vitest';
+import type { AppRecord } from '../../../../src/app/record.ts';
 import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
+import { planStart } from '../../../../src/engine/planner/lifecycle.ts';
 import { planRestore } from '../../../../src/engine/planner/restore.ts';
 import { planSnapshot } from '../../../../src/engine/planner/snapshot.ts';
+import { isUndoneIndependently } from '../../../../src/engine/runner.ts';
 import { warningTexts, withReason } from '../../../support/warnings.ts';
 import { type App, actionOf, type Case, full, identity, ids, input, NODES, plan, record } from './cases.ts';
 
@@ -16,18 +19,59 @@ const RUN = ['start@n1', 'health@n1', 'register@n1', 'commit@n4', 'acknowledge@n
 describe("the services of an app with settings can call each other's sites", () => {
   const AUTH = `${SITE}\nauth.example.com {\n reverse_proxy foo-auth-1:80\n}`;
   const [web, both] = [{ domains: ['foo'] }, { domains: ['foo', 'auth'], caddyfile: AUTH }];
-  const holdOf = (each: Case, ct: Record<string, string> = { web: 'foo-web-1', auth: 'foo-auth-1' }) => {
+  const inputOf = (each: Case, next: Partial<AppRecord> = {}, old: Partial<AppRecord> = {}) => {
     const base = input(each);
-    const fields = { settings: appSettingsSchema.parse({}), ct };
-    const existing = base.existing && { ...base.existing, record: { ...base.existing.record, ...fields } };
-    const planned = planDeploy({ ...base, existing, record: { ...base.record, ...fields } });
-    return planned.steps.find(({ action }) => action.kind === 'hold')?.action;
+    const fields = { settings: appSettingsSchema.parse({}), ct: { web: 'foo-web-1', auth: 'foo-auth-1' } };
+    const existing = base.existing && {
+      ...base.existing,
+      record: { ...base.existing.record, ...fields, ...old },
+    };
+    return { ...base, existing, record: { ...base.record, ...fields, ...next } };
   };
+  const holdOf = (...args: Parameters<typeof inputOf>) =>
+    planDeploy(inputOf(...args)).steps.find(({ action }) => action.kind === 'hold')?.action;
   const withNext = { next: expect.stringContaining('auth.example.com') };
+  const startupHold = (to: string) => ({ kind: 'hold', to, isDown: true, ...withNext });
+  const single = { ct: { web: 'foo-web-1' } };
+  const stopped = { by: 'ann', at: 1 };
+  const staying = { before: at('n1', both), after: at('n1', both), running: false };
 
   it('in the first deploy, which holds requests unless the app has a single service', () => {
-    expect(holdOf({ after: at('n1', both) })).toEqual({ kind: 'hold', to: 'n1', ...withNext });
-    expect(holdOf({ after: at('n1', web) }, { web: 'foo-web-1' })).toBeUndefined();
+    expect(holdOf({ after: at('n1', both) })).toEqual(startupHold('n1'));
+    expect(holdOf({ after: at('n1', web) }, single)).toBeUndefined();
+  });
+
+  it('in a deploy that starts a stopped app, but not in one that leaves it stopped', () => {
+    expect(holdOf(staying, {}, { stopped })).toEqual(startupHold('n1'));
+    expect(holdOf(staying, { stopped }, { stopped })).toBeUndefined();
+  });
+
+  it('in a start of a stopped app, unless it is in maintenance or other services are serving', () => {
+    const startOf = (each: Case, old: Partial<AppRecord>) => {
+      const { record: next, existing, ...given } = inputOf(each, {}, old);
+      assert(existing);
+      const common = { ...given, existing, project: identity.project, services: ['web', 'auth'] };
+      return planStart(common, { next, known: {} });
+    };
+    const planned = startOf(staying, { stopped });
+    expect(ids(planned).slice(0, 2)).toEqual(['hold@n1', 'resume@n1']);
+    expect(actionOf(planned, 'hold@n1')).toEqual(startupHold('n1'));
+    expect(ids(startOf({ ...staying, inMaintenance: true }, { stopped }))).not.toContain('hold@n1');
+    expect(ids(startOf(staying, { stopped: { ...stopped, services: ['web'] } }))).not.toContain('hold@n1');
+  });
+
+  it('in a failover, which holds requests before it waits for the lease, without the old master', () => {
+    const app = { ...both, ...WITH_DATA };
+    const manual = { before: at('n1', app), after: at('n2', app), replicas: ['d'], live: ['n2', 'n4'] };
+    const fence = { kind: 'fence', holder: 'n1', incarnation: 'x', counter: 3, notBefore: 0 } as const;
+    const { steps } = planDeploy(inputOf({ ...manual, fence }));
+    expect(steps.slice(2, 6).map(({ id }) => id)).toEqual(['hold@n2', 'fence@n2', 'adopt@n2', 'start@n2']);
+    expect(steps.filter(({ node }) => node === 'n1')).toEqual([]);
+    // A new master that dies must not keep the requests of an old one that returns.
+    expect(steps[2] && isUndoneIndependently(steps[2])).toBe(true);
+    expect(holdOf(manual)).toEqual(startupHold('n2'));
+    expect(holdOf(manual, single)).toBeUndefined();
+    expect(holdOf({ ...manual, holding: [] })).toBeUndefined();
   });
 
   it('through the next sites, if a deploy adds a domain and removes none', () => {
