@@ -126,14 +126,14 @@ export async function planRenamedRelease(
 }
 
 /** Returns the state of the new compose project once the volumes have been copied. */
-function surveyAfterCopy(rename: NameChange, { volumes, holds }: NodeSurvey): NodeSurvey {
+function surveyAfterCopy(rename: NameChange, { volumes }: NodeSurvey): NodeSurvey {
   return {
     volumes: volumes.map((volume) => renamedVolume(rename, volume)),
     images: {},
     running: false,
     replicas: {},
     containers: [],
-    holds,
+    holds: false, // Requests are held under the old name.
     creates: false,
   };
 }

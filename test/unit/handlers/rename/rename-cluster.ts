@@ -51,16 +51,18 @@ export interface RenameScenario {
   dies?: string;
   /** The full name of the replicated volume under the new name. */
   volume?: string;
+  /** The containers of further services under the new name. */
+  containers?: Record<string, string>;
 }
 
-function resultOf(action: Action, { volume = 'store_data' }: RenameScenario): unknown {
+function resultOf(action: Action, { volume = 'store_data', containers }: RenameScenario): unknown {
   if (action.kind === 'fetch') return { commit: action.commit, hasSettings: true, isBounded: true };
   if (action.kind === 'snapshot') return { snapshots: { shop_data: 'shop_data@now' } };
   if (action.kind === 'inspect')
     return {
       commit: action.commit,
       ...(action.owned && { takes: { cpus: 1, memory: 1024 } }),
-      containers: { web: 'store-web-1' },
+      containers: { web: 'store-web-1', ...containers },
       volumes: [
         { short: 'data', full: volume, driver: 'ours', replicated: true, labels: {} },
         { short: 'cache', full: 'store_cache', driver: 'local', replicated: false, labels: {} },

@@ -54,6 +54,12 @@ describe('a rename', () => {
     expect([cluster.keysOf('shop'), cluster.keysOf('store')]).toEqual([OLD_KEYS, NEW_KEYS]);
   });
 
+  it('holds the requests of an app with several services only once', async () => {
+    const cluster = await renameCluster({ containers: { db: 'store-db-1' } });
+    const messages = await cluster.rename();
+    expect(messages.flatMap(({ plan }) => plan?.steps?.map(({ id }) => id) ?? [])).toEqual(STEPS);
+  });
+
   it('keeps the protection goal', async () => {
     const record = { protection_goal: { replica: true, failover: true, after: '1m' } };
     const cluster = await renameCluster({ record });
@@ -236,7 +242,8 @@ describe('recovery after the coordinator has died', () => {
     expect(cluster.keysOf('shop')).toContain('covey/secrets/shop/-/password');
     expect(cluster.keysOf('store')).toEqual([]);
     expect(cluster.json('covey/hold/shop')?.state ?? 'returned').toBe('returned');
-    expect([...cluster.applied.keys()]).toEqual(['inspect@n1', 'survey@n1']);
+    const baseline = STEPS.indexOf(step) > STEPS.indexOf('hold@n1') ? ['baseline@n1'] : [];
+    expect([...cluster.applied.keys()]).toEqual(['inspect@n1', 'survey@n1', ...baseline]);
   });
 
   it.each(STEPS.slice(commitAt + 1))('before %s leaves only the new app', async (step) => {
