@@ -7,7 +7,13 @@ import { RELAY_VARIABLE } from '../../render/caddy.ts';
 import { POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import type { CaddyAdminResponse } from './admin.ts';
 import { type CaddyConfig, caddyConfigSchema } from './config-schema.ts';
-import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, repeatRoute } from './hold-routes.ts';
+import {
+  type HoldRoutePaths,
+  IS_POSTED_POLL,
+  namedHoldRoutes,
+  namedRelayRoute,
+  repeatRoute,
+} from './hold-routes.ts';
 import { withoutRepeatedLoggers } from './loggers.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
@@ -176,7 +182,10 @@ const LONG_POLL_URL =
 
 /** Marks the long polls that may be repeated after a stop, so that a drain need not wait for them. */
 const markLongPolls = {
-  match: [{ method: ['GET'], vars_regexp: { '{http.request.uri}': { pattern: LONG_POLL_URL } } }],
+  match: [
+    { method: ['GET'], vars_regexp: { '{http.request.uri}': { pattern: LONG_POLL_URL } } },
+    IS_POSTED_POLL,
+  ],
   handle: [{ handler: 'vars', [POLL_DOT_VARIABLE]: '.' }],
 };
 

@@ -256,7 +256,8 @@ export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): 
     // The site has already set its response headers once.
     { handle: [{ handler: 'headers', response: { delete: ['*'] } }] },
     // The credentials for a protected site are gone from the request, so the client must repeat it.
-    { match: [isAdmitted], handle: [REDIRECT_TO_SAME_URL], terminal: true },
+    // The same applies to a body.
+    { match: [isAdmitted, IS_POSTED_POLL], handle: [REDIRECT_TO_SAME_URL], terminal: true },
     {
       match: [{ not: [fileExists(run, divertMarkerName(HOLD_ID)), IS_SERVER_REPLACED] }],
       handle: [{ handler: 'headers', request: { set: { [FORWARDED_HEADER]: ['1'] } } }],
@@ -274,8 +275,11 @@ export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): 
     errorMatches('^dial unix'),
     { vars: { [STARTUP_CALL_VARIABLE]: ['yes'] } },
   ];
+  const isInterruptedPost = { ...IS_POSTED_POLL, vars: isInterruptedRead.vars };
   return {
     match: [
+      { ...isInterruptedPost, ...fileExists(run, divertMarkerName(HOLD_ID)) },
+      { ...isInterruptedPost, not: [{ not: [IS_SERVER_REPLACED] }] },
       { ...isInterruptedRead, ...fileExists(run, divertMarkerName(HOLD_ID)), not: excluded },
       // A start-first deploy holds nothing, but replaces the configuration.
       { ...isInterruptedRead, not: [...excluded, { not: [IS_SERVER_REPLACED] }] },
@@ -292,6 +296,9 @@ export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): 
     terminal: true,
   };
 }
+
+/** Matches Odoo's long poll, which uses POST although it only reads. */
+export const IS_POSTED_POLL = { method: ['POST'], path: ['*/longpolling/poll'] };
 
 const IS_SERVER_REPLACED = { vars: { '{http.shutting_down}': ['true'] } };
 

@@ -164,3 +164,17 @@ it("a service can call its sibling's site in an automatic failover, also after o
   );
   expect(await fetchPage('node3', HOST, '/')).toBe('issuer 4');
 });
+
+it("a service can call its sibling's site through a third node in a manual failover", async () => {
+  await laptop.write(APP, { 'compose.yaml': composeWith(await address('node3')) });
+  await covey('up', '--slave', 'node2', '--no-failover', '--yes');
+  onTestFinished(() => restoreNode('node1', APP), 240_000);
+  await kill('node1');
+  await eventually(
+    () => laptop.attempt(APP, ['move', APP, '--to', 'node2', '--from-replica', '--yes']),
+    ({ exitCode }) => exitCode === 0,
+    60_000,
+    2_000,
+  );
+  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 4');
+});

@@ -62,7 +62,7 @@ export async function startHeldApp(): Promise<HeldApp> {
       response.write(`data: ready ${by}\n\n`);
       return;
     }
-    if (url?.startsWith('/events-since')) {
+    if (url?.startsWith('/events-since') || url === '/longpolling/poll') {
       polls.set(response, JSON.stringify({ by, url, client: headers['x-forwarded-for'] }));
       response.on('close', () => polls.delete(response));
       return;

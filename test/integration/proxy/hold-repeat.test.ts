@@ -63,6 +63,16 @@ it('a long poll is held and repeated in each of two restarts, and a write is nev
   await expectServedBy('n1', 'third', polls);
 }, 60_000);
 
+it("the client of Odoo's long poll, which uses POST, is redirected to the same URL", async () => {
+  const poll = held.nodes.n1.visit(HOST, '/longpolling/poll', 'POST');
+  await expect.poll(held.apps.n1.polling).toBe(1);
+  await held.hold(SAME_NODE, 'held', ['n1']);
+  held.apps.n1.interrupt();
+  const { status, headers } = await poll;
+  expect([status, headers.location]).toEqual([307, `http://${HOST}/longpolling/poll`]);
+  await held.hold(SAME_NODE, 'returned', ['n1']);
+}, 60_000);
+
 it('a request for an app that is down just after a hold gets the maintenance page', async () => {
   await held.apps.n1.stop();
   expect((await held.nodes.n1.visit(HOST)).status).toBe(503);
