@@ -94,8 +94,10 @@ it('deploys an edit of the code next to a database, without a question about cac
 
 it('refuses to leave an unprotected file behind, and names the command that protects it', async () => {
   await inApp('sh', '-c', 'echo 4711 > "/app/last order"');
+  // No service uses this variable, so the container stays, with the file in the earlier release.
+  await cli('env', 'set', app, 'A=1');
   for (const args of [
-    ['env', 'set', app, 'A=1'],
+    ['up', '--force-recreate'],
     ['move', app, '--to', 'node2'],
     ['rename', app, 'journal'],
   ]) {
