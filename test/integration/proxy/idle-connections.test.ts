@@ -53,7 +53,11 @@ async function startApp(server: Server = createServer()) {
 async function serve(directives: string, { hasSettings = true } = {}) {
   const blog = await startApp();
   const app = (name: string, host: string, lines: string, containers: string[]) => ({
-    ...{ name, master: 'n1', maintenance: false, containers, hasSettings },
+    name,
+    master: 'n1',
+    maintenance: false,
+    containers,
+    hasSettings,
     caddyfile: `# caddy v2\nhttp://${host}, https://${host} {\n${lines}\n}`,
   });
   const apps = [

@@ -74,8 +74,15 @@ it('a move prepares both masters before it holds requests, and then queries all 
 });
 
 const past = (fields: object) => ({
-  ...{ operation: 'deploy', by: '', begun: 0, id: 'o', coordinator: 'n1', ended: 0 },
-  ...{ outcome: 'done', pending: false, ...fields },
+  operation: 'deploy',
+  by: '',
+  begun: 0,
+  id: 'o',
+  coordinator: 'n1',
+  ended: 0,
+  outcome: 'done',
+  pending: false,
+  ...fields,
 });
 
 it.each<[string, object[], number | undefined, number | undefined]>([

@@ -16,8 +16,13 @@ const HELD_SINCE = 1_000;
 
 const container = (service: string, address: string, startedAt: number, app = 'shop') =>
   ({
-    ...{ id: service, name: `${app}-${service}-1`, service, project: projectOf(app), aliases: {} },
-    ...{ networks: { cluster_default: address }, startedAt: new Date(startedAt) },
+    id: service,
+    name: `${app}-${service}-1`,
+    service,
+    project: projectOf(app),
+    aliases: {},
+    networks: { cluster_default: address },
+    startedAt: new Date(startedAt),
   }) as unknown as Container;
 
 /** The local connections come from port 40000 of 172.18.0.2, 172.18.0.3 and 172.18.0.4. */

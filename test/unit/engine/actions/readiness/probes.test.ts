@@ -126,7 +126,8 @@ it.each([
         runsDatabaseServer,
         startedAt: new Date(Date.now() - ageMs),
       },
-      ...{ exposedPorts: [26257], networks: { default: '127.0.0.77' } },
+      exposedPorts: [26257],
+      networks: { default: '127.0.0.77' },
     };
     const checks = createStartupChecks({ checkHealthNow: async () => false }, undefined, signal);
     expect(await checks(container as unknown as Container)).toBe(expected);
