@@ -64,8 +64,9 @@ async function findConnected(
   const deadline = performance.now() + CLOSING_WAIT_MS;
   let connected = [...containers];
   while (connected.length > 0) {
-    // Without Caddy, no client has a stream through it.
-    const requests = await caddyRequests(signal).catch((): UpstreamRequests[] => []);
+    // Caddy may still serve streams although its admin API does not respond, so all count as connected.
+    const requests = await caddyRequests(signal).catch(() => undefined);
+    if (requests === undefined) return connected;
     const table = await readNodeConnections();
     connected = connected.filter((container) => {
       const hosts = containerHostNames(container, CLUSTER_NETWORK).map((host) => host.toLowerCase());
