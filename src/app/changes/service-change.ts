@@ -29,6 +29,8 @@ const comparedServiceSchema = serviceChangeSchema.extend({
   canRunTwice: z.boolean(),
   /** Whether it resolves the names of other services only when it loads its configuration. */
   cachesAddresses: z.boolean(),
+  /** Whether it uses the host's network, or one on which another project can call it directly. */
+  isOnSharedNetwork: z.boolean(),
 });
 export type ComparedService = z.output<typeof comparedServiceSchema>;
 

@@ -186,10 +186,10 @@ function addPrepare(
 function addSnapshot(
   steps: PlanBuilder,
   input: DeployInput,
-  { before, needsHold }: PartialDeploy,
+  { before, kept, needsHold }: PartialDeploy,
   running: string[],
 ): string {
-  const { identity, record, release, survey, inMaintenance, ofBoth = [] } = input;
+  const { identity, record, survey, inMaintenance, ofBoth = [] } = input;
   const seeded = volumesToSeed(input).map(({ name }) => name);
   const all = [...new Set([...before.record.volumes, ...record.volumes])].filter(
     (volume) => survey.volumes.includes(volume) && !seeded.includes(volume),
@@ -207,9 +207,8 @@ function addSnapshot(
   const title = 'take a snapshot of each volume';
   if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes });
   const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
-  // Docker opens such a port itself, so the proxies cannot hold its clients.
-  const isBypassed = release.summary?.ports.some(
-    ({ service, reach }) => reach === 'master' && running.includes(service),
+  const isBypassed = kept.some(
+    (service) => running.includes(service.service) && hasDirectClients(input, service),
   );
   return steps.add(record.master, title, {
     kind: 'snapshot',
@@ -218,6 +217,15 @@ function addSnapshot(
     kept: { services: running, isHeld: (isHolding || inMaintenance) && !isBypassed },
     ...(isHolding && { needsHold: true }),
   });
+}
+
+/** Whether clients can reach the service without the proxies, which therefore cannot hold them. */
+function hasDirectClients(
+  { release }: DeployInput,
+  { service, isOnSharedNetwork }: ComparedService,
+): boolean {
+  const ports = (release.summary?.ports ?? []).filter((port) => port.service === service);
+  return isOnSharedNetwork || ports.some(({ reach }) => reach === 'master' || reach === 'loopback');
 }
 
 /** Adds the step that follows the commit if a kept service has lost its last route. */

@@ -1,12 +1,13 @@
 // A partial deploy next to a real nginx and a real Redis. The tests run in order, on one app.
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
 import { must } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 
 const APP = 'neighbors';
 const HOST = 'neighbors.apps.lab';
+const OTHER_CLIENT = 'neighbors-other-client';
 let laptop: Laptop;
 
 const DOCKERFILE = `FROM debian:trixie-slim
@@ -109,6 +110,16 @@ it('restores a kept Redis without losing the writes that it had only in memory',
   await redis('set', 'confirmed', 'yes');
   await deployBrokenRelease();
   expect([await redis('get', 'confirmed'), await redis('exists', 'from-broken')]).toEqual(['yes', '0']);
+});
+
+it('does not restore a kept Redis that another project can write to', async () => {
+  const network = ['--network', `${APP}_default`];
+  const client = ['--name', OTHER_CLIENT, ...network, 'debian:trixie-slim', 'sleep', 'infinity'];
+  await must('node1', 'docker', 'run', '--detach', '--init', ...client);
+  onTestFinished(() => must('node1', 'docker', 'rm', '--force', OTHER_CLIENT));
+  const started = await startOf('cache');
+  expect(await deployBrokenRelease()).toContain('clients could still reach');
+  expect([await redis('exists', 'from-broken'), await startOf('cache')]).toEqual(['1', started]);
 });
 
 it('leaves a Redis without persistence running, and says that its volume is not restored', async () => {

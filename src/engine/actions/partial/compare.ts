@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLUSTER_NETWORK, isTenantNetwork } from '../../../access/people.ts';
 import {
   attachedServicesOf,
   buildContextOf,
@@ -56,6 +57,8 @@ interface ComparedReleases {
   sources: SourceDifferences;
   /** The secret variables that the running release has received. */
   providedVariables: readonly string[];
+  /** The networks, except those of the proxies, that a container of another project has joined. */
+  sharedNetworks: readonly string[];
   containersOf(service: string): readonly Container[];
 }
 
@@ -113,7 +116,11 @@ async function readReleases(
   const dataPaths = (summaryOf(next.model)?.paths ?? []).flatMap(
     ({ seed, volume }) => (volume && seed) || [],
   );
-  const containers = (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
+  const [own, members] = await Promise.all([
+    engine.containers({ project, signal }),
+    engine.containersByNetwork({ signal }),
+  ]);
+  const containers = own.filter(({ oneOff }) => !oneOff);
   const pinned = await readPinnedModel(before);
   let running: ReleaseModel;
   let sources: SourceDifferences;
@@ -141,8 +148,17 @@ async function readReleases(
     running,
     sources,
     providedVariables: variableFilesOf(pinned).map(({ name }) => name),
+    sharedNetworks: findSharedNetworks(members, own),
     containersOf: (name) => containers.filter(({ service }) => service === name),
   };
+}
+
+function findSharedNetworks(members: ReadonlyMap<string, string[]>, own: readonly Container[]): string[] {
+  const isForeign = (member: string) => !own.some(({ name }) => name === member);
+  return [...members]
+    .filter(([, names]) => names.some(isForeign))
+    .map(([network]) => network)
+    .filter((network) => network !== CLUSTER_NETWORK && !isTenantNetwork(network));
 }
 
 function changeOf(name: string, { action, running }: ComparedReleases): ComparedService['change'] {
@@ -216,7 +232,7 @@ function declaredRoleOf(
   return isReachable || conditions.length > 0 ? 'server' : undefined;
 }
 
-function containerFactsOf(name: string, { next, containersOf }: ComparedReleases) {
+function containerFactsOf(name: string, { next, sharedNetworks, containersOf }: ComparedReleases) {
   const containers = containersOf(name);
   const service = next.model.services[name] ?? {};
   const volumes = containers.flatMap(({ mounts }) =>
@@ -234,5 +250,8 @@ function containerFactsOf(name: string, { next, containersOf }: ComparedReleases
     canCreateEarly: isPlain && containers.length <= 1 && replicaCountOf(service) === 1,
     canRunTwice: declared !== undefined && canRunTwice(declared, next.dir),
     cachesAddresses: containers.some(cachesAddresses),
+    isOnSharedNetwork: containers.some(
+      ({ hostNetwork, networks }) => hostNetwork || sharedNetworks.some((network) => network in networks),
+    ),
   };
 }

@@ -13,7 +13,10 @@ const DEFAULTS = {
 const REPLACED = { change: 'replaced', reasons: ['new image'] };
 
 /** Plans a deploy of a web service, its database and a worker. `facts` override those of a kept service. */
-function plan(facts, { startFirst = [], caddyfile = SITE, haproxy = {}, fields = {}, ...options } = {}) {
+function plan(
+  facts,
+  { startFirst = [], caddyfile = SITE, haproxy = {}, fields = {}, ports = [], ...options } = {},
+) {
   const app = { master: 'n1', volumes: ['data'], caddyfile, haproxy };
   const containers = Object.entries(ct).map(([service, name]) => ({
     id: service,
@@ -30,6 +33,7 @@ function plan(facts, { startFirst = [], caddyfile = SITE, haproxy = {}, fields =
     containers: [{ id: service, isRunning: true }],
     canCreateEarly: true,
     cachesAddresses: false,
+    isOnSharedNetwork: false,
     ...defaults,
     ...facts[service],
   }));
@@ -37,6 +41,7 @@ function plan(facts, { startFirst = [], caddyfile = SITE, haproxy = {}, fields =
     ...base,
     existing: { ...base.existing, record: { ...base.existing.record, ct, ...fields } },
     record: { ...base.record, ct, ...fields },
+    release: { ...base.release, ...(ports.length > 0 && { summary: { ports, paths: [] } }) },
     comparison: { services },
   });
 }
@@ -82,6 +87,16 @@ describe('a partial deploy', () => {
 
   it('protects the volumes of kept services from the undo if requests cannot be held', () => {
     const changed = plan({ web: REPLACED }, { holding: [] });
+    expect(actionOf(changed, 'snapshot@n1').kept.isHeld).toBe(false);
+    expect(reasonsOf(changed)).toContain('data-not-restored');
+  });
+
+  it.each([
+    ['another project shares its network', { isOnSharedNetwork: true }, []],
+    ['it has a loopback port', {}, [{ service: 'db', reach: 'loopback' }]],
+    ['the master opens its port', {}, [{ service: 'db', reach: 'master' }]],
+  ])('protects the volumes of a kept service from the undo if %s', (_, db, ports) => {
+    const changed = plan({ web: REPLACED, db }, { ports });
     expect(actionOf(changed, 'snapshot@n1').kept.isHeld).toBe(false);
     expect(reasonsOf(changed)).toContain('data-not-restored');
   });
