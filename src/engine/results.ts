@@ -1,5 +1,8 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { warningDetailsSchema } from '../lib/warning-schema.ts';
+import { readWarnings } from '../lib/warnings.ts';
 
 /** The results of earlier steps, by step ID. They are plain data, which the journal stores. */
 export type StepResults = ReadonlyMap<string, unknown>;
@@ -16,3 +19,9 @@ export function snapshotsFromStep(results: StepResults, from: string): Record<st
   if (parsed.success) return parsed.data.snapshots;
   throw new CoveyError('failed', `This step needs the result of step ${from}, which has not finished.`);
 }
+
+const warningsResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
+
+/** Returns the warnings in the result of a step. */
+export const warningsOfResult = (result: unknown): Problem[] =>
+  readWarnings(warningsResult.safeParse(result).data ?? {});

@@ -7,6 +7,7 @@ import { createFilledVolume, filledVolumeSchema, removeFilledVolumes } from './f
 import { defineNodeStep } from './kind.ts';
 import { copyDataFile } from './seed-data-file.ts';
 import { copySeed, giveCopyToUser } from './seed-files.ts';
+import { serviceContainers } from './service-containers.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
 interface CopyDeps extends VolumeDeps {
@@ -127,7 +128,7 @@ async function reattachAnonymousVolumes(
   { project, anonymous }: CopyAction,
   signal: AbortSignal,
 ): Promise<void> {
-  const containers = (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
+  const containers = await serviceContainers(engine, { project }, signal);
   for (const original of anonymous) {
     const successors = containers.filter(
       ({ service, number }) => service === original.service && number === original.number,

@@ -11,6 +11,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
+import { warningsOfResult } from '../results.ts';
 import type { ActionOptions } from './action.ts';
 import { createCrashLoopFinder, findLongCrashLoop } from './crash-loops.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
@@ -28,8 +29,9 @@ import {
   pendingFor,
   type ReadinessOptions,
 } from './readiness/container-readiness.ts';
-import { otherProtocolWarning, protocolWarningsOf } from './readiness/protocol-warning.ts';
+import { otherProtocolWarning } from './readiness/protocol-warning.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
+import { serviceContainers } from './service-containers.ts';
 
 /** The durations for readiness checks, in milliseconds. */
 export interface HealthTimes {
@@ -101,7 +103,7 @@ export const healthStep = defineNodeStep({
     waited === undefined
       ? action
       : { ...action, waited, ...(startup && { startup }), ...baselineFieldOf(results) },
-  warnings: protocolWarningsOf,
+  warnings: warningsOfResult,
   run: async (
     deps: HealthDeps & { cutover: CutoverTimes },
     { waited, known: knownImages = {}, ...action },
@@ -190,7 +192,7 @@ export async function waitUntilUp(
     for (;;) {
       signal.throwIfAborted();
       // The outcome of a one-off container (`docker compose run`) is irrelevant to the release.
-      const all = (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
+      const all = await serviceContainers(engine, { project }, signal);
       // An undo does not start the containers that the new release has created in advance.
       const isAwaited = ({ id, service, state }: Container) =>
         !except.includes(id) && (only?.includes(service) ?? true) && !(isUrgent && state === 'created');

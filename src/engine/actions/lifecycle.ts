@@ -6,13 +6,13 @@ import {
   type SavedSecrets,
   saveSecrets,
 } from '../../docker/compose/secret-refresh.ts';
-import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
 import type { ComposeDeps } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
+import { serviceContainers } from './service-containers.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
 import { preStopWarningsOf, stopGracefully, stopInDependencyOrder } from './stop-containers.ts';
 
@@ -51,7 +51,7 @@ export const haltStep = defineNodeStep({
   run: async (deps: InFlightDeps, action, options) => {
     const { engine } = deps;
     const { signal } = options;
-    const containers = await selectedContainers(engine, action, signal);
+    const containers = await serviceContainers(engine, action, signal);
     const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
     if (running.length > 0) await waitUntilDrained(deps, { project: action.project, only: running }, options);
     for (const container of containers) await preventAutomaticStart(engine, container, signal);
@@ -70,7 +70,7 @@ export const resumeStep = defineNodeStep({
     await startSelection(deps, selection, options);
   },
   undo: async ({ engine }, action, _result, { signal }) => {
-    const containers = await selectedContainers(engine, action, signal);
+    const containers = await serviceContainers(engine, action, signal);
     for (const container of containers) await preventAutomaticStart(engine, container, signal);
     // A database may be recovering its data, so it gets its full grace period.
     await stopInDependencyOrder(engine, containers, { signal });
@@ -96,7 +96,7 @@ export const restartStep = defineNodeStep({
       setTimeout(() => savedSecrets.delete(key), SAVED_SECRETS_LIFETIME_MS).unref();
     }
     await refreshSecretVariables(deps.secrets, selection, signal);
-    const result = await stopGracefully(engine, await selectedContainers(engine, selection, signal), options);
+    const result = await stopGracefully(engine, await serviceContainers(engine, selection, signal), options);
     await startSelection(deps, selection, options);
     return result;
   },
@@ -108,7 +108,7 @@ export const restartStep = defineNodeStep({
     const wereReplaced = saved !== undefined && (await restoreSecrets(selection, saved));
     // A container that is still stopping would not be started. Stopping it again waits for it.
     const stopping = await engine.stoppingContainers(selection.project, { signal });
-    const containers = await selectedContainers(engine, selection, signal);
+    const containers = await serviceContainers(engine, selection, signal);
     await Promise.all(
       containers.map(({ id }) => {
         if (stopping.includes(id)) return engine.stopContainer(id, { signal });
@@ -133,22 +133,12 @@ const PREVIOUS_SECRETS_REMARK =
 const savedSecretsKey = ({ project }: Selection, { mandate }: ActionOptions): string =>
   `${project} ${mandate.operation}`;
 
-/** Returns the containers of the selected services. One-off containers belong to their users. */
-async function selectedContainers(
-  engine: Pick<Engine, 'containers'>,
-  { project, only }: Pick<Selection, 'project' | 'only'>,
-  signal: AbortSignal,
-): Promise<Container[]> {
-  const all = await engine.containers({ project, signal });
-  return all.filter(({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true));
-}
-
 async function startSelection(
   deps: ResumeDeps,
   selection: Selection,
   { signal, report }: ActionOptions,
 ): Promise<void> {
   await startRelease(deps, selection, { signal, onLine: createLineReporter(report) });
-  const containers = await selectedContainers(deps.engine, selection, signal);
+  const containers = await serviceContainers(deps.engine, selection, signal);
   await restoreRestartPolicies(deps, selection, containers, signal);
 }

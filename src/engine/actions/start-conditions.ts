@@ -3,6 +3,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import { createStartupChecks, type StartupChecks } from './readiness/startup-checks.ts';
+import { serviceContainers } from './service-containers.ts';
 
 const POLL_INTERVAL_MS = 50;
 
@@ -34,9 +35,7 @@ export async function startWhenConditionsAreMet(
     .filter(({ condition }) => condition === 'service_completed_successfully');
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const containers = (await engine.containers({ project, signal })).filter(
-      ({ oneOff, service }) => !oneOff && (only?.includes(service) ?? true),
-    );
+    const containers = await serviceContainers(engine, { project, only }, signal);
     const isMet = async (condition: StartCondition): Promise<boolean> => {
       const awaited = containers.filter(({ service }) => service === condition.service);
       if (awaited.length > 0 && !started.has(condition.service)) return false;

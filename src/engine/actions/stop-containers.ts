@@ -1,10 +1,9 @@
-import { z } from 'zod';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { stopOrder } from '../../docker/stop-order.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { warningDetailsSchema } from '../../lib/warning-schema.ts';
-import { createWarning, readWarnings, warningFields, warningOnNode } from '../../lib/warnings.ts';
+import { createWarning, warningFields, warningOnNode } from '../../lib/warnings.ts';
 import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
+import { warningsOfResult } from '../results.ts';
 import type { ActionOptions } from './action.ts';
 
 type StopOptions = Pick<ActionOptions, 'signal' | 'report'>;
@@ -12,11 +11,9 @@ type StopOptions = Pick<ActionOptions, 'signal' | 'report'>;
 /** The stop timeout during an undo. It is short because clients wait for the previous release. */
 export const UNDO_GRACE_SECONDS = 2;
 
-const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
-
 /** Returns the failed `pre_stop` hooks in the result of a step that stops containers. */
 export const preStopWarningsOf = (result: unknown, node: string): Problem[] =>
-  readWarnings(hookResult.safeParse(result).data ?? {}).map((warning) => warningOnNode(node, warning));
+  warningsOfResult(result).map((warning) => warningOnNode(node, warning));
 
 /** Stops all containers of a project without removing them. Returns as `stopGracefully`. */
 export async function stopContainers(

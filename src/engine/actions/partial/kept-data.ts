@@ -1,5 +1,6 @@
 // Decides which volumes the undo of a partial deploy may restore. A service that keeps running can
 // confirm writes after the snapshot, and no undo may lose those.
+
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import { countConnectionsTo, readNodeConnections } from '../../../docker/connections.ts';
@@ -7,6 +8,7 @@ import type { Container, Engine } from '../../../docker/engine.ts';
 import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { UpstreamRequests } from '../../../proxy/caddy/requests.ts';
 import { containerHostNames } from '../drain.ts';
+import { serviceContainers } from '../service-containers.ts';
 import { persistConfirmedWrites } from './running-programs.ts';
 
 /** The services that run during a snapshot. `isHeld` is true if no new request reaches them. */
@@ -38,9 +40,8 @@ export async function prepareKeptData(
   { project, services, isHeld }: { project: string } & z.output<typeof keptServicesSchema>,
   signal: AbortSignal,
 ): Promise<KeptData> {
-  const kept = (await deps.engine.containers({ project, signal })).filter(
-    ({ service, state, oneOff }) => services.includes(service) && state === 'running' && !oneOff,
-  );
+  const containers = await serviceContainers(deps.engine, { project, only: services }, signal);
+  const kept = containers.filter(({ state }) => state === 'running');
   const reachable = isHeld ? await findConnected(deps, kept, signal) : kept;
   const buffering: Container[] = [];
   for (const container of kept)
@@ -49,9 +50,7 @@ export async function prepareKeptData(
   const spared = (reachable.length > 0 ? kept : buffering).flatMap(({ mounts }) =>
     mounts.flatMap(({ name, writable }) => (writable && name) || []),
   );
-  const servicesOf = (containers: readonly Container[]) => [
-    ...new Set(containers.map(({ service }) => service)),
-  ];
+  const servicesOf = (some: readonly Container[]) => [...new Set(some.map(({ service }) => service))];
   return { spared: [...new Set(spared)], buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
 }
 

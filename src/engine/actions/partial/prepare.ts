@@ -10,6 +10,7 @@ import { previewNetworkOwner } from '../../../docker/preview/network.ts';
 import { scopedName, withContainerLinks } from '../../../docker/scoped-names.ts';
 import { createLineReporter } from '../action.ts';
 import { defineNodeStep, releaseLocationFields } from '../kind.ts';
+import { serviceContainers } from '../service-containers.ts';
 import { removeAddedVolumes, type VolumeDeps } from '../volume-undo.ts';
 import { removeReleaseContainers } from './replacement.ts';
 
@@ -38,7 +39,7 @@ export const prepareStep = defineNodeStep({
   }),
   run: async ({ compose, engine }: PrepareDeps, action, { signal, report }) => {
     const { folder, project, joining, scale, isStartFirst } = action;
-    const list = async () => (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
+    const list = () => serviceContainers(engine, { project }, signal);
     const kept = (await list()).filter(({ service }) => action.kept.includes(service));
     await writeKeptMounts(folder, kept);
     await writePinnedModel(folder, project, withContainerLinks(await readPinnedModel(folder), kept));

@@ -1,10 +1,12 @@
 // The `stop` and `start` steps of a partial deploy, which leave the other services running.
+
 import { z } from 'zod';
 import { writableAnonymousVolumes } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../../docker/start-failure.ts';
 import { type ActionOptions, createLineReporter } from '../action.ts';
 import { normalizeContainerNames } from '../container-names.ts';
+import { serviceContainers } from '../service-containers.ts';
 import { startInOrder } from '../start-in-order.ts';
 import { createContainers, type StartReleaseDeps } from '../start-release.ts';
 import { stopGracefully, stopInDependencyOrder, UNDO_GRACE_SECONDS } from '../stop-containers.ts';
@@ -43,10 +45,6 @@ interface ReleaseLocation {
   project: string;
 }
 
-async function serviceContainers(engine: Engine, project: string, signal: AbortSignal): Promise<Container[]> {
-  return (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
-}
-
 /** Stops the old containers of the replaced and removed services. Returns as `stopGracefully`. */
 export async function stopReplaced(
   engine: Engine,
@@ -54,7 +52,7 @@ export async function stopReplaced(
   partial: z.output<typeof partialStopSchema>,
   options: ActionOptions,
 ): Promise<object | undefined> {
-  const old = (await serviceContainers(engine, project, options.signal)).filter(
+  const old = (await serviceContainers(engine, { project }, options.signal)).filter(
     ({ service, workingDir }) => partial.services.includes(service) && workingDir !== partial.next,
   );
   return stopGracefully(engine, old, options);
@@ -70,7 +68,7 @@ export async function startReplacements(
   const { engine } = deps;
   const { folder, project } = release;
   const options = { signal, onLine: createLineReporter(report) };
-  const containers = await serviceContainers(engine, project, signal);
+  const containers = await serviceContainers(engine, { project }, signal);
   const old = containers.filter(
     ({ service, workingDir }) => stopped.includes(service) && workingDir !== folder,
   );
@@ -93,7 +91,7 @@ export async function restoreReplaced(
   const { engine } = deps;
   const { project } = release;
   await removeReleaseContainers(engine, { folder: next, project, newVolumes: [], replaced }, signal);
-  const containers = await serviceContainers(engine, project, signal);
+  const containers = await serviceContainers(engine, { project }, signal);
   // A container that is still stopping would not be started. Stopping it again waits for it.
   const stoppingIds = await engine.stoppingContainers(project, { signal });
   const stopping = containers.filter(
@@ -120,7 +118,7 @@ async function startMissing(
 ): Promise<void> {
   const { engine } = deps;
   const { project } = release;
-  const containers = await serviceContainers(engine, project, signal);
+  const containers = await serviceContainers(engine, { project }, signal);
   const only = starts.filter((name) =>
     containers.some(({ service, state }) => service === name && state !== 'running'),
   );
@@ -141,7 +139,7 @@ export async function removeReleaseContainers(
   signal: AbortSignal,
 ): Promise<void> {
   const { folder, project, newVolumes, replaced = [] } = release;
-  const all = await serviceContainers(engine, project, signal);
+  const all = await serviceContainers(engine, { project }, signal);
   const own = all.filter(({ workingDir }) => workingDir === folder);
   await Promise.all(
     own.map(({ id }) => engine.stopContainer(id, { graceSeconds: UNDO_GRACE_SECONDS, signal })),

@@ -1,8 +1,6 @@
-import { z } from 'zod';
 import type { Upstream } from '../../../app/definition/sites.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
-import { createWarning, readWarnings } from '../../../lib/warnings.ts';
+import { createWarning } from '../../../lib/warnings.ts';
 import type { OtherProtocol } from './probes.ts';
 
 /** Returns the warning for a site that sends plain HTTP to a port that needs another protocol. */
@@ -14,9 +12,3 @@ export function otherProtocolWarning({ container, port }: Upstream, protocol: Ot
     fix: `Use a port that serves plain HTTP, or replace the domain with a CADDYFILE that has \`reverse_proxy ${protocol}://$CONTAINER:${port}\`.`,
   });
 }
-
-const resultSchema = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
-
-/** Returns the warnings in the result of a `health` step. */
-export const protocolWarningsOf = (result: unknown): Problem[] =>
-  readWarnings(resultSchema.safeParse(result).data ?? {});
