@@ -109,7 +109,10 @@ it('lists each safety snapshot of the rollback once in the status', async () => 
   const saved = (await snapshotsOn('node3')).filter((name) => name.endsWith('@+before-rollback'));
   expect(saved).not.toEqual([]);
   const { details } = JSON.parse((await laptop.attempt(APP, ['status', '--json'])).stdout);
-  const listed = details.filter(({ reason }: { reason: string }) => reason === 'rolled-back-data');
+  const listed = details.filter(
+    ({ reason, subject }: { reason: string; subject: string }) =>
+      reason === 'rolled-back-data' && subject.startsWith(`${APP}_`),
+  );
   expect(listed.map(({ subject }: { subject: string }) => subject).sort()).toEqual(saved.toSorted());
 });
 

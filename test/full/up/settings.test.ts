@@ -153,7 +153,10 @@ describe('an app that `covey deploy` created', () => {
     await postForm(HOST, '/notes', 'old');
     await inContainer(app.name, `echo old | tee ${MARKERS}`);
   });
-  afterAll(() => destroy(app.http));
+  afterAll(async () => {
+    await destroy(app.http);
+    await dropSnapshots(app);
+  });
 
   it('is adopted with all of its data', async () => {
     await laptop.covey('.', 'adopt', app.name, '--yes');
