@@ -172,7 +172,7 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
   return [
     createWarning('release-rolled-back', {
       subject: target.record.deploy_id ?? '',
-      message: `${identity.name} is rolled back from ${describeCommit(old)} to ${describeCommit(target.record)}.`,
+      message: `${identity.name} is rolled back from ${describeRelease(old)} to ${describeRelease(target.record)}.`,
       ...(choices.length > 0 &&
         old.commit === target.record.commit && {
           fix: `Both releases have the same code. To keep the current data, run \`${codeOnly}\` instead.`,
@@ -203,9 +203,10 @@ function startsEmptyWarning(
   });
 }
 
-function describeCommit({ commit, deploy_date }: AppRecord): string {
+function describeRelease({ commit, deploy_date, settings }: AppRecord): string {
   const at = parseDeployDate(deploy_date);
   const day = at === null ? '' : ` (deployed ${new Date(at).toISOString().slice(0, 19)}Z)`;
+  if (settings?.source?.kind === 'upload') return `an upload${day}`;
   return `${commit === undefined ? 'an unknown commit' : abbreviateCommit(commit)}${day}`;
 }
 

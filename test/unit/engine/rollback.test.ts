@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
 import type { Release } from '../../../src/app/release.ts';
 import type { PastRelease } from '../../../src/app/releases.ts';
+import { changeSettings } from '../../../src/app/settings/change.ts';
 import type { ExistingRecord } from '../../../src/cluster/records.ts';
 import type { Action, ActionKind, Plan } from '../../../src/engine/plan.ts';
 import { planDeploy } from '../../../src/engine/planner/deploy.ts';
@@ -244,6 +245,15 @@ describe('a rollback', () => {
       'Volume odd is not rolled back with the release: it keeps its current data.',
       'Volume new is not declared by the target release, so it is removed. A snapshot of it stays.',
     ]);
+  });
+
+  it('names an upload by its date, because its user does not know its commit', () => {
+    const one = input();
+    const settings = changeSettings(undefined, {});
+    one.existing.record.settings = { ...settings, source: { kind: 'upload', commit: 'new56789abcdef' } };
+    expect(warningTexts(planDeploy(one).warnings)[0]).toBe(
+      'shop is rolled back from an upload (deployed 2026-03-01T10:00:00Z) to old56789ab (deployed 2026-02-01T10:00:00Z).',
+    );
   });
 
   it('restores a volume that the current release no longer has', () => {
