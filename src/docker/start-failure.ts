@@ -39,7 +39,9 @@ export async function lastRunLogTail(
   // A run that is in progress may not have printed its error yet.
   const lastRun = state === 'running' ? '' : await logTail(engine, id, { ...options, since: startedAt });
   // Docker records the start time late, so a program that fails at once has printed everything before it.
-  return lastRun.trim() === '' ? withoutRepeatedLines(await logTail(engine, id, options)) : lastRun;
+  const log = lastRun.trim() === '' ? await logTail(engine, id, options) : lastRun;
+  // Docker may also have restarted the container since it was inspected.
+  return withoutRepeatedLines(log);
 }
 
 /** Keeps the first of the lines that differ only in their numbers, such as a time or a process ID. */

@@ -42,3 +42,10 @@ it('shows the error of a crash loop once if it was printed before the recorded s
   const log = await lastRunLogTail({ logs }, container, { signal: new AbortController().signal });
   expect(log).toBe(run(1).trim());
 });
+
+it('shows the error of a crash loop once if Docker has restarted the container since it was inspected', async () => {
+  const logs = async () => '1798608889: Error: No config file.\n1798608890: Error: No config file.\n';
+  const container = { id: '1', state: 'restarting', restarts: 2, startedAt: new Date() } as Container;
+  const log = await lastRunLogTail({ logs }, container, { signal: new AbortController().signal });
+  expect(log).toBe('1798608889: Error: No config file.');
+});
