@@ -166,10 +166,17 @@ export function holdSections(
 const SERVER_LINES =
   /^\s*(timeout|default-server|source|balance|hash-type|(no\s+)?option\s+(redispatch|abortonclose))(\s|$)/;
 
-/**
- * How long a released connection waits for a new HAProxy process to resolve the container's name.
- */
+/** How long a connection waits for a new HAProxy process to resolve the container's name. */
 const DNS_WAIT = '1s';
+
+/**
+ * Delays a connection while its backend has no server, because HAProxy would close it. The action has
+ * no effect. `accept` would skip the app's own rules.
+ */
+const AWAIT_SERVER_LINES = [
+  `tcp-request inspect-delay ${DNS_WAIT}`,
+  'tcp-request content unset-var(txn.none) if { nbsrv gt 0 } || WAIT_END',
+];
 
 /**
  * Renders a backend of an app's own ports during a cutover. While the ports are `closed`, the
@@ -212,7 +219,7 @@ export function heldPortSections(
     ];
   }
   return [
-    make('backend', name, [...choice, ...options, ...servers]),
+    make('backend', name, [...AWAIT_SERVER_LINES, ...choice, ...options, ...servers]),
     make('frontend', exit, [
       // Held connections were already limited in the frontend that accepted them.
       'maxconn 1000000',

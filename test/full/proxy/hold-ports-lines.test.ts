@@ -165,4 +165,20 @@ describe('custom HAProxy lines of a port with held connections', () => {
     await Promise.all(responses);
     expect(lookup).toBe(resolveToApp);
   }, 120_000);
+
+  it('accept a new connection on the new master before HAProxy has resolved the container’s name', async () => {
+    let addresses: ReturnType<DnsLookup> = 'unknown';
+    const names = await serveContainerDns({ host: '0.0.0.0', port: 0 }, () => addresses);
+    disposals.push(names.close);
+    await startCluster({ ct: 'held-web-1', names: names.port });
+    const move = { node: 'n2', from: 'n1' } as const;
+    for (const state of ['preparing', 'held'] as const) await cluster.hold(move, state);
+    await cluster.apps.n2.stop();
+    await cluster.apps.n2.start('second');
+    await cluster.hold(move, 'open', undefined, 'n2');
+    const wire = await connect('n2');
+    const response = wire.exchange('hi\n', 'second: hi\n');
+    addresses = [cluster.apps.n2.host];
+    expect(await response).toContain('second: hi\n');
+  }, 120_000);
 });

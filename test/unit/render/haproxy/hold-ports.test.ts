@@ -31,7 +31,12 @@ describe("connections to an app's own ports during a cutover", () => {
   });
 
   it('continue through an exit backend, which alone has the server options', () => {
-    expect(text('n1', 'open')).toBe(`${text('n1')}frontend exit-66e50b173842-port
+    expect(text('n1', 'open')).toBe(`${unchanged}backend backend-git
+    mode tcp
+    tcp-request inspect-delay 1s
+    tcp-request content unset-var(txn.none) if { nbsrv gt 0 } || WAIT_END
+    server n1 a-git-1:22 send-proxy check
+frontend exit-66e50b173842-port
     mode tcp
     maxconn 1000000
     bind 127.102.229.12:7756 accept-proxy
