@@ -207,9 +207,7 @@ function addSnapshot(
   const title = 'take a snapshot of each volume';
   if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes });
   const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
-  const isBypassed = kept.some(
-    (service) => running.includes(service.service) && hasDirectClients(input, service),
-  );
+  const isBypassed = kept.some((each) => running.includes(each.service) && hasDirectClients(input, each));
   return steps.add(record.master, title, {
     kind: 'snapshot',
     volumes,

@@ -170,8 +170,8 @@ const SERVER_LINES =
 const DNS_WAIT = '1s';
 
 /**
- * Delays a connection while its backend has no server, because HAProxy would close it. The action has
- * no effect. `accept` would skip the app's own rules.
+ * Delays a connection while its backend has no server, because HAProxy would close it. Only the rule's
+ * condition matters. Its action is a no-op instead of `accept`, which would skip the app's own rules.
  */
 const AWAIT_SERVER_LINES = [
   `tcp-request inspect-delay ${DNS_WAIT}`,
