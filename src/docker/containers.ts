@@ -11,6 +11,9 @@ import { runsDatabaseServer } from './database-command.ts';
 import { abortableUntilStarted, callDocker } from './docker-call.ts';
 import { retainedImageId } from './images/image-name.ts';
 
+/** The compose project of the node's own services. */
+export const NODE_PROJECT = 'covey';
+
 /** Marks a container that exists only during one call. The value is the name of the node. */
 export const TEMPORARY_LABEL = 'covey.temporary';
 

@@ -13,6 +13,7 @@ import {
   keptDataSchema,
   keptServicesSchema,
   prepareKeptData,
+  withDirectCalls,
 } from './partial/kept-data.ts';
 import { stopContainers, stopInDependencyOrder } from './stop-containers.ts';
 import { revertVolumes, type VolumeDeps } from './volume-undo.ts';
@@ -121,7 +122,21 @@ async function revertAroundKeptServices(
   { signal, mandate }: ActionOptions,
 ): Promise<string[]> {
   const { engine, store } = deps;
-  const { project, snapshots, kept, spared, buffering, reachable } = undo;
+  const { project, snapshots, kept } = undo;
+  const containers = await engine.containers({ project, signal });
+  const isKept = ({ service, oneOff }: Container) => kept.includes(service) && !oneOff;
+  // A restarted peer may have started the replaced services.
+  await stopInDependencyOrder(
+    engine,
+    containers.filter((each) => !isKept(each)),
+    { signal },
+  );
+  const { spared, buffering, reachable } = await withDirectCalls(
+    engine,
+    undo,
+    containers.filter(isKept),
+    signal,
+  );
   const findChanged = async (isSpared: boolean) => {
     const changed: [string, string][] = [];
     for (const [volume, name] of Object.entries(snapshots))
@@ -132,14 +147,6 @@ async function revertAroundKeptServices(
         changed.push([volume, name]);
     return changed;
   };
-  const containers = await engine.containers({ project, signal });
-  const isKept = ({ service, oneOff }: Container) => kept.includes(service) && !oneOff;
-  // A restarted peer may have started the replaced services.
-  await stopInDependencyOrder(
-    engine,
-    containers.filter((each) => !isKept(each)),
-    { signal },
-  );
   const volumes = (await findChanged(false)).map(([volume]) => volume);
   const usesChanged = ({ mounts }: Container) => mounts.some(({ name = '' }) => volumes.includes(name));
   // The other services may have connections to the one that restarts, or caches of its data.

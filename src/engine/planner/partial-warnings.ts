@@ -24,7 +24,9 @@ function keptDataWarnings(
   steps: readonly Step[],
 ): Problem[] {
   if (changed.length === 0 || record.volumes.length === 0) return [];
-  const isHeld = steps.some(({ action }) => action.kind === 'snapshot' && action.kept?.isHeld);
+  const isHeld = steps.some(
+    ({ action }) => action.kind === 'snapshot' && action.kept?.isHeld && !action.kept.direct,
+  );
   const used = record.volumes.filter((volume) => kept.some(({ volumes }) => volumes.includes(volume)));
   if (needsHold && (isHeld || used.length === 0)) return [];
   const cause = needsHold ? 'Clients can reach the services that keep running' : 'No requests are held';

@@ -207,12 +207,14 @@ function addSnapshot(
   const title = 'take a snapshot of each volume';
   if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes });
   const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
-  const isBypassed = kept.some((each) => running.includes(each.service) && hasDirectClients(input, each));
+  const direct = namesOf(
+    kept.filter((each) => running.includes(each.service) && hasDirectClients(input, each)),
+  );
   return steps.add(record.master, title, {
     kind: 'snapshot',
     volumes,
     project: identity.project,
-    kept: { services: running, isHeld: (isHolding || inMaintenance) && !isBypassed },
+    kept: { services: running, isHeld: isHolding || inMaintenance, ...(direct.length > 0 && { direct }) },
     ...(isHolding && { needsHold: true }),
   });
 }

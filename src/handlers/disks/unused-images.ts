@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { JOURNAL_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Container } from '../../docker/containers.ts';
+import { NODE_PROJECT } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { RETAINED_IMAGE_PREFIX, shortImageName, splitImageName } from '../../docker/images/image-name.ts';
 import type { ListedImage } from '../../docker/images/images.ts';
@@ -13,9 +14,6 @@ import { logFailedWrite, logStateLoss, openStateFile } from '../../lib/state-fil
 
 /** The image of the peer, as docker-compose.yml names it. */
 export const NODE_PEER_IMAGE = 'covey/peer:latest';
-
-/** The compose project of the node's own services. */
-const NODE_PROJECT = 'covey';
 
 /** By image ID: the tags that covey's pulls have created, and since when nothing needs the image. */
 const ledgerSchema = z.record(

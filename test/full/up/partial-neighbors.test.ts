@@ -27,7 +27,7 @@ if (BROKEN) {
 process.on('SIGTERM', () => process.exit(0));
 `;
 
-const composeFile = ({ save = '3600 1', filler = '' } = {}) => `
+const composeFile = ({ save = '3600 1', filler = '', extra = '' } = {}) => `
 services:
   proxy:
     build: image
@@ -51,6 +51,7 @@ services:
     command: [sleep, infinity]
     volumes: [./shared:/shared:ro]
 ${filler}
+${extra}
 volumes:
   cache:
 `;
@@ -69,6 +70,19 @@ async function deployBrokenRelease(): Promise<string> {
   expect(exitCode, all).toBe(2);
   expect(await fetchPage('node3', HOST, '/')).toBe('second');
   return all;
+}
+
+async function expectRedisNotRestored(reachable: string): Promise<void> {
+  await redis('del', 'from-broken');
+  const started = await startOf('cache');
+  expect(await deployBrokenRelease()).toContain(`because clients could still reach ${reachable}.`);
+  expect([await redis('exists', 'from-broken'), await startOf('cache')]).toEqual(['1', started]);
+}
+
+async function startOtherClient(network: string): Promise<void> {
+  const client = ['--name', OTHER_CLIENT, '--network', network, 'debian:trixie-slim', 'sleep', 'infinity'];
+  await must('node1', 'docker', 'run', '--detach', '--init', ...client);
+  onTestFinished(() => must('node1', 'docker', 'rm', '--force', OTHER_CLIENT));
 }
 
 beforeAll(async () => {
@@ -112,14 +126,27 @@ it('restores a kept Redis without losing the writes that it had only in memory',
   expect([await redis('get', 'confirmed'), await redis('exists', 'from-broken')]).toEqual(['yes', '0']);
 });
 
+it("restores the data until another project calls a kept container on the proxies' network", async () => {
+  await startOtherClient('cluster_default');
+  expect(await deployBrokenRelease()).not.toContain('did not restore');
+  const call = `exec 3<> /dev/tcp/${APP}-proxy-1/80 && printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3`;
+  expect(await must('node1', 'docker', 'exec', OTHER_CLIENT, 'bash', '-c', call)).toContain('second');
+  await expectRedisNotRestored('proxy');
+});
+
 it('does not restore a kept Redis that another project can write to', async () => {
-  const network = ['--network', `${APP}_default`];
-  const client = ['--name', OTHER_CLIENT, ...network, 'debian:trixie-slim', 'sleep', 'infinity'];
-  await must('node1', 'docker', 'run', '--detach', '--init', ...client);
-  onTestFinished(() => must('node1', 'docker', 'rm', '--force', OTHER_CLIENT));
-  const started = await startOf('cache');
-  expect(await deployBrokenRelease()).toContain('clients could still reach');
-  expect([await redis('exists', 'from-broken'), await startOf('cache')]).toEqual(['1', started]);
+  await startOtherClient(`${APP}_default`);
+  await expectRedisNotRestored('cache, filler, proxy');
+});
+
+it.each([
+  ['a loopback port', 'ports: ["127.0.0.1:16379:6379"]'],
+  ["the host's network", 'network_mode: host'],
+])('does not restore a kept Redis if a kept service has %s', async (_, setting) => {
+  const extra = `  direct: {build: image, init: true, command: [sleep, infinity], ${setting}}`;
+  await laptop.write(APP, { 'compose.yaml': composeFile({ extra }) });
+  await covey('up', '--yes');
+  await expectRedisNotRestored('direct');
 });
 
 it('leaves a Redis without persistence running, and says that its volume is not restored', async () => {

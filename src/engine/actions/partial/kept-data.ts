@@ -9,10 +9,17 @@ import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { UpstreamRequests } from '../../../proxy/caddy/requests.ts';
 import { containerHostNames } from '../drain.ts';
 import { serviceContainers } from '../service-containers.ts';
+import { findDirectlyCalled } from './direct-calls.ts';
 import { persistConfirmedWrites } from './running-programs.ts';
 
-/** The services that run during a snapshot. `isHeld` is true if no new request reaches them. */
-export const keptServicesSchema = z.object({ services: z.array(z.string()), isHeld: z.boolean() });
+export const keptServicesSchema = z.object({
+  /** The services that run during a snapshot. */
+  services: z.array(z.string()),
+  /** The proxies pass no new request to them. */
+  isHeld: z.boolean(),
+  /** The services among them that clients can reach without the proxies. */
+  direct: z.array(z.string()).optional(),
+});
 
 export const keptDataSchema = z.object({
   /** The volumes that an undo must not restore. */
@@ -37,21 +44,41 @@ const POLL_INTERVAL_MS = 25;
 /** Prepares the kept services for a snapshot, and returns the limits of its undo. */
 export async function prepareKeptData(
   deps: KeptDataDeps,
-  { project, services, isHeld }: { project: string } & z.output<typeof keptServicesSchema>,
+  { project, services, isHeld, direct = [] }: { project: string } & z.output<typeof keptServicesSchema>,
   signal: AbortSignal,
 ): Promise<KeptData> {
   const containers = await serviceContainers(deps.engine, { project, only: services }, signal);
   const kept = containers.filter(({ state }) => state === 'running');
-  const reachable = isHeld ? await findConnected(deps, kept, signal) : kept;
+  const connected = isHeld ? await findConnected(deps, kept, signal) : kept;
+  const reachable = kept.filter((each) => connected.includes(each) || direct.includes(each.service));
   const buffering: Container[] = [];
   for (const container of kept)
     if (!(await persistConfirmedWrites(deps.engine, container, signal))) buffering.push(container);
   // A reachable service may write through any other one, such as a database.
-  const spared = (reachable.length > 0 ? kept : buffering).flatMap(({ mounts }) =>
-    mounts.flatMap(({ name, writable }) => (writable && name) || []),
-  );
-  const servicesOf = (some: readonly Container[]) => [...new Set(some.map(({ service }) => service))];
-  return { spared: [...new Set(spared)], buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
+  const spared = writableVolumesOf(reachable.length > 0 ? kept : buffering);
+  return { spared, buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
+}
+
+/** Adds the calls of other apps to the limits of an undo, which must not have stopped `kept` yet. */
+export async function withDirectCalls(
+  engine: Engine,
+  limits: KeptData,
+  kept: readonly Container[],
+  signal: AbortSignal,
+): Promise<KeptData> {
+  if (limits.reachable.length > 0) return limits;
+  const called = await findDirectlyCalled(engine, kept, signal);
+  if (called.length === 0) return limits;
+  return { ...limits, spared: writableVolumesOf(kept), reachable: servicesOf(called) };
+}
+
+const servicesOf = (containers: readonly Container[]): string[] => [
+  ...new Set(containers.map(({ service }) => service)),
+];
+
+function writableVolumesOf(containers: readonly Container[]): string[] {
+  const mounts = containers.flatMap((container) => container.mounts);
+  return [...new Set(mounts.flatMap(({ name, writable }) => (writable && name) || []))];
 }
 
 /** Returns the containers with a stream through Caddy, or with a connection through a port of the node. */

@@ -48,6 +48,19 @@ export async function mayAcceptConnections(
   return false;
 }
 
+/**
+ * Returns the IPv4 addresses in the container's ARP table, or undefined if they are unknown. An empty
+ * table counts as unknown, because gVisor always shows one.
+ */
+export async function readNeighborAddresses(
+  engine: ExecEngine,
+  container: Container,
+  signal: AbortSignal,
+): Promise<string[] | undefined> {
+  const table = await outputOf(engine, container, ['cat', '/proc/net/arp'], signal);
+  return table?.match(/^\d+(\.\d+){3}/gm) ?? undefined;
+}
+
 const NGINX_PROGRAMS = ['nginx', 'nginx-debug', 'openresty'];
 
 /** Whether the container runs nginx, which resolves its upstreams only when it loads its configuration. */

@@ -97,7 +97,7 @@ describe('a partial deploy', () => {
     ['the master opens its port', {}, [{ service: 'db', reach: 'master' }]],
   ])('protects the volumes of a kept service from the undo if %s', (_, db, ports) => {
     const changed = plan({ web: REPLACED, db }, { ports });
-    expect(actionOf(changed, 'snapshot@n1').kept.isHeld).toBe(false);
+    expect(actionOf(changed, 'snapshot@n1').kept.direct).toEqual(['db']);
     expect(reasonsOf(changed)).toContain('data-not-restored');
   });
 
