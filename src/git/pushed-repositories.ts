@@ -1,8 +1,14 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { type CommandResult, feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
+import {
+  type CommandOptions,
+  type CommandResult,
+  feedCommand,
+  runCommand,
+  streamCommandOutput,
+} from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { pathExists, syncDirectory } from '../lib/files.ts';
+import { pathExists, readIfExists, syncDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
 import { removeDirAtomically } from '../lib/release-dirs.ts';
@@ -17,6 +23,9 @@ export const MAX_PUSHED_BYTES = 1_000_000_000;
 
 /** The name prefix of the directories that contain packs until they are validated. */
 const INCOMING_PREFIX = 'incoming-';
+
+/** The ref of the latest commit, to which HEAD points. */
+const PUSHED_REF = 'refs/heads/pushed';
 
 /** The ref that retains the upload that an app runs, after a later upload has replaced it. */
 const RETAINED_REF = 'refs/heads/retained';
@@ -94,14 +103,13 @@ export function createPushedRepositories(
   const git = (
     app: string,
     args: readonly string[],
-    { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
+    { env = {}, ...options }: Pick<CommandOptions, 'accept' | 'env' | 'input'> & { signal: AbortSignal },
   ): Promise<CommandResult> => {
     const label = `git ${args[0]}`;
     return runCommand('git', args, {
+      ...options,
       cwd: pathOf(app),
       env: { ...ISOLATED_ENV, ...env },
-      signal,
-      accept,
       label,
       timeoutMs: GIT_TIMEOUT_MS,
     });
@@ -118,15 +126,26 @@ export function createPushedRepositories(
     return exitCode === 0;
   }
 
+  /**
+   * Reads a ref without a git process, of which one upload would need dozens. Returns undefined if the
+   * ref is missing, or if `git gc` has packed it.
+   */
+  const readLooseRef = async (app: string, ref: string): Promise<string | undefined> =>
+    /^[0-9a-f]{40,64}$/m.exec((await readIfExists(path.join(pathOf(app), ref))) ?? '')?.[0];
+
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
     assertCommit(commit);
     if (!(await pathExists(pathOf(app)))) return false;
-    if (await isAncestor(app, [commit, 'HEAD'], { signal })) return true;
-    return await isAncestor(app, [commit, RETAINED_REF], { signal });
+    for (const ref of [PUSHED_REF, RETAINED_REF]) if ((await readLooseRef(app, ref)) === commit) return true;
+    // Git exits with 129 if the commit is missing.
+    const options = { signal, accept: [0, 128, 129] };
+    return (await git(app, ['for-each-ref', `--contains=${commit}`], options)).stdout !== '';
   }
 
   async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
     if (!(await pathExists(pathOf(app)))) return undefined;
+    const loose = await readLooseRef(app, PUSHED_REF);
+    if (loose !== undefined) return loose;
     const { stdout } = await runLocalGit(
       'git rev-parse',
       (git) => git.revparse(['--quiet', '--verify', 'HEAD']),
@@ -164,10 +183,12 @@ export function createPushedRepositories(
           throw notContained(after);
         return;
       }
-      await mkdir(dir, { recursive: true });
-      const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
-      const init = ['init', '--quiet', '--bare', '--template=', format, '--initial-branch=pushed'];
-      await git(app, init, { signal });
+      if ((await readLooseRef(app, PUSHED_REF))?.length !== commit.length) {
+        await mkdir(dir, { recursive: true });
+        const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
+        const init = ['init', '--quiet', '--bare', '--template=', format, '--initial-branch=pushed'];
+        await git(app, init, { signal });
+      }
       const previous = await latestCommit(app, signal);
       // Remove the leftovers of a crash.
       for (const name of await readdir(dir))
@@ -206,14 +227,17 @@ export function createPushedRepositories(
       } finally {
         await rm(incoming, { recursive: true, force: true });
       }
-      const updateRef = (...args: string[]) => git(app, ['update-ref', ...args], { signal });
+      const updates = [`update HEAD ${commit}`];
       if (upload) {
         const { running } = upload;
         const isRetained = running !== undefined && (await has(app, running, signal));
-        await (isRetained ? updateRef(RETAINED_REF, running) : updateRef('-d', RETAINED_REF));
+        updates.unshift(isRetained ? `update ${RETAINED_REF} ${running}` : `delete ${RETAINED_REF}`);
       }
-      await updateRef('HEAD', commit);
-      const isReplaced = previous !== undefined && !(await isAncestor(app, [previous, commit], { signal }));
+      await git(app, ['update-ref', '--stdin'], { signal, input: `${updates.join('\n')}\n` });
+      // An upload has no parent.
+      const isReplaced =
+        previous !== undefined &&
+        (upload !== undefined || !(await isAncestor(app, [previous, commit], { signal })));
       // After a forced push, unreachable objects would count toward the size limit forever.
       await git(app, isReplaced ? DROP_UNREACHABLE : ['gc', '--quiet', '--auto'], { signal });
     },

@@ -112,10 +112,17 @@ export async function fetchTree(
       call(args, { ...REPRODUCIBLE, ...options, cwd: workTree });
     await scratchGit(init);
     onLine?.(`Cloning into ${subpath || path.basename(dir)}`);
-    await fetchCommit(scratchGit, source, onLine).catch((thrown) => {
+    const rethrowAsUnreadable = (thrown: unknown): never => {
       throw unreadableRepositoryError(source.name, thrown);
-    });
-    await writeReleaseRepository(source, scratchGit, releaseGit, gitDir);
+    };
+    if (copy === undefined) {
+      await fetchCommit(scratchGit, source, onLine).catch(rethrowAsUnreadable);
+      await writeReleaseRepository(source, scratchGit, releaseGit, gitDir);
+    } else {
+      // A copy has no tags, and its objects can be read in place.
+      await writeFile(path.join(scratch, 'objects', 'info', 'alternates'), path.resolve(copy, 'objects'));
+      await writeReleaseRepository(source, scratchGit, releaseGit, gitDir).catch(rethrowAsUnreadable);
+    }
     // Check out from the release's own objects, because they are not compressed.
     const checkoutGit = inScratch(path.join(gitDir, 'objects'));
     await checkoutGit(['update-ref', '--no-deref', 'HEAD', commit]);
