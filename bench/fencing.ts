@@ -12,7 +12,7 @@ import * as lab from '../lab/lab.ts';
 import { images, names } from '../lab/settings.ts';
 import { MIN_FAILOVER_DELAY_MS } from '../src/app/definition/takeover.ts';
 import { createDockerEngine } from '../src/docker/engine.ts';
-import { createLeaseEnforcer } from '../src/lease/keeper.ts';
+import { createLeaseEnforcer } from '../src/lease/enforcer.ts';
 import { createAppStopper } from '../src/lease/stopping.ts';
 import { LEASE_CHECK_INTERVAL_MS, LEASE_STOP_AFTER_MS } from '../src/lease/timing.ts';
 import { hasCode } from '../src/lib/files.ts';

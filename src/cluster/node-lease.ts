@@ -2,12 +2,14 @@ import { automaticFailoverOf } from '../app/protection-goal.ts';
 import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
 import type { Engine } from '../docker/engine.ts';
-import { createLeaseKeeper, type LeaseKeeper, openLeaseFile, type RestartApp } from '../lease/keeper.ts';
+import type { RequestConfirmation } from '../lease/confirmations.ts';
+import type { RestartApp } from '../lease/enforcer.ts';
+import { createLeaseKeeper, type LeaseKeeper, openLeaseFile } from '../lease/keeper.ts';
 import { createLeaseObserver, type LeaseObserver } from '../lease/observer.ts';
 import { createAppStopper } from '../lease/stopping.ts';
 import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { type ClusterView, type RecordedApp, recordedAppsIn } from './view.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from './view.ts';
 
 export interface NodeLease {
   keeper: LeaseKeeper;
@@ -26,14 +28,16 @@ export interface NodeLease {
 export async function startLease(deps: {
   config: Pick<Config, 'node' | 'state'>;
   kv: Pick<Kv, 'get' | 'transaction'>;
+  confirm: RequestConfirmation;
   engine: Engine;
   logger: Logger;
 }): Promise<NodeLease> {
-  const { config, kv, engine, logger } = deps;
+  const { config, kv, confirm, engine, logger } = deps;
   const { node } = config;
   const keeper = createLeaseKeeper({
     node,
     kv,
+    confirm,
     stop: createAppStopper(engine, logger),
     time: sinceBootClock,
     logger,
@@ -56,7 +60,7 @@ export async function startLease(deps: {
         if (current !== last.view) last = { view: current, own: leasedAppsOf(node, current) };
         return last.own;
       };
-      keeper.trackApps(own, start);
+      keeper.trackApps(own, start, (app) => recordOf(view(), app)?.slave ?? undefined);
     },
     close: async () => {
       await keeper.close();

@@ -40,6 +40,16 @@ export function reachableNodesWithout(
     .map(({ member }) => member.name);
 }
 
+/** Like `reachableNodesWithout`, but includes the nodes that are unreachable now. */
+export function nodesWithout(
+  capability: string,
+  gossip: PeerReports & Pick<NodeGossip, 'members'>,
+): string[] {
+  return reportedPeers(gossip, gossip.members() ?? [])
+    .filter(({ peer }) => peer && !peer.capabilities?.includes(capability))
+    .map(({ member }) => member.name);
+}
+
 /** The words for a request that needs a feature on every node. */
 interface FeatureRequest {
   subject: string;

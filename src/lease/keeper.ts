@@ -7,17 +7,20 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import { logFailedWrite, logStateLoss, openStateFile, type StateFile } from '../lib/state-file.ts';
+import { confirmationsSchema, createLeaseConfirmations, type RequestConfirmation } from './confirmations.ts';
+import { createLeaseEnforcer, type RestartApp } from './enforcer.ts';
 import type { StopApps } from './stopping.ts';
 import {
   LEASE_CHECK_INTERVAL_MS,
+  LEASE_CONFIRM_AFTER_MS,
+  LEASE_CONFIRM_INTERVAL_MS,
   LEASE_RENEW_INTERVAL_MS,
   LEASE_RENEW_RETRY_MS,
   LEASE_RENEW_TIMEOUT_MS,
   LEASE_STARTUP_GRACE_MS,
   LEASE_STOP_AFTER_MS,
-  stopGraceSeconds,
 } from './timing.ts';
-import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
+import { formatLease, type Lease, leaseKey, parseLease, slaveInLease } from './value.ts';
 
 /** The lease state that a peer needs after a restart, when Consul may be unreachable. */
 const storedLeaseSchema = z.object({
@@ -31,6 +34,9 @@ const storedLeaseSchema = z.object({
   /** The earlier incarnations in the same boot, latest first. Version 0.1.0 does not store them. */
   earlier: z.array(z.string()).optional(),
   apps: z.array(z.string()),
+  /** For each app, the slaves that a lease in Consul may name. */
+  slaves: z.record(z.string(), z.array(z.string())).optional(),
+  confirmations: confirmationsSchema.optional(),
   guarded: z.boolean(),
 });
 
@@ -46,74 +52,17 @@ export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseF
   });
 }
 
-/**
- * Restarts an app if that is allowed. Never throws. Resolves to true if the app was started or is
- * no longer this node's to start, and to false if it must be retried.
- */
-export type RestartApp = (app: string, signal: AbortSignal) => Promise<boolean>;
-
-/** Stops apps when the lease is lost, and restarts them when it is regained. */
-export function createLeaseEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
-  /**
-   * The apps to restart. This includes apps that were not running when the lease was lost, because
-   * an operation may have stopped them and then been aborted.
-   */
-  const toRestart = new Set<string>();
-  /** The apps whose stop was not confirmed. They appear to be running, but may exit at any time. */
-  let unconfirmed: readonly string[] = [];
-  let leaseLost = new AbortController();
-  let stopping: Promise<unknown> = Promise.resolve();
-  let isStarting = false;
-
-  async function stopOnce(apps: readonly string[], ageMs: number): Promise<boolean> {
-    leaseLost.abort(new CoveyError('unavailable', 'This node lost its lease for automatic failover.'));
-    const { ran, failed } = await stop(apps, { graceSeconds: stopGraceSeconds(ageMs) });
-    unconfirmed = failed;
-    for (const app of apps) toRestart.add(app);
-    for (const app of ran)
-      logger.error(
-        { app },
-        'Stopped the app because the lease was not renewed in time, so its slave may take over',
-      );
-    return ran.length === 0 && failed.length === 0;
-  }
-
-  return {
-    /**
-     * Stops the apps, `ageMs` after the last renewal. Resolves to true only if none of them was
-     * running.
-     */
-    stopAll: (apps: readonly string[], ageMs: number): Promise<boolean> => {
-      const pass = stopOnce(apps, ageMs);
-      stopping = pass;
-      return pass;
-    },
-    /**
-     * Restarts the stopped apps one at a time. Call it while the lease is held. Apps that do not
-     * start are retried in the next call.
-     */
-    startAgain: async (start: RestartApp, signal: AbortSignal): Promise<void> => {
-      if (leaseLost.signal.aborted) leaseLost = new AbortController();
-      if (isStarting) return;
-      isStarting = true;
-      const until = AbortSignal.any([signal, leaseLost.signal]);
-      // An app that is still being stopped would be mistaken for a running one.
-      await stopping;
-      if (unconfirmed.length > 0)
-        ({ failed: unconfirmed } = await stop(unconfirmed, { graceSeconds: stopGraceSeconds(0) }));
-      for (const app of [...toRestart])
-        if (!until.aborted && !unconfirmed.includes(app) && (await start(app, until))) toRestart.delete(app);
-      isStarting = false;
-    },
-  };
-}
-
 const MAX_EARLIER_INCARNATIONS = 100;
+
+/** Stands for the slave of an app in a lease that names none. It never confirms the lease. */
+const ANY_SLAVE = '';
 
 export interface LeaseKeeperDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'transaction'>;
   stop: StopApps;
+  /** If absent, no slave confirms the lease. */
+  confirm?: RequestConfirmation;
   file: LeaseFile;
   /** The current boot ID. See `bootId`. */
   boot: string;
@@ -122,16 +71,21 @@ export interface LeaseKeeperDeps {
 }
 
 /**
- * Renews this node's lease for its apps with automatic failover, and stops those apps if it cannot.
- * An app stays covered until Consul has accepted a lease that omits it.
+ * Renews this node's lease for its apps with automatic failover, and stops an app if it cannot, unless
+ * the app's slave confirms the lease. An app stays covered until Consul has accepted a lease that omits it.
  */
 export interface LeaseKeeper {
   /**
    * Connects the keeper to the app records.
    * @param apps returns this node's apps with automatic failover, or undefined if not yet known
    * @param start restarts the stopped apps once the lease is held again
+   * @param slaveOf returns the slave of one of the apps
    */
-  trackApps(apps: () => readonly string[] | undefined, start: RestartApp): void;
+  trackApps(
+    apps: () => readonly string[] | undefined,
+    start: RestartApp,
+    slaveOf?: (app: string) => string | undefined,
+  ): void;
   /** Returns whether a lease in Consul may name the app, so that its slave may take it over. */
   covers(app: string): boolean;
   /**
@@ -143,7 +97,7 @@ export interface LeaseKeeper {
   run(): Promise<void>;
   /**
    * Records in the lease that the peer is stopping while its apps keep running. If that fails, it
-   * stops the apps.
+   * stops the apps whose slaves do not confirm the lease.
    */
   close(): Promise<void>;
 }
@@ -163,8 +117,11 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       : [previousIncarnation, ...(previous?.earlier ?? [])].slice(0, MAX_EARLIER_INCARNATIONS);
   let desiredApps: () => readonly string[] | undefined = () => undefined;
   let start: RestartApp = async () => false;
-  /** The apps that a lease in Consul may name, and that their slaves may therefore take over. */
-  let covered = new Set(previous?.guarded ? previous.apps : []);
+  let slaveOf: (app: string) => string | undefined = () => undefined;
+  /** The apps that a lease in Consul may name, each with the slaves that may therefore take it over. */
+  let covered = new Map(
+    (previous?.guarded ? previous.apps : []).map((app) => [app, previous?.slaves?.[app] ?? [ANY_SLAVE]]),
+  );
   let renewedAt = (isSameBoot ? previous?.renewedAt : null) ?? Number.NEGATIVE_INFINITY;
   /** Until this time, a starting peer tries to renew the lease before it stops any app. */
   let graceUntil = isSameBoot ? time.now() + LEASE_STARTUP_GRACE_MS : Number.NEGATIVE_INFINITY;
@@ -176,9 +133,38 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   let index: number | undefined;
   let counter = 0;
   const enforcer = createLeaseEnforcer(deps.stop, logger);
+  const { confirm } = deps;
+  const confirmations =
+    confirm &&
+    createLeaseConfirmations(
+      { confirm, renewedAt: () => renewedAt, time, logger },
+      isSameBoot ? previous?.confirmations : {},
+    );
 
-  const isHeld = () => time.now() - renewedAt < LEASE_STOP_AFTER_MS;
-  const mustStop = () => covered.size > 0 && !isHeld() && time.now() >= graceUntil;
+  const isRecent = (at: number) => time.now() - at < LEASE_STOP_AFTER_MS;
+  const isHeld = () => isRecent(renewedAt);
+  /** Returns the time up to which all slaves that may take the app over have confirmed the lease. */
+  const confirmedAt = (app: string) =>
+    Math.min(
+      ...(covered.get(app) ?? [ANY_SLAVE]).map(
+        (slave) => confirmations?.timeOf(slave) ?? Number.NEGATIVE_INFINITY,
+      ),
+    );
+  const mayRun = (app: string) => isHeld() || isRecent(confirmedAt(app));
+  const expiredApps = () => [...covered.keys()].filter((app) => !mayRun(app));
+
+  /** Adds the apps of a lease to `covered`. Returns whether that has changed anything. */
+  function cover(lease: Pick<Lease, 'apps' | 'slaves'>): boolean {
+    let hasChanged = false;
+    for (const app of lease.apps) {
+      const known = covered.get(app) ?? [];
+      const slave = slaveInLease(lease, app) ?? ANY_SLAVE;
+      if (known.includes(slave)) continue;
+      covered.set(app, [...known, slave]);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
 
   const persist = (guarded: boolean) =>
     logFailedWrite(
@@ -188,17 +174,43 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         incarnation,
         earlier,
         guarded,
-        apps: [...covered].toSorted(),
+        apps: [...covered.keys()].toSorted(),
+        slaves: Object.fromEntries(covered),
+        confirmations: confirmations?.stored(),
         renewedAt: Number.isFinite(renewedAt) ? renewedAt : null,
       }),
     );
 
-  const stopAll = () => enforcer.stopAll([...covered], time.now() - renewedAt);
+  /** Resolves to true only if none of the apps was running. */
+  async function stopApps(apps: readonly string[]): Promise<boolean> {
+    if (apps.length === 0) return true;
+    const validAt = Math.max(renewedAt, Math.min(...apps.map(confirmedAt)));
+    return await enforcer.stopAll(apps, time.now() - validAt);
+  }
 
   async function enforceLoop(): Promise<void> {
     while (!signal.aborted) {
-      if (mustStop()) await stopAll();
+      if (time.now() >= graceUntil) await stopApps(expiredApps());
       await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
+    }
+  }
+
+  /** The slave of an app that has been stopped is not asked, so that it is free to take over. */
+  async function requestConfirmations(until: AbortSignal): Promise<void> {
+    const running = [...covered].filter(([app]) => mayRun(app) || time.now() < graceUntil);
+    const slaves = new Set(running.flatMap(([, each]) => each).filter((slave) => slave !== ANY_SLAVE));
+    if (confirmations === undefined || slaves.size === 0) return;
+    await confirmations.request([...slaves], until);
+  }
+
+  async function confirmLoop(): Promise<void> {
+    while (!signal.aborted) {
+      if (time.now() - renewedAt > LEASE_CONFIRM_AFTER_MS && covered.size > 0) {
+        await requestConfirmations(signal);
+        // A restarted peer needs the epochs. `close` stores the last state itself.
+        if (!signal.aborted && !isHeld()) void persist(true);
+      }
+      await time.sleep(LEASE_CONFIRM_INTERVAL_MS, signal);
     }
   }
 
@@ -216,18 +228,18 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
 
   /**
    * Reads the lease and returns its index. A foreign lease means that ours was lost, so the apps
-   * are stopped before it is acquired again.
+   * whose slaves have not confirmed it are stopped before it is acquired again.
    */
   async function readLease(deadline: AbortSignal): Promise<number> {
     const found = await kv.get(key, { consistent: true, signal: deadline });
     isStateUnknown = false;
     const lease = found && parseLease(found.value);
     // A renewal that got no response may have been applied late.
-    if (lease?.guarded) for (const app of lease.apps) covered.add(app);
+    if (lease?.guarded) cover(lease);
     if (found === undefined || isOurs(found)) return found?.modifyIndex ?? 0;
     renewedAt = Number.NEGATIVE_INFINITY;
     graceUntil = Number.NEGATIVE_INFINITY;
-    while (!(await stopAll())) {
+    while (!(await stopApps(expiredApps()))) {
       signal.throwIfAborted();
       await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
     }
@@ -240,12 +252,13 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const sentAt = time.now();
     // If no valid lease has named any app, no takeover can have happened before this renewal.
     if (covered.size === 0) renewedAt = sentAt;
-    const hasNewApps = apps.some((app) => !covered.has(app));
-    covered = new Set([...covered, ...apps]);
+    // Before the records are known, an app keeps the slave that was added last.
+    const named = apps.map((app) => [app, slaveOf(app) ?? covered.get(app)?.at(-1) ?? ANY_SLAVE] as const);
+    const slaves = Object.fromEntries(named.filter(([, slave]) => slave !== ANY_SLAVE));
     // Store new apps on disk first, because Consul may apply the write without responding.
-    if (hasNewApps) await persist(true);
+    if (cover({ apps: [...apps], slaves })) await persist(true);
     counter += 1;
-    const value = formatLease({ incarnation, counter, apps: [...apps], guarded } satisfies Lease);
+    const value = formatLease({ incarnation, counter, apps: [...apps], slaves, guarded } satisfies Lease);
     const expected = index;
     // The outcome of the write, and so the index, is unknown until there is a response.
     index = undefined;
@@ -253,7 +266,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     if (!result.ok) return false;
     index = result.indexes.get(key);
     renewedAt = sentAt;
-    covered = new Set(apps);
+    covered = new Map(named.map(([app, slave]) => [app, [slave]]));
     const persisted = persist(guarded);
     if (!guarded) await persisted;
     return true;
@@ -280,7 +293,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     try {
       if (isStateUnknown) index = await readLease(deadline.signal);
       if (isIdle()) return true;
-      const apps = desiredApps() ?? [...covered];
+      const apps = desiredApps() ?? [...covered.keys()];
       if (apps.length > 0) return await renew(apps, true, deadline.signal);
       await deleteLease(deadline.signal);
       return true;
@@ -301,7 +314,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         if (!signal.aborted && errors.isNew(message))
           logger.warn(`Cannot renew the failover lease: ${message}`);
         // An old lease in Consul may name these apps, so treat them as covered.
-        if (isStateUnknown) covered = new Set([...covered, ...(desiredApps() ?? [])]);
+        if (isStateUnknown) cover({ apps: [...(desiredApps() ?? [])] });
       }
       if (done && (covered.size === 0 || isHeld())) void enforcer.startAgain(start, signal);
       await time.sleep(done ? LEASE_RENEW_INTERVAL_MS : LEASE_RENEW_RETRY_MS, signal);
@@ -309,7 +322,8 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   }
 
   return {
-    trackApps: (apps, startAgain) => {
+    trackApps: (apps, startAgain, slaves = () => undefined) => {
+      slaveOf = slaves;
       desiredApps = apps;
       start = startAgain;
     },
@@ -317,10 +331,10 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     forbids: (app) => {
       const desired = desiredApps();
       if (isStateUnknown && desired?.includes(app)) return !isHeld();
-      return covered.has(app) && (desired === undefined || !isHeld());
+      return covered.has(app) && (desired === undefined || !mayRun(app));
     },
     run: async () => {
-      await Promise.all([renewLoop(), enforceLoop()]);
+      await Promise.all([renewLoop(), confirmLoop(), enforceLoop()]);
     },
     close: async () => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
@@ -330,15 +344,21 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       // Retry, because a renewal that was in flight may change the index.
       while (!isRecorded && isHeld() && !deadline.signal.aborted) {
         // If all attempts fail, the apps are stopped below.
-        isRecorded = await renew([...covered], false, deadline.signal).catch(() => false);
+        isRecorded = await renew([...covered.keys()], false, deadline.signal).catch(() => false);
         if (!isRecorded) await time.sleep(LEASE_RENEW_RETRY_MS, deadline.signal);
       }
       deadline.done();
       if (isRecorded) return;
-      logger.warn(
-        'Stopping the apps with automatic failover because the peer cannot record its shutdown in Consul',
-      );
-      await stopAll();
+      // As after a crash of the peer, a slave does not take over while the machine responds.
+      const closedAt = time.now();
+      await requestConfirmations(new AbortController().signal);
+      await persist(true);
+      const unconfirmed = [...covered.keys()].filter((app) => confirmedAt(app) < closedAt);
+      if (unconfirmed.length > 0)
+        logger.warn(
+          'Stopping apps with automatic failover because the peer can report its shutdown neither to Consul nor to their slaves',
+        );
+      await stopApps(unconfirmed);
     },
   };
 }

@@ -1,4 +1,6 @@
+import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../app/keys.ts';
+import { LEASE_PROMISE_MS } from './timing.ts';
 import { type Lease, parseLease } from './value.ts';
 
 /** The last observation of a node's lease. Times are readings of the `now` clock. */
@@ -33,11 +35,25 @@ export interface LeaseObserver {
   updateLeases(entries: readonly { key: string; value: string }[]): void;
   /** Records that the node was alive at the time `at`, and possibly later. */
   markAlive(node: string, at: number): void;
+  /** A confirmation by this node counts as a renewal. */
   leaseOf(node: string): ObservedLease | undefined;
+  /**
+   * Promises a master not to take over its apps for `LEASE_PROMISE_MS`. Returns the epoch, which changes
+   * with each successful `withdraw` and with each restart of this peer.
+   */
+  confirm(master: string): string;
+  /**
+   * Must return 0 before a failover starts an app of the master. It then changes the epoch, so that no
+   * later confirmation revives the lease. Otherwise it returns the milliseconds left of the last promise.
+   */
+  withdraw(master: string): number;
 }
 
 export function createLeaseObserver(now: () => number): LeaseObserver {
   const observations = new Map<string, Observation>();
+  const confirmations = new Map<string, { at: number; epoch: string | undefined }>();
+  /** The previous peer may have made a promise until now. */
+  const startedAt = now();
   const observe = (node: string, value: string): void => {
     const lease = parseLease(value);
     const previous = observations.get(node);
@@ -67,7 +83,24 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
       const observation = observations.get(node);
       if (observation === undefined) return undefined;
       const { lease, changedAt, hasChanged, seenAt } = observation;
-      return { lease, hasChanged, silentFor: now() - changedAt, seenAfter: seenAt - changedAt };
+      const renewedAt = Math.max(changedAt, confirmations.get(node)?.at ?? changedAt);
+      return {
+        lease,
+        hasChanged: hasChanged || renewedAt > changedAt,
+        silentFor: now() - renewedAt,
+        seenAfter: Math.max(0, seenAt - renewedAt),
+      };
+    },
+    confirm: (master) => {
+      const epoch = confirmations.get(master)?.epoch ?? randomUUID();
+      confirmations.set(master, { at: now(), epoch });
+      return epoch;
+    },
+    withdraw: (master) => {
+      const last = confirmations.get(master);
+      const remainingMs = Math.max(0, (last?.at ?? startedAt) + LEASE_PROMISE_MS - now());
+      if (remainingMs === 0 && last) confirmations.set(master, { ...last, epoch: undefined });
+      return remainingMs;
     },
   };
 }

@@ -3,7 +3,8 @@
  * that Consul accepted, on a clock that advances during suspend. The slave measures from when it
  * saw that renewal, which is later. No two clocks are compared: the shortest failover delay
  * (`MIN_FAILOVER_DELAY_MS` in src/app/definition/takeover.ts) always elapses later on the slave
- * than on the master, and by then the master has stopped the app.
+ * than on the master, and by then the master has stopped the app. A slave's direct confirmation counts as
+ * a renewal on both sides.
  *
  *    0 s  the last renewal
  *    5 s  the master stops its apps
@@ -20,6 +21,14 @@ export const LEASE_RENEW_RETRY_MS = 300;
 export const LEASE_RENEW_TIMEOUT_MS = 1_200;
 
 export const LEASE_STOP_AFTER_MS = 5_000;
+
+/** With a renewal older than this, the master asks its slaves. That leaves time for two timeouts. */
+export const LEASE_CONFIRM_AFTER_MS = 1_500;
+
+export const LEASE_CONFIRM_INTERVAL_MS = 500;
+
+/** How long a slave's confirmation rules out a failover. It is just below the shortest failover delay. */
+export const LEASE_PROMISE_MS = 9_500;
 
 /**
  * How often the master checks whether it must stop its apps, and whether they run again afterwards.

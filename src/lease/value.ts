@@ -16,6 +16,8 @@ const leaseSchema = z.looseObject({
   counter: z.number(),
   /** The apps that the node promises to stop in time. A slave takes over only these. */
   apps: z.array(z.string()),
+  /** The slave that may take over each app, and that the node asks for confirmations. */
+  slaves: z.record(z.string(), z.string()).optional(),
   /** False if the peer was stopped deliberately, so that its apps keep running unguarded. */
   guarded: z.boolean(),
   /** The node that took over an app, and with it the lease. */
@@ -27,6 +29,14 @@ const leaseSchema = z.looseObject({
 export type Lease = z.output<typeof leaseSchema>;
 
 export const leaseKey = (node: string): string => `${LEASE_PREFIX}${node}`;
+
+/** Returns the app's slave, or undefined if the lease names none, as that of an older peer does. */
+export const slaveInLease = ({ slaves = {} }: Pick<Lease, 'slaves'>, app: string): string | undefined =>
+  Object.hasOwn(slaves, app) ? slaves[app] : undefined;
+
+/** Whether the lease lets this slave take over the app. */
+export const leaseCovers = (lease: Lease, app: string, slave: string): boolean =>
+  lease.apps.includes(app) && (slaveInLease(lease, app) ?? slave) === slave;
 
 export const formatLease = (lease: Lease): string => JSON.stringify(lease);
 

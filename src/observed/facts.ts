@@ -30,6 +30,9 @@ export const CONSUL_ROLE_CAPABILITY = 'consul-role';
 /** The peer stores single files in volumes, and finds the writes to release directories. */
 export const DATA_FILES_CAPABILITY = 'data-files';
 
+/** The peer confirms the leases of masters, and its failovers respect such confirmations. */
+export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
+
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),

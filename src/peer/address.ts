@@ -1,4 +1,4 @@
-import type { ConsulMembers } from '../consul/members.ts';
+import type { ConsulMembers, Member } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
@@ -20,13 +20,21 @@ export function assertSameAddress(advertised: string, configured: string): void 
 /**
  * Returns a function that resolves a member's name to its IP address. Consul is queried unless it has just
  * listed the member as alive, because a node that was down may come back with another address.
+ * @param lastKnown returns the nodes to use while Consul's agent is unavailable
  */
 export function createAddressResolver(
   members: Pick<ConsulMembers, 'list' | 'recent'>,
+  lastKnown: () => readonly Pick<Member, 'name' | 'address'>[] = () => [],
 ): (node: string) => Promise<string | undefined> {
   return async (node) => {
     const alive = members.recent()?.find(({ name, state }) => name === node && state === 'alive');
-    return (alive ?? (await members.list()).find(({ name }) => name === node))?.address;
+    try {
+      return (alive ?? (await members.list()).find(({ name }) => name === node))?.address;
+    } catch (thrown) {
+      const known = lastKnown().find(({ name }) => name === node);
+      if (known && asCoveyError(thrown).code === 'unavailable') return known.address;
+      throw thrown;
+    }
   };
 }
 

@@ -3,7 +3,7 @@ import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
-import { reachableNodesWithout } from '../cluster/node-support.ts';
+import { nodesWithout, reachableNodesWithout } from '../cluster/node-support.ts';
 import type { ClusterView, ViewSources } from '../cluster/view.ts';
 import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
@@ -19,7 +19,7 @@ import type { AssembledPeer, Core } from '../handlers/feature.ts';
 import { createMetrics, type PeerMetrics } from '../handlers/metrics/metrics.ts';
 import { withExcludedAsLeft } from '../handlers/nodes/recovery/excluded-nodes.ts';
 import { type NodeRecovery, openNodeRecovery } from '../handlers/nodes/recovery/node-recovery.ts';
-import { createRelayedLeaseKv } from '../handlers/nodes/voters/lease-relay.ts';
+import { createConfirmationRequest, createRelayedLeaseKv } from '../handlers/nodes/voters/lease-relay.ts';
 import { createAppStopper } from '../lease/stopping.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { faultsIn } from '../lib/faults.ts';
@@ -27,7 +27,7 @@ import type { Logger } from '../lib/logger.ts';
 import { sweepReleaseDirs } from '../lib/release-dirs.ts';
 import { version } from '../lib/version.ts';
 import { createWatched } from '../lib/watched.ts';
-import { PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
+import { LEASE_CONFIRMATION_CAPABILITY, PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
 import { createPeerChannels } from '../rpc/channels.ts';
 import { createPeerClients } from '../rpc/peer-client.ts';
 import { openLiveTls } from '../rpc/tls.ts';
@@ -68,15 +68,28 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
   const { members, locks } = consul;
   const docker = createDockerEngine({ socket: config.docker.socket });
   const channels = createPeerChannels({ tls });
-  // The lease starts before gossip.
-  let cachedMembers: NodeGossip['members'] = () => undefined;
-  const leaseKv = createRelayedLeaseKv({
-    node,
-    local: consul.urgentKv,
-    members: () => cachedMembers(),
-    connect: ({ name, address }) => channels.to({ name, address, port }),
+  // The lease starts before the stored nodes are read, and before gossip.
+  const started: { recovery?: NodeRecovery; gossip?: NodeGossip } = {};
+  const knownNodes = () => [...(started.gossip?.members() ?? []), ...(started.recovery?.nodes() ?? [])];
+  const connect = ({ name, address }: { name: string; address: string }) =>
+    channels.to({ name, address, port });
+  const lease = await startLease({
+    config,
+    kv: createRelayedLeaseKv({
+      node,
+      local: consul.urgentKv,
+      members: () => started.gossip?.members(),
+      connect,
+    }),
+    confirm: createConfirmationRequest({
+      node,
+      nodes: knownNodes,
+      olderNodes: () => (started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, started.gossip) : []),
+      connect,
+    }),
+    engine: docker,
+    logger,
   });
-  const lease = await startLease({ config, kv: leaseKv, engine: docker, logger });
   const onExcluded = exitAsExcluded({ config, docker }, logger);
   const recovery = await openNodeRecovery({
     config,
@@ -87,6 +100,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     logger,
     onExcluded,
   });
+  started.recovery = recovery;
   const recoveryCheck = recovery.checkAll(signal);
   const store = await openVolumeStore(config.store);
   await sweepReleaseDirs(config.deploy);
@@ -103,7 +117,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     memory: createWatched<void>(undefined),
   };
   const view = watched.view.get;
-  const peers = { channels, port, address: createAddressResolver(members), tls };
+  const peers = { channels, port, address: createAddressResolver(members, knownNodes), tls };
   const gossip = createNodeGossip({
     node,
     members,
@@ -116,7 +130,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     counter: counters.gossip,
     onClock: watched.clock.set,
   });
-  cachedMembers = gossip.members;
+  started.gossip = gossip;
   let sources: ViewSources | undefined;
   const nodeSettings = await openNodeSettings(nodeConfig, logger);
   const proxies = await startProxies({

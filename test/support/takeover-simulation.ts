@@ -1,17 +1,21 @@
+import type { Lock } from '../../src/consul/lock.ts';
 import { revokeLease } from '../../src/engine/operations/coordinate.ts';
 import { decideFailover } from '../../src/lease/decision.ts';
+import { waitUntilLeaseExpires } from '../../src/lease/expiry.ts';
 import {
   createLeaseKeeper,
   type LeaseFile,
   type LeaseKeeper,
   type StoredLease,
 } from '../../src/lease/keeper.ts';
-import { createLeaseObserver } from '../../src/lease/observer.ts';
+import { createLeaseObserver, type LeaseObserver } from '../../src/lease/observer.ts';
 import {
   CONSUL_DETECTION_LAG_MS,
   GOSSIP_DETECTION_LAG_MS,
   LEASE_OVERDUE_AFTER_MS,
 } from '../../src/lease/timing.ts';
+import { leaseCovers } from '../../src/lease/value.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
 import { seededRandom } from './gossip-simulation.ts';
 import { createVirtualConsul } from './virtual-consul.ts';
 import { createVirtualTime } from './virtual-time.ts';
@@ -19,14 +23,19 @@ import { createVirtualTime } from './virtual-time.ts';
 const APP = 'app_m.1';
 const MASTER = 'node1';
 const SLAVE = 'node2';
+const THIRD = 'node3';
+const OTHERS = [SLAVE, THIRD];
 const silentLogger = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
  * A fault on a node that starts at `at` and lasts for `for`, both in milliseconds. For the kind
- * `backup`, Consul is restored at `at` from a backup whose age is `for`.
+ * `backup`, Consul is restored at `at` from a backup whose age is `for`. These kinds ignore `node`:
+ * - `island`: the master and its first slave reach only each other.
+ * - `new-slave`: the third node becomes the slave.
+ * - `manual`: an operator keeps trying to fail over to the third node.
  */
 export interface SimulatedFault {
-  kind: 'partition' | 'machine' | 'peer' | 'consul' | 'stop' | 'backup';
+  kind: 'partition' | 'machine' | 'peer' | 'consul' | 'stop' | 'backup' | 'island' | 'new-slave' | 'manual';
   node: 'node1' | 'node2';
   at: number;
   for: number;
@@ -37,14 +46,16 @@ export interface TakeoverSimulationResult {
    * The first time at which two nodes ran the app simultaneously, or undefined if they never did.
    */
   twoWritersAt: number | undefined;
-  /** The time at which the app first ran on the slave. */
+  /** The time at which the app first ran on another node. */
   takenOverAt: number | undefined;
+  /** How often the master stopped the app for lack of the lease. */
+  stops: number;
   /** The nodes that run the app at the end of the simulation. */
   running: string[];
 }
 
 /**
- * Simulates a master with its peer, a slave and Consul, using the real code for the lease and the
+ * Simulates a master with its peer, two other nodes and Consul, using the real code for the lease and the
  * failover decision. Docker, gossip and the failover operation are modelled with realistic delays.
  */
 export async function simulateTakeover(
@@ -65,18 +76,24 @@ export async function simulateTakeover(
         time.now() >= each.at &&
         time.now() < each.at + each.for,
     );
-  const isCut = (node: string) => () => hasFault(node, 'partition', 'machine', 'consul');
+  const isOnIsland = (node: string) =>
+    node !== THIRD && (hasFault(MASTER, 'island') || hasFault(SLAVE, 'island'));
+  const isCut = (node: string) => () => hasFault(node, 'partition', 'machine', 'consul') || isOnIsland(node);
+  const isLinked = (one: string, other: string) =>
+    isOnIsland(one) === isOnIsland(other) &&
+    ![one, other].some((node) => hasFault(node, 'partition', 'machine'));
   const record = { master: MASTER, slave: SLAVE as string | null };
   /** Set while an operation is starting the app and has not written the record yet. */
   let starting: string | undefined;
   const running = new Set<string>();
   let twoWritersAt: number | undefined;
   let takenOverAt: number | undefined;
+  let stops = 0;
 
   function markRunning(node: string): void {
     running.add(node);
     if (running.size > 1) twoWritersAt ??= time.now();
-    if (node === SLAVE) takenOverAt ??= time.now();
+    if (node !== MASTER) takenOverAt ??= time.now();
   }
 
   // The master.
@@ -103,8 +120,13 @@ export async function simulateTakeover(
       boot: `${boot}`,
       time,
       logger: silentLogger,
+      confirm: async (slave, signal) => {
+        if (isStopped()) throw new CoveyError('cancelled', 'the peer has stopped');
+        return call(MASTER, slave, signal, () => observerOf(slave).confirm(MASTER));
+      },
       stop: async (apps, { graceSeconds }) => {
         if (isStopped() || !apps.includes(APP) || !running.has(MASTER)) return { ran: [], failed: [] };
+        stops += 1;
         await time.sleep(between(50, graceSeconds * 1000 + 300), never);
         if (!isStopped()) running.delete(MASTER);
         return { ran: [APP], failed: [] };
@@ -112,10 +134,17 @@ export async function simulateTakeover(
     });
     keeper = instance;
     const recordsLoadedAt = time.now() + between(200, 1_500);
+    // The peer sees a new record only while it reaches Consul.
     const follow = () => {
       if (keeper !== instance) return;
-      if (isCut(MASTER)()) time.at(time.now() + 100, follow);
-      else instance.trackApps(() => (record.master === MASTER && record.slave ? [APP] : []), startApp);
+      time.at(time.now() + 300, follow);
+      if (isCut(MASTER)()) return;
+      const { master, slave } = record;
+      instance.trackApps(
+        () => (master === MASTER && slave ? [APP] : []),
+        startApp,
+        () => slave ?? undefined,
+      );
     };
     time.at(recordsLoadedAt, follow);
     void instance.run();
@@ -143,34 +172,52 @@ export async function simulateTakeover(
     keeper = undefined;
   }
 
-  // The slave.
-  const observer = createLeaseObserver(time.now);
-  let lastAlive = 0;
-  let lastReached = 0;
+  // The slave, and a third node that may become the slave.
+  const observers = new Map(OTHERS.map((node) => [node, createLeaseObserver(time.now)]));
+  const observerOf = (node: string) => observers.get(node) as LeaseObserver;
   const consulLag = between(4_000, 8_000);
   const gossipLag = between(2_000, 7_000);
+  /** The nodes that Consul reports as failed, from the view of a node that has a majority. */
+  const failed = new Set<string>();
 
-  function pollMaster(): void {
-    time.at(time.now() + 500, pollMaster);
+  /** Calls another peer. A call that is cut off may or may not arrive. */
+  async function call<T>(from: string, to: string, signal: AbortSignal, handle: () => T): Promise<T> {
+    const travel = () =>
+      time.sleep(random() < (network.slow ?? 0.02) ? between(0, 2_500) : between(1, 40), never);
+    const roundTrip = async () => {
+      await travel();
+      if (!isLinked(from, to)) throw new CoveyError('unavailable', 'no route');
+      const response = handle();
+      await travel();
+      if (!isLinked(from, to)) throw new CoveyError('unavailable', 'no route');
+      return response;
+    };
+    const aborted = new Promise<never>((_, reject) =>
+      signal.addEventListener('abort', reject, { once: true }),
+    );
+    return Promise.race([roundTrip(), aborted]);
+  }
+
+  function watchMaster(node: string, last = { alive: 0, reached: 0 }): void {
+    time.at(time.now() + 500, () => watchMaster(node, last));
+    const observer = observerOf(node);
     // A node that is cut off itself sees the other nodes as failed.
-    if (!isCut(MASTER)() && !isCut(SLAVE)()) lastAlive = time.now();
-    const isPeerUnreachable =
-      hasFault(MASTER, 'partition', 'machine', 'peer', 'stop') || hasFault(SLAVE, 'partition');
-    if (!isPeerUnreachable) lastReached = time.now();
-    if (isCut(SLAVE)()) return;
-    if (record.slave !== SLAVE) return;
+    if (!isCut(MASTER)() && !isCut(node)()) last.alive = time.now();
+    if (isLinked(node, MASTER) && !hasFault(MASTER, 'peer', 'stop')) last.reached = time.now();
+    const isAlive = time.now() - last.alive < consulLag;
+    const isReached = time.now() - last.reached < gossipLag;
+    if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_DETECTION_LAG_MS);
+    if (isLinked(node, MASTER) && (observer.leaseOf(MASTER)?.silentFor ?? 0) > LEASE_OVERDUE_AFTER_MS)
+      observer.markAlive(MASTER, time.now());
+    if (isCut(node)()) return;
+    if (isAlive) observer.markAlive(MASTER, time.now() - CONSUL_DETECTION_LAG_MS);
+    if (node === THIRD) failed[isAlive ? 'delete' : 'add'](MASTER);
     // Watched keys arrive late, especially after the node was cut off.
     const entries = consul.entries();
     time.at(time.now() + between(5, random() < 0.1 ? 3_000 : 100), () => {
-      if (!isCut(SLAVE)()) observer.updateLeases(entries);
+      if (!isCut(node)()) observer.updateLeases(entries);
     });
-    const isAlive = time.now() - lastAlive < consulLag;
-    const isReached = time.now() - lastReached < gossipLag;
-    if (isAlive) observer.markAlive(MASTER, time.now() - CONSUL_DETECTION_LAG_MS);
-    if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_DETECTION_LAG_MS);
-    const isMachineUp = !hasFault(MASTER, 'partition', 'machine') && !hasFault(SLAVE, 'partition');
-    if (isMachineUp && (observer.leaseOf(MASTER)?.silentFor ?? 0) > LEASE_OVERDUE_AFTER_MS)
-      observer.markAlive(MASTER, time.now());
+    if (record.slave !== node || starting !== undefined) return;
     const observed = observer.leaseOf(MASTER);
     const decision = decideFailover({
       master: MASTER,
@@ -179,58 +226,86 @@ export async function simulateTakeover(
       isConsulReachable: true,
       unfinishedOn: undefined,
       state: isAlive ? 'alive' : 'failed',
-      reachedBy: isReached ? ['node3'] : [],
+      reachedBy: isReached ? [node] : [],
       lease: observed && {
         ...observed,
-        covers: observed.lease.apps.includes(APP),
+        covers: leaseCovers(observed.lease, APP, node),
         guarded: observed.lease.guarded,
       },
       volumes: [{ volume: 'v', age: 0 }],
     });
-    if (starting !== undefined) return;
-    const notBefore = time.now() + 10_000 - (observed?.silentFor ?? 0);
-    if (decision.verdict === 'take over' && observed) void takeOver({ ...observed.lease, notBefore });
-  }
-
-  async function takeOver(lease: { incarnation: string; counter: number; notBefore: number }): Promise<void> {
-    const lock = consul.lock(isCut(SLAVE));
-    if (lock === undefined) return;
-    starting = '';
-    try {
-      await time.sleep(between(100, 1_500), lock.signal);
-      const kv = consul.from(isCut(SLAVE)) as Parameters<typeof revokeLease>[0]['kv'];
-      const fence = { holder: MASTER, ...lease };
+    if (decision.verdict !== 'take over' || !observed) return;
+    const fence = { holder: MASTER, ...observed.lease, notBefore: time.now() + 10_000 - observed.silentFor };
+    const kv = consul.from(isCut(node)) as Parameters<typeof revokeLease>[0]['kv'];
+    const withdraw = async () => observer.withdraw(MASTER);
+    void takeOver(node, async (lock) => {
       await revokeLease(
-        { kv, node: SLAVE, memory: { lease: observer.leaseOf }, time },
+        { kv, node, memory: { lease: observer.leaseOf }, time, withdraw },
         lock,
         fence,
         lock.signal,
       );
-      starting = SLAVE;
+      if (observer !== observerOf(node)) throw new CoveyError('cancelled', 'the peer has restarted');
+    });
+  }
+
+  /** An operator fails over to the third node as soon as that is allowed, and powers nothing off. */
+  function failOverManually(until: number): void {
+    if (time.now() < until) time.at(time.now() + 1_000, () => failOverManually(until));
+    if (!failed.has(MASTER) || record.master !== MASTER || starting !== undefined) return;
+    void takeOver(THIRD, async ({ signal }) => {
+      const expiry = {
+        observe: () => observerOf(THIRD).leaseOf(MASTER),
+        // Without the slave, the plan warns and the operator cancels.
+        withdraw: (slave: string) => call(THIRD, slave, signal, () => observerOf(slave).withdraw(MASTER)),
+        time,
+      };
+      await waitUntilLeaseExpires(expiry, { app: APP, master: MASTER }, signal);
+    });
+  }
+
+  async function takeOver(node: string, fence: (lock: Lock) => Promise<void>): Promise<void> {
+    const lock = consul.lock(isCut(node));
+    if (lock === undefined) return;
+    starting = '';
+    try {
+      await time.sleep(between(100, 1_500), lock.signal);
+      await fence(lock);
+      starting = node;
       await time.sleep(between(300, 2_000), lock.signal);
       lock.signal.throwIfAborted();
-      markRunning(SLAVE);
+      markRunning(node);
       await time.sleep(between(300, 1_500), lock.signal);
-      while (isCut(SLAVE)()) {
+      while (isCut(node)()) {
         lock.signal.throwIfAborted();
         await time.sleep(200, lock.signal);
       }
       lock.signal.throwIfAborted();
-      Object.assign(record, { master: SLAVE, slave: null });
+      Object.assign(record, { master: node, slave: null });
       starting = undefined;
     } catch {
       // The operation is undone. Its journal is removed once Consul is reachable.
       await time.sleep(between(50, 2_000), never);
-      running.delete(SLAVE);
-      while (isCut(SLAVE)()) await time.sleep(200, never);
+      running.delete(node);
+      while (isCut(node)()) await time.sleep(200, never);
       starting = undefined;
     }
     await lock.release();
   }
 
+  function changeSlave(): void {
+    if (record.master === MASTER && starting === undefined) record.slave = THIRD;
+  }
+
   markRunning(MASTER);
   startPeer();
-  time.at(500, pollMaster);
+  for (const node of OTHERS) time.at(500, () => watchMaster(node));
+  for (const { kind, node, at, for: durationMs } of faults) {
+    if (kind === 'new-slave') time.at(at, changeSlave);
+    if (kind === 'manual') time.at(at, () => failOverManually(at + durationMs));
+    if (kind === 'peer' && node !== MASTER)
+      time.at(at, () => observers.set(node, createLeaseObserver(time.now)));
+  }
   for (const { at, for: age } of faults.filter(({ kind }) => kind === 'backup'))
     time.at(at - age, () => time.at(at, consul.backUp()));
   for (const fault of faults.filter(({ node }) => node === MASTER)) {
@@ -259,5 +334,5 @@ export async function simulateTakeover(
     }
   }
   await time.runTo(durationMs);
-  return { twoWritersAt, takenOverAt, running: [...running] };
+  return { twoWritersAt, takenOverAt, stops, running: [...running] };
 }

@@ -160,7 +160,11 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
       heldForMs = hold.age();
     },
     maintenanceOf: (operation) => createMaintenanceSwitch(deps.kv, lock, app, operation),
-    acquireLease: (lease, signal) => revokeLease(deps, lock, lease, signal),
+    acquireLease: (lease, signal) => {
+      const withdraw = async () =>
+        (await deps.peer(deps.node).WithdrawConfirmation({ master: lease.holder }, { signal })).remainingMs;
+      return revokeLease({ ...deps, withdraw }, lock, lease, signal);
+    },
     unlock,
     commit,
     acknowledge,
@@ -262,7 +266,12 @@ async function skipIfUnsupported(running: Promise<unknown>, report: ReportStepPr
  * the app's lock is lost.
  */
 export async function revokeLease(
-  deps: Pick<EngineContext, 'kv' | 'node'> & { memory: Pick<Memory, 'lease'> } & { time?: Clock },
+  deps: Pick<EngineContext, 'kv' | 'node'> & {
+    memory: Pick<Memory, 'lease'>;
+    /** See `LeaseObserver.withdraw`. */
+    withdraw(): Promise<number>;
+    time?: Clock;
+  },
   lock: Pick<Lock, 'guard' | 'key'>,
   { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
   signal: AbortSignal,
@@ -281,13 +290,12 @@ export async function revokeLease(
         hint: `Check the peer on ${holder}. If the machine is permanently lost, deploy with \`--from-replica\`.`,
       },
     );
+  if ((await deps.withdraw()) > 0) throw leaseRenewedError(holder);
   for (;;) {
     const found = await kv.get(key, { signal, consistent: true });
     const lease = found && parseLease(found.value);
     if (!found || lease?.incarnation !== incarnation || lease.counter !== counter)
-      throw new CoveyError('refused', `${holder} has renewed its lease, so it is not lost.`, {
-        hint: `No action is needed: the app keeps running on ${holder}.`,
-      });
+      throw leaseRenewedError(holder);
     // `takes` changes the value, because Consul keeps the old index if a value is unchanged.
     const revoked = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };
     const write = { op: 'cas', key, value: formatLease(revoked), index: found.modifyIndex } as const;
@@ -295,4 +303,10 @@ export async function revokeLease(
     if (written.ok) return;
     if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(lock.key);
   }
+}
+
+function leaseRenewedError(holder: string): CoveyError {
+  return new CoveyError('refused', `${holder} has renewed its lease, so it is not lost.`, {
+    hint: `No action is needed: the app keeps running on ${holder}.`,
+  });
 }

@@ -146,7 +146,10 @@ function takeoverWarnings(input: DeployInput, old: AppRecord): Problem[] {
     });
   });
   if (old.slave && old.slave !== master) {
-    const message = `The app's slave is ${old.slave}, which may have newer replicas than ${master}.`;
+    const newer = `The app's slave is ${old.slave}, which may have newer replicas than ${master}.`;
+    const message = input.live.includes(old.slave)
+      ? newer
+      : `${newer} If ${old.master} can still reach ${old.slave}, the app is running there. Power off ${old.master} first.`;
     warnings.push(createWarning('failover-other-replica', { node: old.slave, message }));
   }
   const message = `${old.master} is down. When it returns, its copy of the app is stopped, and its data is saved as a snapshot that \`covey status\` lists.`;

@@ -1,6 +1,10 @@
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { waitUntilLeaseExpires } from '../../lease/expiry.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+
+type LostMasterDeps = Pick<ClusterContext, 'peer' | 'logger' | 'memory'>;
 
 /** A failover from a master that is really lost is delayed by at most this long. */
 const PROBE_TIMEOUT_MS = 2_000;
@@ -11,7 +15,8 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
 /**
  * Returns a check for an operation that an operator runs without the app's master. Consul also
  * reports a node as failed if only its agent is down, so the check queries the master's peer. It
- * passes if that peer does not respond: only the operator can tell a dead node from a cut-off one.
+ * passes if that peer does not respond: only the operator can tell a dead node from a cut-off one. For
+ * an app with automatic failover, it also waits until the master's lease has expired.
  *
  * Call the check before the operation, whose recovery abandons unfinished steps on the master, and
  * again under the lock, because the master may have changed. Each master is queried only once, and
@@ -19,9 +24,10 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
  * @throws CoveyError `refused`, from the check, if the app still runs on its master
  */
 export function createLostMasterCheck(
-  { peer, logger }: Pick<ClusterContext, 'peer' | 'logger'>,
+  deps: LostMasterDeps,
   signal: AbortSignal,
 ): (app: ExistingRecord, live: readonly string[]) => Promise<void> {
+  const { peer, logger } = deps;
   const queried = new Set<string>();
 
   async function activeContainers(app: string, node: string): Promise<string[]> {
@@ -47,7 +53,12 @@ export function createLostMasterCheck(
     if (live.includes(master) || queried.has(master)) return;
     queried.add(master);
     const containers = await activeContainers(name, master);
-    if (containers.length === 0) return;
+    const expiry = {
+      observe: () => deps.memory.lease(master),
+      withdraw: (slave: string) => withdrawConfirmation(deps, { master, slave }, signal),
+      time: systemClock,
+    };
+    if (containers.length === 0) return await waitUntilLeaseExpires(expiry, { app: name, master }, signal);
     throw new CoveyError(
       'refused',
       `${name} is still running on its master ${master}, although Consul does not report that node as alive.`,
@@ -56,4 +67,24 @@ export function createLostMasterCheck(
       },
     );
   };
+}
+
+/** Returns the milliseconds left of the slave's promise, or 0 if the slave does not respond. */
+async function withdrawConfirmation(
+  { peer, logger }: LostMasterDeps,
+  { master, slave }: { master: string; slave: string },
+  signal: AbortSignal,
+): Promise<number> {
+  try {
+    return (await peer(slave).WithdrawConfirmation({ master }, { signal, deadline: PROBE_TIMEOUT_MS }))
+      .remainingMs;
+  } catch (thrown) {
+    signal.throwIfAborted();
+    // An older peer makes no promises. If the slave is down too, the plan has a warning.
+    logger.info(
+      { target: slave, reason: asCoveyError(thrown).message },
+      'The slave did not report its confirmations',
+    );
+    return 0;
+  }
 }

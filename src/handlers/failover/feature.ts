@@ -1,4 +1,4 @@
-import type { RestartApp } from '../../lease/keeper.ts';
+import type { RestartApp } from '../../lease/enforcer.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
 import { failOverAutomatically } from '../apps/deploy/handler.ts';
 import type { Core, Feature } from '../feature.ts';
@@ -7,6 +7,7 @@ import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automat
 import { failoverProblemSource } from './readiness.ts';
 import { FAILOVER_ACCESS_RULES } from './rules.ts';
 import { failoverHandler, setFailoverHandler } from './settings-handlers.ts';
+import { withStopHistory } from './stop-history.ts';
 
 /**
  * Automatic failover: takes over the apps whose slave this node is when their master is lost, and
@@ -30,7 +31,7 @@ export function failoverFeature(
     tasks: {
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);
-        lease.follow(watched.view.get, reconciler.startWithLease);
+        lease.follow(watched.view.get, withStopHistory(engine, reconciler.startWithLease));
         await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);
       },
     },

@@ -8,6 +8,7 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { FailoverSituation } from '../../lease/decision.ts';
+import { leaseCovers } from '../../lease/value.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
 
@@ -32,7 +33,7 @@ export function failoverSituationOf(
     state: memberStateOf(memory.members(), master),
     reachedBy: nodesReaching(memory.nodes(), master),
     lease: lease && {
-      covers: lease.lease.apps.includes(name),
+      covers: leaseCovers(lease.lease, name, slave),
       guarded: lease.lease.guarded,
       silentFor: lease.silentFor,
       hasChanged: lease.hasChanged,

@@ -2,6 +2,7 @@ import { reportedPeers } from '../../cluster/node-support.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { version } from '../../lib/version.ts';
 import type { DoctorFeature } from '../doctor/feature.ts';
+import { leaseConfirmationHandlers } from '../failover/lease-handlers.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { TenantsFeature } from '../tenants/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
@@ -33,6 +34,7 @@ export function nodesFeature(
     gossip,
     proxies,
     watched,
+    guards,
     cluster,
     recovery,
   }: Core & { recovery: NodeRecovery },
@@ -89,6 +91,7 @@ export function nodesFeature(
         Forget: forgetHandler({ ...cluster, membership }),
         SetConsulRole: setConsulRoleHandler({ ...agentDeps, directory: consulClusterDirectory(config) }),
         RelayLease: relayLeaseHandler(consul.kv, cluster.insecure),
+        ...leaseConfirmationHandlers(guards.lease.signs),
         ProbeNode: network.probeNode,
         ...recoveryPeerHandlers(recoveryDeps, network.firewall.onCallFrom),
       },

@@ -1,6 +1,7 @@
 import { additionalNodes } from '../../app/definition/balanced.ts';
 import { protectionGoalOf } from '../../app/protection-goal.ts';
 import { isAppStopped } from '../../app/stopped.ts';
+import { currentReportOf } from '../../cluster/node-reports.ts';
 import { nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import { balancedRows, quorumRows } from '../../cluster/services.ts';
 import type { AffectedApp__Output as AffectedApp } from '../../generated/covey/v1/AffectedApp.ts';
@@ -87,8 +88,9 @@ function outcomeOf(app: AssessedApp, loss: Loss): { effect: string; reason?: str
     record.slave !== null && protectionGoalOf(record).failover === 'automatic' && !isAppStopped(record);
   if (record.master === node)
     return runsWithoutMaster(app, loss) ? { effect: 'fewer-nodes' } : { effect: 'down', reason: risk.reason };
-  if (hasLease && !keepsMajority)
-    return { effect: 'stops', reason: 'an app with automatic failover needs a Consul majority' };
+  const keepsSlave = record.slave !== node && currentReportOf(loss.health.nodes, record.slave) !== undefined;
+  if (hasLease && !keepsMajority && !keepsSlave)
+    return { effect: 'stops', reason: 'an app with automatic failover needs its slave or a Consul majority' };
   if (record.slave === node) return { effect: 'loses-replica' };
   return additionalNodes(record).includes(node) ? { effect: 'fewer-nodes' } : undefined;
 }

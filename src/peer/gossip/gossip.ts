@@ -24,6 +24,7 @@ import {
   APP_SETTINGS_CAPABILITY,
   CONSUL_ROLE_CAPABILITY,
   DATA_FILES_CAPABILITY,
+  LEASE_CONFIRMATION_CAPABILITY,
   PROXY_TLS_CAPABILITY,
 } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
@@ -86,6 +87,7 @@ export function createNodeGossip(deps: {
       CONSUL_ROLE_CAPABILITY,
       PROXY_TLS_CAPABILITY,
       DATA_FILES_CAPABILITY,
+      LEASE_CONFIRMATION_CAPABILITY,
     ],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),

@@ -4,7 +4,7 @@ import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../ap
 import { appIn, type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { startRelease } from '../../engine/actions/start-release.ts';
-import type { RestartApp } from '../../lease/keeper.ts';
+import type { RestartApp } from '../../lease/enforcer.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -4,7 +4,7 @@ import type { Kv } from '../../consul/kv.ts';
 import { stepKindOf } from '../../engine/actions/table.ts';
 import { readJournal } from '../../engine/journal.ts';
 import type { Action } from '../../engine/plan.ts';
-import type { RestartApp } from '../../lease/keeper.ts';
+import type { RestartApp } from '../../lease/enforcer.ts';
 import type { StopApps } from '../../lease/stopping.ts';
 import { LEASE_RENEW_TIMEOUT_MS, LEASE_STOP_AFTER_MS } from '../../lease/timing.ts';
 import { type Clock, sinceBootClock, startDeadline } from '../../lib/clock.ts';

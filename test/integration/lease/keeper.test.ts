@@ -92,7 +92,7 @@ it('a lease that a slave has taken cannot be renewed, and the apps stop immediat
   const stopped = until(() => running.size === 0, 20_000);
   const fence = { holder: 'node1', incarnation, counter, notBefore: 0 };
   const takeover = revokeLease(
-    { kv, memory: { lease: () => undefined }, node: 'node2' },
+    { kv, memory: { lease: () => undefined }, node: 'node2', withdraw: async () => 0 },
     lock,
     fence,
     signal,

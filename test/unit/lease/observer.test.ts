@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createLeaseObserver, type LeaseObserver } from '../../../src/lease/observer.ts';
+import { LEASE_PROMISE_MS } from '../../../src/lease/timing.ts';
 import { formatLease, type Lease, parseLease } from '../../../src/lease/value.ts';
 
 const lease: Lease = { incarnation: 'a', counter: 1, apps: ['app'], guarded: true };
@@ -59,4 +60,15 @@ it('signs of life are measured from the last renewal, and an older one does not 
   expect(observer.leaseOf('node1')?.seenAfter).toBe(7_000);
   observer.updateLeases(entries({ counter: 2 }));
   expect(observer.leaseOf('node1')?.seenAfter).toBe(0);
+});
+
+it('a confirmation rules out a failover for its duration, and a failover changes the epoch', () => {
+  now += LEASE_PROMISE_MS - 1;
+  expect(observer.withdraw('node1'), 'the previous peer may have made a promise').toBe(1);
+  const epoch = observer.confirm('node1');
+  now += LEASE_PROMISE_MS - 1;
+  expect([observer.withdraw('node1'), observer.confirm('node1')]).toEqual([1, epoch]);
+  now += LEASE_PROMISE_MS;
+  expect(observer.withdraw('node1')).toBe(0);
+  expect(observer.confirm('node1')).not.toBe(epoch);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createLeaseEnforcer } from '../../../src/lease/keeper.ts';
+import { createLeaseEnforcer } from '../../../src/lease/enforcer.ts';
 import { createAppStopper } from '../../../src/lease/stopping.ts';
 import { MAX_GRACEFUL_STOPS } from '../../../src/lease/timing.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
@@ -96,4 +96,20 @@ it('a restart is aborted if the lease is lost again, and is retried later', asyn
   await enforcer.startAgain(start, signal);
   await enforcer.startAgain(start, signal);
   expect(started).toEqual(['a']);
+});
+
+it('an app that is slow to restart delays neither the start nor the retry of another app', async () => {
+  const enforcer = createLeaseEnforcer(async (apps) => ({ ran: [...apps], failed: [] }), {
+    error: () => undefined,
+  });
+  await enforcer.stopAll(['slow', 'quick'], 5_000);
+  const attempts: string[] = [];
+  const start = (app: string, _signal: AbortSignal, stoppedAt?: number) => {
+    attempts.push(`${app} ${typeof stoppedAt}`);
+    return app === 'slow' ? new Promise<boolean>(() => undefined) : Promise.resolve(false);
+  };
+  const { signal } = new AbortController();
+  await enforcer.startAgain(start, signal);
+  await enforcer.startAgain(start, signal);
+  expect(attempts).toEqual(['slow number', 'quick number', 'quick number']);
 });

@@ -13,7 +13,15 @@ const seeds = (count: number) => Array.from({ length: count }, (_, index) => ind
 function randomFaults(seed: number): SimulatedFault[] {
   const random = seededRandom(seed * 7919);
   const between = (min: number, max: number) => min + random() * (max - min);
-  const kinds: readonly SimulatedFault['kind'][] = ['partition', 'machine', 'peer', 'consul', 'stop'];
+  const kinds: readonly SimulatedFault['kind'][] = [
+    'partition',
+    'machine',
+    'peer',
+    'consul',
+    'stop',
+    'island',
+    'new-slave',
+  ];
   return Array.from({ length: 1 + Math.floor(random() * 5) }, () => {
     const kind = kinds[Math.floor(random() * kinds.length)] ?? 'partition';
     const node = random() < 0.75 || kind === 'machine' ? 'node1' : 'node2';
@@ -40,6 +48,25 @@ function restoreScenario(seed: number): SimulatedFault[] {
   ];
 }
 
+/** Returns a scenario in which the slave confirms the lease, around a change of the slave or a manual failover. */
+function confirmationScenario(seed: number): SimulatedFault[] {
+  const random = seededRandom(seed * 7919);
+  const between = (min: number, max: number) => min + random() * (max - min);
+  const node = 'node1';
+  const at = between(12_000, 20_000);
+  return [
+    { kind: random() < 0.5 ? 'island' : 'consul', node, at, for: between(10_000, 80_000) },
+    { kind: random() < 0.5 ? 'new-slave' : 'manual', node, at: at + between(-2_000, 1_000), for: 60_000 },
+    {
+      kind: 'peer',
+      node: random() < 0.5 ? node : 'node2',
+      at: between(20_000, 60_000),
+      for: between(200, 2_000),
+    },
+    { kind: 'partition', node, at: between(20_000, 70_000), for: between(500, 30_000) },
+  ];
+}
+
 const faultAt = (
   kind: SimulatedFault['kind'],
   at: number,
@@ -63,6 +90,20 @@ describe('two nodes never run the app at the same time', () => {
     }
     // Without enough takeovers, the test would show nothing.
     expect(takeovers).toBeGreaterThan(RUNS / 10);
+  });
+
+  it('if the slave confirms the lease during a change of the slave or a manual failover', {
+    timeout: 600_000,
+  }, async () => {
+    const runs = Math.ceil(RUNS / 4);
+    let takeovers = 0;
+    for (const seed of seeds(runs)) {
+      const faults = confirmationScenario(seed);
+      const { twoWritersAt, takenOverAt } = await simulateTakeover(seed, faults, 120_000);
+      if (takenOverAt !== undefined) takeovers += 1;
+      expect(twoWritersAt, `seed ${seed}: ${JSON.stringify(faults)}`).toBeUndefined();
+    }
+    expect(takeovers).toBeGreaterThan(runs / 10);
   });
 
   it('if Consul is restored from a backup with the lease of an earlier peer', {
@@ -114,6 +155,34 @@ describe('the slave', () => {
 });
 
 describe('the master', () => {
+  const outage = faultAt('island', 20_000, { for: 60_000 });
+  it.each<[string, SimulatedFault[]]>([
+    ['only it loses Consul', [faultAt('consul', 20_000, { for: 60_000 })]],
+    ['it and its slave lose Consul', [outage]],
+    ['its peer crashes during an outage of Consul', [outage, faultAt('peer', 40_000, { for: 8_000 })]],
+    [
+      'its peer is restarted twice during an outage of Consul',
+      [outage, faultAt('stop', 30_000, { for: 8_000 }), faultAt('stop', 50_000, { for: 8_000 })],
+    ],
+    [
+      'an operator tries to fail over',
+      [faultAt('consul', 20_000, { for: 60_000 }), faultAt('manual', 20_000)],
+    ],
+  ])('never stops its app if %s', async (_label, faults) => {
+    for (const seed of seeds(10)) {
+      const { stops, running } = await simulateTakeover(seed, faults, 100_000, { slow: 0, lossy: 0 });
+      expect([stops, running], `seed ${seed}`).toEqual([0, ['node1']]);
+    }
+  });
+
+  it('is replaced by its slave if its machine dies after it has lost Consul', async () => {
+    const faults = [faultAt('consul', 20_000), faultAt('machine', 50_000)];
+    for (const seed of seeds(10))
+      expect((await simulateTakeover(seed, faults, 70_000, { slow: 0, lossy: 0 })).running).toEqual([
+        'node2',
+      ]);
+  });
+
   it('restarts its app after a partition that is shorter than the failover delay', async () => {
     for (const seed of seeds(20)) {
       const { running } = await simulateTakeover(

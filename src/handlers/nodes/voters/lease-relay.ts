@@ -1,12 +1,12 @@
 import type { Kv } from '../../../consul/kv.ts';
 import type { Member } from '../../../consul/members.ts';
 import { randomSample } from '../../../gossip/gossip.ts';
+import type { RequestConfirmation } from '../../../lease/confirmations.ts';
 import { leaseKey, parseLease } from '../../../lease/value.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { PeerConnection } from '../../../rpc/connection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { peerMethods } from '../../../rpc/proto.ts';
-import { hasNonVoters } from './manager.ts';
 
 /** Two of five voters may be down. */
 const RELAYS_PER_READ = 3;
@@ -16,9 +16,9 @@ const RELAY_MEMORY_MS = 120_000;
 type LeaseKv = Pick<Kv, 'get' | 'transaction'>;
 
 /**
- * Returns the store for this node's lease. In a cluster with non-voters, the local agent can be
- * unavailable for longer than the lease: it restarts to change its role, and a client keeps using a
- * dead server until gossip detects the failure. A read therefore also goes to the peers of some
+ * Returns the store for this node's lease. The local agent can be unavailable for longer than the
+ * lease: it crashes, it restarts to change its role, and a client keeps using a dead server until gossip
+ * detects the failure. A read therefore also goes to the peers of some
  * voters, and writes follow the route that responded first. The lease keeper reads after every
  * failed write. Each write is a compare-and-set, so the route has no effect on safety.
  */
@@ -35,8 +35,7 @@ export function createRelayedLeaseKv(deps: {
   function currentRelays(): Member[] {
     const members = deps.members() ?? [];
     const voters = members.filter(({ name, server, state }) => server && state === 'alive' && name !== node);
-    if (hasNonVoters(members) && voters.length > 0)
-      relays = { voters, until: performance.now() + RELAY_MEMORY_MS };
+    if (voters.length > 0) relays = { voters, until: performance.now() + RELAY_MEMORY_MS };
     return performance.now() < relays.until ? relays.voters : [];
   }
 
@@ -62,6 +61,27 @@ export function createRelayedLeaseKv(deps: {
       const { index } = await deps.connect(route).call(peerMethods.RelayLease, request, signal && { signal });
       return index === 0 ? { ok: false, failures: [] } : { ok: true, indexes: new Map([[write.key, index]]) };
     },
+  };
+}
+
+/**
+ * Returns the function with which this node asks a slave to confirm its lease.
+ * @param deps.olderNodes returns the nodes whose peers would fail over without asking the slave
+ */
+export function createConfirmationRequest(deps: {
+  node: string;
+  nodes: () => readonly Pick<Member, 'name' | 'address'>[];
+  olderNodes: () => readonly string[];
+  connect: (member: Pick<Member, 'name' | 'address'>) => Pick<PeerConnection, 'call'>;
+}): RequestConfirmation {
+  return async (slave, signal) => {
+    const older = deps.olderNodes();
+    if (older.length > 0)
+      throw new CoveyError('refused', `An older version of covey runs on ${older.join(', ')}.`);
+    const member = deps.nodes().find(({ name }) => name === slave);
+    if (!member) throw new CoveyError('not-found', `The address of ${slave} is unknown.`);
+    return (await deps.connect(member).call(peerMethods.ConfirmLease, { master: deps.node }, { signal }))
+      .epoch;
   };
 }
 

@@ -39,7 +39,7 @@ interface VoterManagerDeps {
 }
 
 /** Returns true if some nodes are not voters, or will not stay voters. */
-export function hasNonVoters(members: readonly Member[]): boolean {
+function hasNonVoters(members: readonly Member[]): boolean {
   const present = members.filter(({ state }) => state !== 'left');
   return present.length > MAX_VOTERS || present.some(({ server }) => !server);
 }

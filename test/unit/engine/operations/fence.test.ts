@@ -28,7 +28,7 @@ const unseen = { lease: () => undefined };
 
 async function revoke(
   node: string,
-  more: { guard?: { session: string }; seenAfter?: number } = {},
+  more: { guard?: { session: string }; seenAfter?: number; promisedMs?: number } = {},
 ): Promise<unknown> {
   const lock = consul.lock(() => false) ?? {
     guard: { op: 'check-session', key: 'lock', session: 'gone' } as const,
@@ -42,7 +42,12 @@ async function revoke(
     hasChanged: true,
   };
   const memory = seenAfter === undefined ? unseen : { lease: () => ({ ...seen, seenAfter }) };
-  const revoking = revokeLease({ kv, node, memory, time }, { key: 'lock', guard }, fence, signal).then(
+  const revoking = revokeLease(
+    { kv, node, memory, time, withdraw: async () => more.promisedMs ?? 0 },
+    { key: 'lock', guard },
+    fence,
+    signal,
+  ).then(
     () => undefined,
     (thrown: unknown) => thrown,
   );
@@ -72,7 +77,7 @@ describe('the lease of a lost master', () => {
     const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
     const lock = { key: 'lock', guard: { op: 'check-session', key: 'lock', session: '' } as const };
     const revoking = revokeLease(
-      { kv, node: 'node2', memory: unseen, time },
+      { kv, node: 'node2', memory: unseen, time, withdraw: async () => 0 },
       lock,
       { ...fence, notBefore: 9_000 },
       signal,
@@ -110,6 +115,12 @@ describe('the lease of a lost master', () => {
   it('is revoked if the machine was last seen no later than the deadline to stop its apps', async () => {
     await put({});
     expect(await revoke('node2', { seenAfter: 5_000 })).toBeUndefined();
+  });
+
+  it('is not revoked while a confirmation by this node is valid', async () => {
+    await put({});
+    expect(await revoke('node2', { promisedMs: 1 })).toMatchObject({ code: 'refused' });
+    expect(lease()?.taken_by).toBeUndefined();
   });
 
   it('is not revoked if it does not exist', async () => {

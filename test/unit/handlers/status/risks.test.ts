@@ -206,11 +206,11 @@ describe('the simulated loss of a node', () => {
     });
   });
 
-  it('counts only voters, and stops the apps with a lease if the majority is lost', async () => {
+  it('counts only voters, and stops an app with a lease if its slave and the majority are lost', async () => {
     const cluster = { count: 7, nodes: { n4: { reachable: false }, n5: { reachable: false } } };
     const { ifLost } = await status(apps, { ...cluster, ifLost: 'n1' });
     expect(ifLost).toMatchObject({ keepsMajority: false, voters: 5, votersLeft: 2 });
-    expect(ifLost?.apps?.map(({ effect }) => effect)).toEqual(['down', 'down', 'stops', 'stops']);
+    expect(ifLost?.apps?.map(({ effect }) => effect)).toEqual(['down', 'down', 'stops']);
     expect((await status(apps, { ...cluster, ifLost: 'n7' })).ifLost).toMatchObject({
       keepsMajority: true,
       apps: [],
