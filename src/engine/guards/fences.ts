@@ -17,6 +17,8 @@ export interface Fences {
    * queried, `failed` if the number cannot be written to disk
    */
   pass(app: string, fence: number): Promise<void>;
+  /** Counts the calls of `pass` since this peer started. Each step and each transfer of an operation makes one. */
+  passCount(app: string): number;
   /**
    * Call before background work acquires the app's lock. If the lock's index is lower than a number
    * that this process has accepted, a restore of Consul may have interrupted that operation. Its
@@ -73,7 +75,11 @@ export async function openFences(directory: string, deps?: FenceDeps): Promise<F
   /** The last number that this process accepted, and when it first found the lock's index lower. */
   const accepted = new Map<string, { fence: number; lowerSince?: number }>();
 
+  const passCounts = new Map<string, number>();
+  const passCount = (app: string) => passCounts.get(app) ?? 0;
+
   return {
+    passCount,
     assertNoLostJournal: async (app) => {
       const last = accepted.get(app);
       if (!last || ((await readLockIndex(app, deps)) ?? 0) >= last.fence) return;
@@ -82,6 +88,7 @@ export async function openFences(directory: string, deps?: FenceDeps): Promise<F
         throw new CoveyError('locked', `A restore of Consul may have interrupted an operation on ${app}.`);
     },
     pass: async (app, fence) => {
+      passCounts.set(app, passCount(app) + 1);
       while (!isInOrder(app, fence)) {
         const last = lastOf(app);
         if ((await readLockIndex(app, deps)) !== fence) throw lostLockError(app);

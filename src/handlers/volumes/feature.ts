@@ -25,7 +25,9 @@ import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
 import { VOLUME_ACCESS_RULES } from './rules.ts';
 import { openNodeSnapshotSets } from './sets/node-sets.ts';
+import { createReplicationGate } from './sets/replication-gate.ts';
 import { nodeSnapshotsHandler, snapshotsHandler } from './snapshots.ts';
+import { createSnapshotAdmission } from './transfers/admission.ts';
 import { startVolumeTransfers, type VolumeTransfers } from './transfers/volume-transfers.ts';
 import { startVolumeDriver } from './volume-driver.ts';
 import { volumeProblemSource, volumesHandler } from './volumes.ts';
@@ -75,7 +77,10 @@ export async function volumesFeature({
   const replicationChanges = createWatched<void>(undefined);
   const replicas = await openReplicationStates(config.state, logger, replicationChanges.set);
   const purgeTimes = await openPurgeTimes(config.state, logger);
-  const transfers = await startVolumeTransfers({ ...peers, config, store, fences, kv, logger });
+  const { consulHasLeader } = gossip;
+  const gate = createReplicationGate({ node, kv, fences, lease: guards.lease.keeper, consulHasLeader });
+  const admit = createSnapshotAdmission({ node, kv, fences, view: watched.view.get, consulHasLeader });
+  const transfers = await startVolumeTransfers({ ...peers, config, store, admit, logger });
   const { pins, guard, pace, handOff, isPinned, isShared } = transfers;
   const idle = createIdleReplicas({
     store,
@@ -139,7 +144,7 @@ export async function volumesFeature({
       // Short intervals have their own slots, so that they never wait for the many other volumes.
       replicationJobs(replication, (every) => every < MINUTE_MS),
       replicationJobs(replication, (every) => every >= MINUTE_MS),
-      setReplicationJobs({ node, kv, store, sets, replicas, handOff, idle, logger }),
+      setReplicationJobs({ node, gate, store, sets, replicas, handOff, idle, logger }),
       snapshotJobs({
         sets,
         node,

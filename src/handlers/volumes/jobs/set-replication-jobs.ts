@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { replicationIntervalMs } from '../../../app/definition/schedules.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
-import type { Kv } from '../../../consul/kv.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
 import { HOUR_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
@@ -14,7 +13,7 @@ import type { VolumeStore } from '../../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume } from '../../../volumes/unchanged.ts';
 import type { JobKind } from '../../job.ts';
 import { replicatedSetVolumesOf } from '../sets/members.ts';
-import { mayReplicateNow } from '../sets/replication-gate.ts';
+import type { ReplicationGate } from '../sets/replication-gate.ts';
 import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 import type { IdleReplicas } from './idle-replicas.ts';
 
@@ -36,7 +35,7 @@ interface SetToSend {
 
 interface SetReplicationDeps {
   node: string;
-  kv: Pick<Kv, 'get'>;
+  gate: ReplicationGate;
   store: VolumeStore;
   sets: Pick<SnapshotSets, 'create' | 'createdVolumes' | 'findCurrent'>;
   replicas: ReplicationStates;
@@ -57,7 +56,7 @@ const MAX_PENDING_AGE_MS = HOUR_MS;
 
 /** Replicates the volumes of each app with settings as sets, at their shortest interval. */
 export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
-  const { node, store, sets, replicas, handOff, idle, logger } = deps;
+  const { node, gate, store, sets, replicas, handOff, idle, logger } = deps;
   /** For each app, the time of the last replicated state, and the record's index at that time. */
   const lastRounds = new Map<string, { at: number; index: number }>();
 
@@ -99,7 +98,7 @@ export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
     if (pending) return pending;
     const snapshots = current ?? (await sets.create(app, volumes, { signal, isForReplication: true }));
     // The journal records a step before it runs, so this proves that none preceded the snapshots.
-    if (!(await mayReplicateNow(deps, app, signal))) return null;
+    if (!(await gate.isOpen(app, signal))) return null;
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       if (replicas.of(volume, to).snapshot !== snapshot)
         await logFailedWrite(logger, replicas.recordPending(volume, to, { snapshot, at }));
@@ -131,12 +130,13 @@ export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
     const { app, index, to } = listed;
     const job = { ...listed, volumes: await sets.createdVolumes(listed.volumes) };
     try {
-      const idleAt = await confirmIdle(job, signal);
+      // An idle app must pass the gate once after each operation, in case Consul fails later.
+      const idleAt = gate.isSettled(app) ? await confirmIdle(job, signal) : null;
       if (idleAt !== null) {
         lastRounds.set(app, { at: idleAt, index });
         return 'done';
       }
-      if (!(await mayReplicateNow(deps, app, signal))) return 'soon';
+      if (!(await gate.isOpen(app, signal))) return 'soon';
       const set = job.volumes.length === 0 ? { snapshots: {}, at: Date.now() } : await chooseSet(job, signal);
       if (set === null) return 'soon';
       await sendSet(job, set, signal);
@@ -146,7 +146,7 @@ export function setReplicationJobs(deps: SetReplicationDeps): JobKind {
     } catch (thrown) {
       signal.throwIfAborted();
       // An operation that has started meanwhile may have removed a volume or changed the slave.
-      if (!(await mayReplicateNow(deps, app, signal))) return 'soon';
+      if (!(await gate.isOpen(app, signal))) return 'soon';
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
       for (const volume of job.volumes)
         await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));

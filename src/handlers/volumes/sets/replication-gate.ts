@@ -1,8 +1,11 @@
 import { APP_PREFIX, lockKey } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
 import type { Kv } from '../../../consul/kv.ts';
+import type { Fences } from '../../../engine/guards/fences.ts';
 import { type JournalEntry, readJournal, startedStepsOf, unfinishedSteps } from '../../../engine/journal.ts';
 import type { Action } from '../../../engine/plan.ts';
+import type { LeaseKeeper } from '../../../lease/keeper.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
 
 /** The steps during which the recorded release keeps running on its own data. */
 const PREPARATORY_STEPS: ReadonlySet<Action['kind']> = new Set([
@@ -24,13 +27,54 @@ const PREPARATORY_STEPS: ReadonlySet<Action['kind']> = new Set([
   'survey',
 ] as const);
 
-/**
- * Returns whether the live volumes on this node are the app's data according to Consul's leader.
- * That is also the case while an operation holds the lock and is still preparing, such as during a
- * build. From its first change until the commit, the data may be undone and must not be replicated.
- * Errors: those of `Kv`, and `invalid` for an unreadable record or journal.
- */
-export async function mayReplicateNow(
+export interface ReplicationGate {
+  /**
+   * Returns whether the live volumes on this node are the app's data. That is also the case while an
+   * operation holds the lock and is still preparing, such as during a build. From its first change until
+   * the commit, the data may be undone and must not be replicated. While Consul is unavailable, its last
+   * positive response applies if the app `isSettled` and its lease is valid.
+   * Errors: those of `Kv`, and `invalid` for an unreadable record or journal.
+   */
+  isOpen(app: string, signal: AbortSignal): Promise<boolean>;
+  /** Whether Consul has allowed the replication, and no operation has run a step here since. */
+  isSettled(app: string): boolean;
+}
+
+interface ReplicationGateDeps {
+  node: string;
+  kv: Pick<Kv, 'get'>;
+  fences: Pick<Fences, 'passCount'>;
+  lease: Pick<LeaseKeeper, 'covers' | 'forbids'>;
+  /** See `Memory.consulHasLeader`. */
+  consulHasLeader(): boolean | undefined;
+}
+
+export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGate {
+  const { fences, lease } = deps;
+  /** For each app, its `passCount` before the last positive response. */
+  const settledAt = new Map<string, number>();
+  const isSettled = (app: string) => settledAt.get(app) === fences.passCount(app);
+  const needsNoConsul = (app: string) => isSettled(app) && lease.covers(app) && !lease.forbids(app);
+  return {
+    isSettled,
+    isOpen: async (app, signal) => {
+      // Without a leader, each read would wait for its timeout.
+      if (deps.consulHasLeader() === false && needsNoConsul(app)) return true;
+      const passCount = fences.passCount(app);
+      try {
+        const isOpen = await isOpenInConsul(deps, app, signal);
+        if (isOpen) settledAt.set(app, passCount);
+        else settledAt.delete(app);
+        return isOpen;
+      } catch (thrown) {
+        if (asCoveyError(thrown).code === 'unavailable' && needsNoConsul(app)) return true;
+        throw thrown;
+      }
+    },
+  };
+}
+
+async function isOpenInConsul(
   { node, kv }: { node: string; kv: Pick<Kv, 'get'> },
   app: string,
   signal: AbortSignal,

@@ -1,7 +1,5 @@
 import type { Config } from '../../../config/schema.ts';
-import type { Kv } from '../../../consul/kv.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
-import type { Fences } from '../../../engine/guards/fences.ts';
 import { MEGABYTE } from '../../../lib/bytes.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { RawProtocol } from '../../../rpc/listener.ts';
@@ -17,8 +15,7 @@ import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/p
 import { createTransferPriority } from '../../../volumes/transfer/priority.ts';
 import type { TransferProgress } from '../../../volumes/transfer/progress.ts';
 import { createRateLimiter, type RateLimiter } from '../../../volumes/transfer/rate-limiter.ts';
-import { openVolumeReceiver } from '../../../volumes/transfer/receive.ts';
-import { createSnapshotAdmission } from './admission.ts';
+import { openVolumeReceiver, type VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
 
 /** Sends volumes to other nodes and receives volumes from them. */
 export interface VolumeTransfers {
@@ -40,14 +37,13 @@ export interface VolumeTransfers {
 export async function startVolumeTransfers(deps: {
   config: Config;
   store: VolumeStore;
-  fences: Fences;
-  kv: Pick<Kv, 'get'>;
+  admit: VolumeReceiverDeps['admit'];
   /** Returns the IP address of a member, or undefined if there is no such member. */
   address: (node: string) => Promise<string | undefined>;
   tls: TlsMaterial | undefined;
   logger: Logger;
 }): Promise<VolumeTransfers> {
-  const { config, store, fences, kv, address, tls, logger } = deps;
+  const { config, store, admit, address, tls, logger } = deps;
   const pins = await openSnapshotPins(config.state, logger);
   const guard = createVolumeGuard();
   const pace = createRateLimiter(config.transfer.rate);
@@ -56,7 +52,7 @@ export async function startVolumeTransfers(deps: {
     pins,
     guard,
     log: logger,
-    admit: createSnapshotAdmission({ node: config.node, kv, fences }),
+    admit,
   });
   const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
 

@@ -10,6 +10,7 @@ import { createLocks, type Locks } from '../../../../../src/consul/lock.ts';
 import { openFences } from '../../../../../src/engine/guards/fences.ts';
 import { createVolumeReplicator } from '../../../../../src/handlers/volumes/jobs/replicate-volume.ts';
 import { replicationJobs } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
+import { createSnapshotAdmission } from '../../../../../src/handlers/volumes/transfers/admission.ts';
 import {
   startVolumeTransfers,
   type VolumeTransfers,
@@ -79,8 +80,7 @@ async function openVolumes(node: 'node1' | 'node2', root: string, port: number) 
       readFile: () => undefined,
     }),
     store,
-    fences: await openFences(state),
-    kv,
+    admit: createSnapshotAdmission({ node, kv, fences: await openFences(state) }),
     address: async () => '127.0.0.1',
     tls: tls[node],
     logger,

@@ -2,6 +2,7 @@ import { JOURNAL_PREFIX } from '../../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
 import { openContainerFreezer } from '../../../../../src/docker/freezer.ts';
 import { setReplicationJobs } from '../../../../../src/handlers/volumes/jobs/set-replication-jobs.ts';
+import { createReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { createSnapshotSets } from '../../../../../src/handlers/volumes/sets/snapshot-sets.ts';
 import { openReplicationStates } from '../../../../../src/volumes/replicas.ts';
 import { logger } from '../../../peer/support.ts';
@@ -39,7 +40,13 @@ export async function setUpSetReplication() {
   const faults = new Map<string, Error>();
   const kind = setReplicationJobs({
     node: 'node1',
-    kv,
+    gate: createReplicationGate({
+      node: 'node1',
+      kv,
+      fences: { passCount: () => 0 },
+      lease: { covers: () => false, forbids: () => false },
+      consulHasLeader: () => true,
+    }),
     store,
     sets,
     replicas,
