@@ -184,7 +184,7 @@ const forbidden = [
     to: {
       path: '^(src|lab|bench|test)/',
       pathNot:
-        '^src/(app/settings/extension|cli/(exit|program)|config/(cli-environment|load)|handlers/metrics/(metrics|node-gauges))[.]ts$',
+        '^src/(app/settings/extension|cli/(exit|program)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
     },
   },
   {

@@ -1,5 +1,6 @@
 import { createMetrics } from '../../src/handlers/metrics/metrics.ts';
 import { registerNodeGauges } from '../../src/handlers/metrics/node-gauges.ts';
+import { createFreezeTimes } from '../../src/handlers/volumes/sets/freeze-times.ts';
 import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
 const intro = `# Metrics
@@ -33,6 +34,7 @@ export function listMetrics(): Metric[] {
   registerNodeGauges(registry, () => {
     throw new Error('The documentation generator must not scrape metrics.');
   });
+  createFreezeTimes(registry, () => false);
   return registry
     .getMetricsAsArray()
     .filter(({ name }) => name.startsWith('covey_'))

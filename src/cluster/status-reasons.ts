@@ -25,6 +25,7 @@ export const STATUS_REASONS = {
   'update-failed': error('finding'),
   'replica-rebuild-failed': error('finding'),
   'history-not-copied': error('finding'),
+  'freeze-long': error('finding'),
   'bind-address-missing': error('finding'),
   'check-warning': notice('finding'),
   'service-name-ambiguous': notice('finding'),

@@ -11,8 +11,6 @@ import { holdExecStarts } from './exec-gate.ts';
 
 interface FreezeOutcome<T> {
   result: T;
-  /** How long the containers were frozen, in milliseconds. */
-  frozenMs: number;
   /** Why the containers were not frozen during all of the work, or null if they were. */
   problem: string | null;
 }
@@ -28,11 +26,13 @@ export interface ContainerFreezer {
    * are thawed when the work settles, the signal aborts or the time limit is reached. Calls for the
    * same container must not overlap. Errors: those of `work`, `cancelled`, and `failed` if a
    * container cannot be thawed.
+   * @param onThawed receives the duration of the freeze, even if the work fails
    */
   whileFrozen<T>(
     containers: readonly Container[],
     work: () => Promise<T>,
     signal: AbortSignal,
+    onThawed?: (frozenMs: number) => void,
   ): Promise<FreezeOutcome<T>>;
 }
 
@@ -132,29 +132,31 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
     containers: readonly Container[],
     work: () => Promise<T>,
     signal: AbortSignal,
+    onThawed?: (frozenMs: number) => void,
   ) {
     using _held = await holdExecStarts(containers.map(({ id }) => id));
     const { targets, problem } = await prepare(containers, signal);
-    if (problem !== null) return { frozenMs: 0, problem };
+    if (problem !== null) return { problem };
     const startedAt = performance.now();
-    const elapsedMs = () => Math.round(performance.now() - startedAt);
     const limit = new AbortController();
     const timer = setTimeout(() => limit.abort(), limitMs);
     const until = AbortSignal.any([signal, limit.signal]);
     try {
       const failure = await freeze(targets, until);
-      if (failure !== null) return { frozenMs: elapsedMs(), problem: failure };
+      if (failure !== null) return { problem: failure };
       const working = work();
       const isInTime = await Promise.race([
         Promise.allSettled([working]).then(() => true),
         sleep(limitMs, until).then(() => false),
       ]);
       const late = `The snapshots took longer than the freeze limit of ${formatDuration(limitMs)}.`;
-      return { working, frozenMs: elapsedMs(), problem: isInTime ? null : late };
+      return { working, problem: isInTime ? null : late };
     } finally {
       clearTimeout(timer);
       limit.abort();
+      const frozenMs = Math.round(performance.now() - startedAt);
       await thaw(targets);
+      onThawed?.(frozenMs);
     }
   }
 
@@ -164,10 +166,10 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
   }
 
   return {
-    async whileFrozen(containers, work, signal) {
-      const { working, frozenMs, problem } = await startFrozen(containers, work, signal);
+    async whileFrozen(containers, work, signal, onThawed) {
+      const { working, problem } = await startFrozen(containers, work, signal, onThawed);
       if (working === undefined) signal.throwIfAborted();
-      return { result: await (working ?? work()), frozenMs, problem };
+      return { result: await (working ?? work()), problem };
     },
   };
 }

@@ -23,6 +23,7 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
     | 'update-failed'
     | 'replica-rebuild-failed'
     | 'history-not-copied'
+    | 'freeze-long'
     | 'bind-address-missing'
     | 'site-exposed'
     | 'service-name-ambiguous';

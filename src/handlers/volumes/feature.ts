@@ -63,10 +63,11 @@ export async function volumesFeature({
   cluster,
   engine,
   proxies,
+  metrics,
 }: Core): Promise<VolumesFeature> {
   const { node, kv, members, logger } = cluster;
   const { mounts, fences } = guards;
-  const sets = await openNodeSnapshotSets({ config, docker, store, watched, cluster });
+  const sets = await openNodeSnapshotSets({ config, metrics, docker, store, watched, cluster });
   const driver = await startVolumeDriver(config, {
     store,
     mounts,
@@ -160,7 +161,7 @@ export async function volumesFeature({
       'cleanup after removed nodes': (signal) =>
         runDepartedNodeCleanup({ members, pins, replicas, logger }, signal),
     },
-    periodicChecks: [sets.check, history.check],
+    periodicChecks: [sets.check, sets.freezeCheck, history.check],
     problems: volumeProblemSource,
     close: async () => {
       await logFailedWrite(logger, replicas.flush());

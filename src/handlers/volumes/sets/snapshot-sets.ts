@@ -38,6 +38,7 @@ interface SnapshotSetDeps {
   store: VolumeStore;
   engine: Pick<Engine, 'containers'>;
   freezer: ContainerFreezer;
+  onFreeze?: (app: string, frozenMs: number) => void;
   logger: Pick<Logger, 'warn' | 'debug'>;
 }
 
@@ -83,8 +84,10 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     const frozen = async (snapshot: () => Promise<void>) => {
       // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
       await store.flush({ signal });
-      const outcome = await freezer.whileFrozen(found.writers, snapshot, signal);
-      logger.debug({ app, frozenMs: outcome.frozenMs }, 'Froze the containers for a snapshot set');
+      const outcome = await freezer.whileFrozen(found.writers, snapshot, signal, (frozenMs) => {
+        logger.debug({ app, frozenMs }, 'Froze the containers for a snapshot set');
+        deps.onFreeze?.(app, frozenMs);
+      });
       problem = outcome.problem;
     };
     const around = found.writers.length > 0 ? frozen : undefined;

@@ -127,10 +127,14 @@ describe('a snapshot set of a running app', () => {
 });
 
 describe('a frozen container', () => {
-  it('is thawed if the work fails', async () => {
+  it('is thawed if the work fails, and the time of the freeze is reported', async () => {
     const freezer = await openFreezer();
     const fail = () => Promise.reject(new CoveyError('failed', 'The disk is full.'));
-    await expect(freezer.whileFrozen([writer], fail, signal)).rejects.toThrow('The disk is full.');
+    const times: number[] = [];
+    await expect(freezer.whileFrozen([writer], fail, signal, (ms) => times.push(ms))).rejects.toThrow(
+      'The disk is full.',
+    );
+    expect(times).toEqual([expect.any(Number)]);
     await expectWriting();
   });
 
