@@ -3,6 +3,7 @@ import type Docker from 'dockerode';
 import { abortError } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import type { AddressPool } from './address-pools.ts';
 
 export type DockerRequest<T> = (abortSignal: AbortSignal) => Promise<T>;
 
@@ -55,6 +56,7 @@ export async function abortableUntilStarted<T>(
 }
 
 interface Info {
+  DefaultAddressPools?: AddressPool[] | null;
   DockerRootDir: string;
   Driver: string;
   DriverStatus: [string, string][];

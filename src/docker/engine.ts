@@ -1,5 +1,5 @@
 import Docker from 'dockerode';
-import type { CoveyError } from '../lib/errors.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { type AttachedContainerApi, createAttachedContainerApi } from './attached-containers.ts';
 import { type Container, listContainers, watchContainers } from './containers.ts';
 import { type ContainerControls, createContainerControls } from './controls.ts';
@@ -85,6 +85,8 @@ export interface Engine
   ): Promise<{ driver: string; options: Readonly<Record<string, string>> }>;
   /** Removes a volume, through its driver. Errors: `conflict` if a container uses it. */
   removeVolume(name: string, options?: DockerCallOptions): Promise<void>;
+  /** Returns whether a path exists on the host. The peer's container sees only a few directories. */
+  hasHostPath(path: string, options?: DockerCallOptions): Promise<boolean>;
   /** Returns the engine's version and the newest API version that it supports. */
   version(options?: DockerCallOptions): Promise<{ version: string; api: string }>;
   /** Returns the default logging driver: `json-file`, unless the operator has set another one. */
@@ -92,6 +94,8 @@ export interface Engine
   /** Returns the names of the container runtimes: `runc` and any added ones, such as `runsc`. */
   runtimes(options?: DockerCallOptions): Promise<string[]>;
 }
+
+const MISSING_IMAGE = `sha256:${'0'.repeat(64)}`;
 
 export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket?: string } = {}): Engine {
   const docker = new Docker({ socketPath: socket });
@@ -194,6 +198,20 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
     async removeVolume(name, options) {
       const remove = (abortSignal: AbortSignal) => docker.getVolume(name).remove({ abortSignal });
       await ignoreDockerStatus(call(`remove volume ${name}`, options, remove, 120_000));
+    },
+
+    async hasHostPath(path, options) {
+      // Docker validates the mounts before it looks for the image, so this creates nothing.
+      const Mounts = [{ Type: 'bind', Source: path, Target: '/probe' } as const];
+      const request = { _query: {}, _body: { Image: MISSING_IMAGE, HostConfig: { Mounts } } };
+      const create = (abortSignal: AbortSignal) => docker.createContainer({ ...request, abortSignal });
+      try {
+        await ignoreDockerStatus(call(`check the path ${path}`, options, create));
+        return true;
+      } catch (thrown) {
+        if (asCoveyError(thrown).code === 'invalid') return false;
+        throw thrown;
+      }
     },
 
     version: (options) =>

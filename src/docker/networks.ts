@@ -1,6 +1,7 @@
 import type Docker from 'dockerode';
 import { CLUSTER_NETWORK } from '../access/people.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { countFreeSubnets } from './address-pools.ts';
 import {
   type DockerCallOptions,
   fetchDockerInfo,
@@ -41,6 +42,8 @@ export interface NetworkApi {
    * are created under temporary names and removed immediately.
    */
   networkProblem(specs: readonly NetworkSpec[], options?: DockerCallOptions): Promise<string | undefined>;
+  /** Returns how many more networks the address pools allow at most. */
+  freeSubnets(options?: DockerCallOptions): Promise<number>;
   /** Removes the networks of a compose project, except those with running containers. */
   removeNetworks(project: string, options?: DockerCallOptions): Promise<void>;
   /** Returns network -> names of the containers that are attached, or will be when they start. */
@@ -76,6 +79,10 @@ export interface NetworkApi {
 /** The label of probe networks. The next probe removes those that a crashed peer left behind. */
 const PROBE_LABEL = 'covey.try';
 
+const PROBE_PREFIX = 'covey-try-';
+
+export const isProbeNetwork = (name: string): boolean => name.startsWith(PROBE_PREFIX);
+
 const MTU_OPTION = 'com.docker.network.driver.mtu';
 const DOCKER_DEFAULT_MTU = 1500;
 
@@ -105,42 +112,61 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       [409],
     );
 
+  const probe: NetworkApi['networkProblem'] = async (specs, options) => {
+    const earlierProbes = await list({ label: [PROBE_LABEL] }, options);
+    for (const { Id, Name, Created } of earlierProbes)
+      if (Date.parse(Created ?? '') < Date.now() - STALE_PROBE_SECONDS * 1_000)
+        await remove(Id, Name, options);
+    const created: { id: string; name: string }[] = [];
+    try {
+      for (const { subnets, ipv6 } of specs) {
+        const name = `${PROBE_PREFIX}${crypto.randomUUID()}`;
+        const network = {
+          Name: name,
+          Driver: 'bridge',
+          Labels: { [PROBE_LABEL]: 'true' },
+          ...(subnets && { IPAM: { Driver: 'default', Config: subnets.map(toIpamConfig) } }),
+          ...(ipv6 && { EnableIPv6: true }),
+        };
+        const { id } = await call('create a network', options, (abortSignal) =>
+          docker.createNetwork({ ...network, abortSignal }),
+        );
+        created.push({ id, name });
+      }
+      return undefined;
+    } catch (thrown) {
+      options?.signal?.throwIfAborted();
+      const { code, message } = asCoveyError(thrown);
+      if (code === 'unavailable' || code === 'timeout') throw thrown;
+      return message;
+    } finally {
+      // Remove them without the signal: they must not remain even if the caller has aborted.
+      for (const { id, name } of created) await remove(id, name);
+    }
+  };
+  let lastProbe: Promise<unknown> = Promise.resolve();
+
   return {
     networks: async (options) => (await list({}, options)).map(({ Name }) => Name),
 
     bridgeNetworks: async (options) => (await list({ driver: ['bridge'] }, options)).map(({ Name }) => Name),
 
-    async networkProblem(specs, options) {
-      const earlierProbes = await list({ label: [PROBE_LABEL] }, options);
-      for (const { Id, Name, Created } of earlierProbes)
-        if (Date.parse(Created ?? '') < Date.now() - STALE_PROBE_SECONDS * 1_000)
-          await remove(Id, Name, options);
-      const created: { id: string; name: string }[] = [];
-      try {
-        for (const { subnets, ipv6 } of specs) {
-          const name = `covey-try-${crypto.randomUUID()}`;
-          const network = {
-            Name: name,
-            Driver: 'bridge',
-            Labels: { [PROBE_LABEL]: 'true' },
-            ...(subnets && { IPAM: { Driver: 'default', Config: subnets.map(toIpamConfig) } }),
-            ...(ipv6 && { EnableIPv6: true }),
-          };
-          const { id } = await call('create a network', options, (abortSignal) =>
-            docker.createNetwork({ ...network, abortSignal }),
-          );
-          created.push({ id, name });
-        }
-        return undefined;
-      } catch (thrown) {
-        options?.signal?.throwIfAborted();
-        const { code, message } = asCoveyError(thrown);
-        if (code === 'unavailable' || code === 'timeout') throw thrown;
-        return message;
-      } finally {
-        // Remove them without the signal: they must not remain even if the caller has aborted.
-        for (const { id, name } of created) await remove(id, name);
-      }
+    networkProblem(specs, options) {
+      // Two probes of one subnet would fail each other.
+      const run = () => probe(specs, options);
+      const result = lastProbe.then(run, run);
+      lastProbe = result;
+      return result;
+    },
+
+    async freeSubnets(options) {
+      const { DefaultAddressPools: pools } = await call('report its address pools', options, (abortSignal) =>
+        fetchDockerInfo(docker, abortSignal),
+      );
+      const used = (await list({}, options))
+        .filter(({ Name }) => !isProbeNetwork(Name))
+        .flatMap(({ IPAM }) => (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []));
+      return countFreeSubnets(pools, used);
     },
 
     async removeNetworks(project, options) {

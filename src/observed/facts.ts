@@ -120,6 +120,9 @@ const volumeFact = z.object({
 /** A release that the node needs as the app's slave, and why it is missing. */
 const missingReleaseFact = z.object({ app: z.string(), error: errorText });
 
+/** Why the node, as the app's slave, would refuse its failover. */
+const standbyFact = z.object({ app: z.string(), cause: errorText, fix: errorText });
+
 const writtenPaths = z.array(truncatedTo(MAX_PATH_CHARS));
 
 /** The paths that an app has written into its running release, on its master. */
@@ -210,6 +213,7 @@ export const factSchemas = {
   quarantine: quarantineFact,
   volume: volumeFact,
   lacking: missingReleaseFact,
+  standby: standbyFact,
   writes: writesFact,
   saved: savedFact,
   finding: findingFact,

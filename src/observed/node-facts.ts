@@ -21,6 +21,7 @@ function parseFacts({ entries }: NodeState) {
     quarantines: all('quarantine'),
     volumes: all('volume'),
     lacking: all('lacking'),
+    standby: all('standby'),
     writes: all('writes'),
     saved: all('saved'),
     findings: all('finding'),

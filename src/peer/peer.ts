@@ -75,7 +75,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const releases = releasesFeature(core, secrets, tenants, volumes, push);
   const disks = await disksFeature(core);
   const images = imagesFeature(core, access, tenants, volumes, releases, disks);
-  const apps = appsFeature(core, operations, secrets, volumes);
+  const apps = appsFeature(core, operations, secrets, volumes, releases);
   const up = upFeature(core, operations, secrets, push, ingress, floatingIp);
   const backups = backupsFeature(core, secrets, volumes, releases, images, certificates, config);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
@@ -123,7 +123,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     follow,
     previewsFeature(core, volumes, push, follow),
     failoverFeature(core, secrets, reconciler),
-    replicasFeature(core),
+    replicasFeature(core, apps),
     secrets,
     config,
     recordsFeature(core),

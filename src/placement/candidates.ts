@@ -34,6 +34,8 @@ export interface AppNeeds {
   companions?: readonly AppNodes[];
   /** The nodes on which one of its other external resources does not exist. */
   unpreparedNodes?: readonly string[];
+  /** The nodes that would refuse its failover. */
+  blockedSlaves?: readonly string[];
 }
 
 export const NO_NEEDS: AppNeeds = { memoryBytes: 0, dataBytes: 0, owner: '', allowedNodes: [] };

@@ -58,8 +58,8 @@ export type NodeChoice = { node: string; reason?: undefined } | { node?: undefin
 
 /**
  * Chooses the node for a new replica. It must have the disk space. Among such nodes, the slave of
- * the app's companions comes first, then a healthy one, then one with the memory for a failover,
- * and then one in another zone.
+ * the app's companions comes first, then one that could start the app, then a healthy one, then one
+ * with the memory for a failover, and then one in another zone.
  */
 export function chooseSlave(master: string, nodes: readonly NodeCandidate[], needs: AppNeeds): NodeChoice {
   const pairing = pairingWith(master, nodes);
@@ -72,7 +72,7 @@ export function chooseSlave(master: string, nodes: readonly NodeCandidate[], nee
       const together = needs.companions?.filter((each) => each.master === master && each.slave === node.name);
       return [
         -(together?.length ?? 0),
-        Number(isUnprepared(node, needs)),
+        Number(isUnprepared(node, needs) || needs.blockedSlaves?.includes(node.name) === true),
         Number(node.isUnhealthy),
         Number(isShortOfMemory),
         pairing.rank(node),

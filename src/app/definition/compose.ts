@@ -29,11 +29,14 @@ export const composeSchema = z.object({
             source: z.string().nullish(),
             target: z.string().nullish(),
             read_only: z.boolean().nullish(),
+            bind: z.object({ create_host_path: z.boolean().nullish() }).nullish(),
           }),
         )
         .nullish(),
       tmpfs: z.union([z.string(), z.array(z.string())]).nullish(),
       secrets: z.array(z.object({ source: z.string() })).nullish(),
+      configs: z.array(z.object({ source: z.string() })).nullish(),
+      devices: z.array(z.union([z.string(), z.object({ source: z.string().nullish() })])).nullish(),
       volumes_from: z.array(z.string()).nullish(),
       external_links: z.array(z.string()).nullish(),
       network_mode: z.string().nullish(),
@@ -73,8 +76,12 @@ export const composeSchema = z.object({
     )
     .nullish(),
   secrets: z
-    .record(z.string(), z.object({ name: z.string().nullish(), external: z.boolean().nullish() }))
+    .record(
+      z.string(),
+      z.object({ name: z.string().nullish(), external: z.boolean().nullish(), file: z.string().nullish() }),
+    )
     .nullish(),
+  configs: z.record(z.string(), z.object({ file: z.string().nullish() })).nullish(),
   'x-covey': z.unknown().optional(),
   [ROUTES_KEY]: modelRoutesSchema,
 });

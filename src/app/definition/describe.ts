@@ -28,6 +28,7 @@ import { parseCronJobs } from './cron.ts';
 import { changedCredentialWarnings } from './database-credentials.ts';
 import { parseFollowOptions } from './following.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
+import { neededPathsOf } from './needed-paths.ts';
 import { collectFaults, readProxyRoutes } from './proxy-routes.ts';
 import { releaseWarningsOf } from './release-warnings.ts';
 import { failoverWarnings, scheduleProblems } from './schedules.ts';
@@ -114,7 +115,8 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const volumes = volumesOf(config, source);
   problems.push(...volumes.flatMap(scheduleProblems));
   const { extension, problems: extensionProblems } = parseCoveyExtension(config['x-covey']);
-  const host = hostNeedsOf(config, project, CLUSTER_NETWORK);
+  const paths = neededPathsOf(config, { project, folder });
+  const host = { ...hostNeedsOf(config, project, CLUSTER_NETWORK), ...(paths.length > 0 && { paths }) };
   const commands = parseCronJobs(extension.cron ?? {}, services);
   const { backup, problems: backupProblems } = parseBackupSettings(
     extension.backup ?? undefined,

@@ -38,6 +38,13 @@ export const hostNeedsSchema = z.object({
   external: z.array(z.object({ kind: z.enum(['network', 'volume', 'secret']), name: z.string(), services })),
   /** Containers that the services refer to by name. Absent if there are none, and from older peers. */
   containers: z.array(z.object({ name: z.string(), services })).optional(),
+  /**
+   * The paths of the node that it mounts. With `isCreated`, Docker would mount a new empty directory
+   * instead of failing. Only a failover checks these and `addresses`.
+   */
+  paths: z.array(z.object({ path: z.string(), isCreated: z.boolean().optional() })).optional(),
+  /** The IP addresses on which it publishes ports. */
+  addresses: z.array(z.string()).optional(),
 });
 export type HostNeeds = z.output<typeof hostNeedsSchema>;
 

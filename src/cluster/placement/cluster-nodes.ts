@@ -91,6 +91,7 @@ export function chooseNewSlave(
   state: PlacementState,
   { name, record }: NamedRecord,
   owner: Tenant | undefined,
+  blockedSlaves: readonly string[] = [],
 ): NodeChoice {
   const nodes = nodeCandidates(state).map((node) =>
     node.name === record.slave ? { ...node, exclusion: node.exclusion ?? 'is the current slave' } : node,
@@ -99,5 +100,6 @@ export function chooseNewSlave(
   return chooseSlave(record.master, nodes, {
     ...appNeeds(appSizes(state.nodes).get(name), owner),
     companions,
+    blockedSlaves,
   });
 }

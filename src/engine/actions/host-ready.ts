@@ -17,6 +17,8 @@ export interface HostProbe {
   listeners(): Promise<readonly KernelListener[]>;
   /** Returns the inodes of the sockets of covey's HAProxy. */
   haproxySockets(signal: AbortSignal): Promise<ReadonlySet<string>>;
+  /** Returns whether a program can listen on this IP address. */
+  hasAddress(address: string): Promise<boolean>;
   /** Returns Docker's data directory, free bytes and free inodes (undefined if unlimited). */
   dockerDisk(): Promise<{ root: string; free: number; files: number | undefined }>;
   /**
@@ -39,10 +41,10 @@ interface AppIdentity {
   first?: { repo: string; branch: string; owner?: string | undefined } | undefined;
 }
 
-interface HostReadyDeps {
+export interface HostReadyDeps {
   engine: Pick<
     Engine,
-    'containers' | 'isInSwarm' | 'networks' | 'networkProblem' | 'publishedPorts' | 'volumes'
+    'containers' | 'hasHostPath' | 'isInSwarm' | 'networks' | 'networkProblem' | 'publishedPorts' | 'volumes'
   >;
   host: HostProbe;
 }
@@ -57,18 +59,12 @@ const MIN_DISK = { free: 16 * 1024 ** 2, files: 100 };
  * @throws CoveyError `refused`, with every obstacle and its fix
  */
 export async function assertHostReady(
-  { engine, host }: HostReadyDeps,
-  { name, project, first }: AppIdentity,
+  deps: HostReadyDeps,
+  app: AppIdentity,
   needs: HostNeeds,
   signal: AbortSignal,
 ): Promise<void> {
-  const obstacles = [
-    ...(await fullDisk(host)),
-    ...(await portsInUse({ engine, host }, project, needs.ports, signal)),
-    ...(await missingExternals(engine, needs.external, signal)),
-    ...(await missingSecrets(host, { name, first }, needs.external, signal)),
-    ...(await networkObstacles(engine, needs.networks, signal)),
-  ];
+  const obstacles = await findHostObstacles(deps, app, needs, signal);
   if (obstacles.length === 0) return;
   const message = joinSentences([
     `The app cannot start on this node: ${obstacles.map(({ what }) => what).join('; ')}`,
@@ -79,13 +75,58 @@ export async function assertHostReady(
   });
 }
 
-interface Obstacle {
+/** Why an app cannot start on a node, as a clause, and the fix as sentences. */
+export interface HostObstacle {
   what: string;
   cure: string;
   reason?: ErrorReason;
 }
 
-async function fullDisk(host: HostProbe): Promise<Obstacle[]> {
+/** Returns the obstacles for which `assertHostReady` would throw. */
+export async function findHostObstacles(
+  { engine, host }: HostReadyDeps,
+  { name, project, first }: AppIdentity,
+  needs: HostNeeds,
+  signal: AbortSignal,
+): Promise<HostObstacle[]> {
+  return [
+    ...(await fullDisk(host)),
+    ...(await portsInUse({ engine, host }, project, needs.ports, signal)),
+    ...(await missingAddresses(host, needs.addresses)),
+    ...(await missingPaths(engine, needs.paths, signal)),
+    ...(await missingExternals(engine, needs.external, signal)),
+    ...(await missingSecrets(host, { name, first }, needs.external, signal)),
+    ...(await networkObstacles(engine, needs.networks, signal)),
+  ];
+}
+
+async function missingAddresses(host: HostProbe, addresses: readonly string[] = []): Promise<HostObstacle[]> {
+  const obstacles: HostObstacle[] = [];
+  for (const address of addresses)
+    if (!(await host.hasAddress(address)))
+      obstacles.push({
+        what: `a port is published on ${address}, which is not an address of the node`,
+        cure: 'Remove the address from `ports` in the compose file, or use one that both nodes have.',
+      });
+  return obstacles;
+}
+
+async function missingPaths(
+  engine: HostReadyDeps['engine'],
+  paths: HostNeeds['paths'],
+  signal: AbortSignal,
+): Promise<HostObstacle[]> {
+  const obstacles: HostObstacle[] = [];
+  for (const { path } of paths ?? [])
+    if (!(await engine.hasHostPath(path, { signal })))
+      obstacles.push({
+        what: `host path ${path} does not exist`,
+        cure: `Copy or mount ${path} on the node, or remove it from the compose file.`,
+      });
+  return obstacles;
+}
+
+async function fullDisk(host: HostProbe): Promise<HostObstacle[]> {
   const { root, free, files = Number.POSITIVE_INFINITY } = await host.dockerDisk();
   if (free >= MIN_DISK.free && files >= MIN_DISK.files) return [];
   const fix =
@@ -98,7 +139,7 @@ async function portsInUse(
   project: string,
   required: readonly PublishedPort[],
   signal: AbortSignal,
-): Promise<Obstacle[]> {
+): Promise<HostObstacle[]> {
   if (required.length === 0) return [];
   const published = await engine.publishedPorts({ signal });
   const own = await engine.containers({ project, signal });
@@ -106,7 +147,7 @@ async function portsInUse(
   // of a socket is unknown, so all listeners are ignored in that case.
   const isOnHost = own.some(({ hostNetwork, state }) => hostNetwork && state === 'running');
   const listeners = isOnHost ? [] : await host.listeners();
-  const obstacles: Obstacle[] = [];
+  const obstacles: HostObstacle[] = [];
   for (const { service, from, to, protocol, address } of required) {
     const ports = Array.from({ length: to - from + 1 }, (_, index) => from + index);
     const holders = ports.map((port) => {
@@ -147,7 +188,7 @@ async function missingSecrets(
   { name: app, first }: Pick<AppIdentity, 'name' | 'first'>,
   external: HostNeeds['external'],
   signal: AbortSignal,
-): Promise<Obstacle[]> {
+): Promise<HostObstacle[]> {
   const names = external.flatMap(({ kind, name }) => (kind === 'secret' ? [name] : []));
   const absent = names.length === 0 ? [] : await host.missingSecrets(app, names, signal, first);
   // The user in the URL does not affect the app's identity, and a password would be masked.
@@ -165,7 +206,7 @@ async function missingExternals(
   engine: HostReadyDeps['engine'],
   external: HostNeeds['external'],
   signal: AbortSignal,
-): Promise<Obstacle[]> {
+): Promise<HostObstacle[]> {
   const required = external.flatMap(({ kind, name }) => (kind === 'secret' ? [] : [{ kind, name }]));
   return (await findMissingResources(engine, required, signal)).map(({ kind, name }) => ({
     what: `external ${kind} ${name} does not exist`,
@@ -197,7 +238,7 @@ async function networkObstacles(
   engine: HostReadyDeps['engine'],
   required: HostNeeds['networks'],
   signal: AbortSignal,
-): Promise<Obstacle[]> {
+): Promise<HostObstacle[]> {
   if (required.length === 0) return [];
   const existing = await engine.networks({ signal });
   const absent = required.filter(({ name }) => !existing.includes(name));
@@ -205,8 +246,13 @@ async function networkObstacles(
   const problem = await engine.networkProblem(absent, { signal });
   if (problem === undefined) return [];
   const names = absent.map(({ name }) => name).join(', ');
-  return [{ what: `Docker cannot create network ${names}: ${problem}`, cure: ADDRESS_POOL_HINT }];
+  const cure =
+    absent.some(({ subnets }) => subnets) && /overlap/i.test(problem) ? OVERLAP_HINT : ADDRESS_POOL_HINT;
+  return [{ what: `Docker cannot create network ${names}: ${problem}`, cure }];
 }
+
+const OVERLAP_HINT =
+  'Change or remove the fixed `subnet` in the compose file, or remove the network that overlaps it. `docker network ls` lists the networks of the node.';
 
 export const ADDRESS_POOL_HINT =
   'Run `docker network prune` to remove unused networks, or allow more networks with `default-address-pools` in /etc/docker/daemon.json. ' +

@@ -21,6 +21,31 @@ import { defineNodeStep } from './kind.ts';
 import { assertProjectUnused } from './unmanaged.ts';
 import { findVolumeWriters, type VolumeDeps } from './volume-undo.ts';
 
+/** Why a slave would refuse an app's failover, as a clause, and the fix as sentences. */
+const standbyObstacleSchema = z.object({ cause: z.string(), fix: z.string() });
+export type StandbyObstacle = z.output<typeof standbyObstacleSchema>;
+
+/**
+ * Without `proposed`, the node is the app's recorded slave, and also publishes the result. Without
+ * `needs`, it reads them from its copy of the release.
+ */
+const standbyQuerySchema = z.object({
+  proposed: z.object({ record: z.string(), needs: hostNeedsSchema.optional() }).optional(),
+});
+
+export type CheckStandby = (
+  app: string,
+  query: z.output<typeof standbyQuerySchema>,
+  signal: AbortSignal,
+) => Promise<StandbyObstacle | undefined>;
+
+export const standbyWarning = (node: string, { cause, fix }: StandbyObstacle): Problem =>
+  createWarning('failover-blocked', {
+    node,
+    message: joinSentences([`The app would not fail over: ${cause}`]),
+    fix,
+  });
+
 /** The state of an app on a node. A peer of version 0.1.0 omits the optional fields. */
 export const surveyResult = z.object({
   /** The requested volumes that exist. */
@@ -114,6 +139,10 @@ export const surveyResult = z.object({
     .optional(),
   /** The `required` resources that do not exist. Older peers do not report this. */
   missing: z.array(outsideResourceSchema).optional(),
+  /** The result of `standby`. Older peers do not report this. */
+  standbyObstacle: standbyObstacleSchema.optional(),
+  /** The same for a node that is only proposed as the slave. It does not become a warning. */
+  proposalObstacle: standbyObstacleSchema.optional(),
   /** Volume -> the paths of the subvolumes inside it, if it has any. */
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),
   /** Messages about leftovers that block the volumes. */
@@ -130,6 +159,7 @@ export type NodeSurvey = z.output<typeof surveyResult>;
 
 interface SurveyDeps extends VolumeDeps {
   host: HostProbe;
+  checkStandby: CheckStandby;
   balance: Pick<BalanceControl, 'isServing'>;
   cutover: CutoverTimes;
   deployRoot: string;
@@ -159,6 +189,8 @@ export const surveyStep = defineNodeStep({
     host: hostNeedsSchema.optional(),
     /** Also report which of these resources are missing. */
     required: z.array(outsideResourceSchema).optional(),
+    /** Also report why this node, as the app's slave, would refuse a failover. */
+    standby: standbyQuerySchema.optional(),
     /** The app's source and owner, if this is its first deploy. */
     first: z.object({ repo: z.string(), branch: z.string(), owner: z.string().optional() }).optional(),
     /** Also report the mounts of the app's containers. */
@@ -173,6 +205,7 @@ export const surveyStep = defineNodeStep({
     /** Also estimate how much data is missing on a node that has these snapshot identities. */
     lacks: z.record(z.string(), z.array(z.string())).optional(),
   }),
+  leftToOthers: true, // After a commit, it only checks the slave, which also checks itself periodically.
   run: async (deps: SurveyDeps, action, { signal }) => {
     const { name, project, volumes, replicas, answers, names, host, first, states, lacks } = action;
     const { engine, store, cutover, deployRoot, balance } = deps;
@@ -183,6 +216,7 @@ export const surveyStep = defineNodeStep({
         signal,
       );
     if (host) await assertHostReady(deps, { name, project, first }, host, signal);
+    const obstacle = action.standby && (await deps.checkStandby(name, action.standby, signal));
     const inDocker = await engine.volumes({ signal });
     const existing = new Set([...inDocker, ...(await store.list())]);
     for (const volume of await store.provisional()) existing.delete(volume);
@@ -231,6 +265,8 @@ export const surveyStep = defineNodeStep({
       ...(action.mounted && { mounted: mountsOf(containers) }),
       ...(names && { others: await findOtherUsers(deps, { project, ...names }, signal) }),
       ...(action.required && { missing: await findMissingResources(engine, action.required, signal) }),
+      ...(obstacle &&
+        (action.standby?.proposed ? { proposalObstacle: obstacle } : { standbyObstacle: obstacle })),
       troubles: blocked.map(problemText),
       warningDetails: blocked,
       subvolumes: Object.fromEntries(
@@ -242,8 +278,9 @@ export const surveyStep = defineNodeStep({
   },
   undo: null,
   warnings: (result, node) => {
-    const { subvolumes = {}, troubles, warningDetails } = surveyResult.parse(result);
+    const { subvolumes = {}, troubles, warningDetails, standbyObstacle } = surveyResult.parse(result);
     return [
+      ...(standbyObstacle ? [standbyWarning(node, standbyObstacle)] : []),
       ...readWarnings({ warnings: troubles, warningDetails }).map((each) => warningOnNode(node, each)),
       ...Object.entries(subvolumes).map(([volume, paths]) => ({ ...subvolumeWarning(volume, paths), node })),
     ];

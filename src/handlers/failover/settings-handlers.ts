@@ -7,6 +7,7 @@ import { ifAvailable } from '../../cluster/memory.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { reportedWritesOf } from '../../cluster/release-writes.ts';
+import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -14,6 +15,7 @@ import { commonRequestFields } from '../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../engine/plan.ts';
 import { failoverObstacle } from '../../lease/decision.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { failoverSituationOf } from './readiness.ts';
 
@@ -32,6 +34,8 @@ export function failoverHandler({
       if (slave === null) return 'the app has no slave';
       if (!memory.nodes().some(({ name, reachable }) => name === slave && reachable))
         return `the slave ${slave} is unreachable`;
+      const refusal = standbyObstacleOf(memory.nodes(), existing);
+      if (refusal) return joinSentences([refusal.cause, refusal.fix]).replace(/\.$/, '');
       const situation = failoverSituationOf(memory, existing, Date.now());
       return situation && failoverObstacle(situation);
     });

@@ -11,6 +11,8 @@ interface RebuildHistory {
   failedOn: readonly string[];
   /** The future slaves of this master's running rebuilds, by app. */
   inProgress: ReadonlyMap<string, string>;
+  /** The nodes that would refuse the app's failover. */
+  blockedSlaves: readonly string[];
 }
 
 /**
@@ -21,7 +23,7 @@ export function chooseRebuildTarget(
   memory: ClusterContext['memory'],
   app: NamedRecord,
   owner: Tenant | undefined,
-  { presenceOf, failedOn, inProgress }: RebuildHistory,
+  { presenceOf, failedOn, inProgress, blockedSlaves }: RebuildHistory,
 ): string | undefined {
   const apps = recordedAppsIn(memory.view()).map(({ name, record }) => ({
     name,
@@ -29,7 +31,7 @@ export function chooseRebuildTarget(
   }));
   const chooseAmong = (accepts: (node: string) => boolean) => {
     const members = memory.members().filter(({ name }) => name === app.record.master || accepts(name));
-    return chooseNewSlave({ members, nodes: memory.nodes(), apps }, app, owner).node;
+    return chooseNewSlave({ members, nodes: memory.nodes(), apps }, app, owner, blockedSlaves).node;
   };
   const isUp = (node: string) => ['stable', 'flapping'].includes(presenceOf(node));
   return (

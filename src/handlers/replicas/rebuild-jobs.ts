@@ -5,11 +5,14 @@ import { loadRecord } from '../../cluster/records.ts';
 import type { RecordedApp } from '../../cluster/view.ts';
 import type { Lock } from '../../consul/lock.ts';
 import type { EngineContext } from '../../engine/context.ts';
+import { runWithoutLock } from '../../engine/operations/background-preparation.ts';
 import { type Check, combineAppFindings, errorFinding } from '../../lib/check.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { changeReplica } from '../apps/replica/change.ts';
+import type { ReadReleaseNeeds } from '../apps/standby/release-needs.ts';
+import { checkProposedSlave, chooseWithReadySlave } from '../apps/standby/slave-check.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import { loadAppOwner } from '../tenants/ownership.ts';
 import { chooseRebuildTarget } from './choose-slave.ts';
@@ -23,6 +26,9 @@ const RETRY_MS = { first: 2_000, longest: 30_000 };
 
 /** A master starts at most this many rebuilds of one app within this time, whatever their outcome. */
 const APP_LIMIT = { rebuilds: 5, withinMs: 10 * MINUTE_MS };
+
+/** The errors of a node's check that yields to an operation on the app. */
+const INTERRUPTED = ['locked', 'cancelled'];
 
 const FAILURE_HINT =
   'covey retries automatically, on other nodes too. Run `covey doctor --all` to check the nodes.';
@@ -41,7 +47,7 @@ interface Attempt {
  * @param concurrency the number of rebuilds that may run in the whole cluster
  */
 export function replicaRebuildJobs(
-  deps: EngineContext,
+  deps: EngineContext & { readNeeds: ReadReleaseNeeds },
   cluster: ClusterWatch,
   concurrency: number,
 ): JobKind & { check: Check } {
@@ -85,6 +91,25 @@ export function replicaRebuildJobs(
     );
   }
 
+  /** A failed check blocks nothing, because any replica is better than none. */
+  async function isBlocked(app: RecordedApp, to: string, signal: AbortSignal): Promise<boolean> {
+    try {
+      const needs = await deps.readNeeds(app, signal);
+      if (needs === undefined) return false;
+      const obstacle = await runWithoutLock(
+        deps,
+        { app: app.name, signal, onChange: () => undefined },
+        (runner) => checkProposedSlave(runner, to, { ...app, needs }),
+      );
+      return obstacle !== undefined;
+    } catch (thrown) {
+      const { code, message } = asCoveyError(thrown);
+      if (signal.aborted || INTERRUPTED.includes(code)) throw thrown;
+      logger.warn({ app: app.name, to }, `Cannot check the node for a new replica: ${message}`);
+      return false;
+    }
+  }
+
   async function rebuild(listed: RecordedApp, signal: AbortSignal): ReturnType<ScheduledJob['run']> {
     const { name: app } = listed;
     attempts = attempts.filter(({ at }) => performance.now() - at < APP_LIMIT.withinMs);
@@ -92,14 +117,23 @@ export function replicaRebuildJobs(
     if (earlier.length >= APP_LIMIT.rebuilds) return 'later';
     const failedOn = earlier.flatMap(({ to, error }) => (error === undefined ? [] : [to]));
     const owner = await loadAppOwner(deps, listed, undefined, signal);
-    const to = chooseRebuildTarget(deps.memory, listed, owner, {
-      presenceOf: cluster.presenceOf,
-      failedOn,
-      inProgress,
-    });
-    if (to === undefined) return 'later';
-    inProgress.set(app, to);
+    const choose = (blockedSlaves: readonly string[]) => {
+      const history = { presenceOf: cluster.presenceOf, failedOn, inProgress, blockedSlaves };
+      // Concurrent rebuilds must see this choice at once, but the app's own next choice must not.
+      inProgress.delete(app);
+      const slave = chooseRebuildTarget(deps.memory, listed, owner, history) ?? '';
+      if (slave) inProgress.set(app, slave);
+      return { slave };
+    };
     try {
+      const choice = await chooseWithReadySlave(choose, ({ slave }) =>
+        isBlocked(listed, slave, signal),
+      ).catch((thrown: unknown) => {
+        if (signal.aborted || !INTERRUPTED.includes(asCoveyError(thrown).code)) throw thrown;
+      });
+      if (!choice) return 'soon';
+      const { slave: to } = choice;
+      if (to === '') return 'later';
       if ((await loadRecord(kv, app, signal))?.index === listed.index) await rebuildInSlot(app, to, signal);
     } finally {
       inProgress.delete(app);

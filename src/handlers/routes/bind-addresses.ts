@@ -31,7 +31,7 @@ export function bindAddressChecks(view: () => ClusterView | undefined): Check[] 
       for (const [name, definition] of definitionsIn(view())) {
         const binds = Object.values(definition).flatMap(({ frontend = {} }) => frontendBinds(frontend));
         for (const address of new Set(binds.flatMap(specificHosts).filter((host) => isIP(host) !== 0))) {
-          if (await isAssigned(address)) continue;
+          if (await isAssignedAddress(address)) continue;
           const finding = errorFinding(
             `${name} is unreachable at ${address}: this node has no such address`,
             HINT,
@@ -64,7 +64,7 @@ function* definitionsIn(
  * Tries to bind the address; the peer shares the host's network. `os.networkInterfaces` would omit
  * `docker0` while no container is attached to it.
  */
-async function isAssigned(host: string): Promise<boolean> {
+export async function isAssignedAddress(host: string): Promise<boolean> {
   const server = createServer().listen({ host, port: 0 });
   try {
     await once(server, 'listening');

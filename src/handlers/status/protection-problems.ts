@@ -3,6 +3,7 @@ import { parseDeployDate } from '../../app/record.ts';
 import { currentReportOf, memberStateOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
+import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { NodeCandidate } from '../../placement/candidates.ts';
@@ -79,7 +80,8 @@ function blockedFailoverProblems(
     reportedWritesOf(nodes, { name: app, record }).paths.length > 0
   )
     return [];
-  const isPending = isSettling && isMasterAlive && hasLeader !== false;
+  const obstacle = standbyObstacleOf(nodes, { name: app, record });
+  const isPending = !obstacle && isSettling && isMasterAlive && hasLeader !== false;
   return [
     statusProblem(isPending ? 'failover-pending' : 'failover-blocked', {
       app,
@@ -87,7 +89,7 @@ function blockedFailoverProblems(
       message: `${app} ${isMasterAlive ? 'would not' : 'will not'} fail over automatically from ${master} to ${slave}: ${reason}`,
       fix: isPending
         ? 'This is normal for up to a minute after a deploy or a move.'
-        : 'See docs/guides/failover.md, "Check that automatic failover is ready".',
+        : (obstacle?.fix ?? 'See docs/guides/failover.md, "Check that automatic failover is ready".'),
     }),
   ];
 }

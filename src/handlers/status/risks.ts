@@ -6,6 +6,7 @@ import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { reportedWritesOf } from '../../cluster/release-writes.ts';
+import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import type { Member } from '../../consul/members.ts';
 import type { AppRisk__Output as AppRisk } from '../../generated/covey/v1/AppRisk.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -132,6 +133,8 @@ function failoverOf(
   if (record.slave === null) return impossible('the app has no slave');
   if (!slave) return impossible(`the slave ${record.slave} is unreachable`);
   if (record.importing) return impossible(SUSPENSION_REASONS.importing);
+  const obstacle = standbyObstacleOf(memory.nodes(), app);
+  if (obstacle) return impossible(obstacle.cause);
   const missing = record.volumes.find((volume) => !volumeOn(slave, volume)?.newest);
   if (missing) return impossible(`volume ${missing} has no replica`);
   if (!votersWithout(record.master, memory.members()).keepsMajority)

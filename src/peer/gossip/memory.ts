@@ -106,6 +106,7 @@ export function createClusterMemory(deps: {
       reach: facts?.reach ?? [],
       ...(facts?.writes.length && { writes: facts.writes }),
       ...(facts?.saved.length && { saved: facts.saved }),
+      ...(facts?.standby.length && { standbyObstacles: facts.standby }),
       ...(witness && { witness }),
       ...(zone && { zone }),
       ...(architecture && { architecture }),

@@ -200,6 +200,19 @@ it('networkProblem reports why networks cannot be created, and leaves none behin
   expect(await probeNetworks()).toEqual([]);
 });
 
+it('concurrent probes of one subnet do not fail each other', async () => {
+  const probe = () => engine.networkProblem([{ subnets: [{ subnet: '10.251.77.0/24' }] }]);
+  expect(await Promise.all([probe(), probe(), probe()])).toEqual([undefined, undefined, undefined]);
+});
+
+it('hasHostPath finds files, directories and devices, and does not create a missing path', async () => {
+  const missing = `/var/tmp/${project}-missing`;
+  const paths = ['/etc/passwd', '/etc', '/dev/null', missing, missing];
+  const found: boolean[] = [];
+  for (const each of paths) found.push(await engine.hasHostPath(each));
+  expect(found).toEqual([true, true, true, false, false]);
+});
+
 it('publishedPorts lists the ports that containers publish', async () => {
   await start('--publish', '127.0.0.1::80', '--name', `${project}-ports`, TINY_IMAGE, '/bin/sleep', '600');
   const published = (await engine.publishedPorts()).filter(

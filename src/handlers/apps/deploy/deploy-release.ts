@@ -12,6 +12,7 @@ import { assertNoPendingRename } from '../../../engine/operations/pending-rename
 import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/ownership.ts';
+import { withSlaveCheck } from '../standby/slave-check.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { recordUpdateFor } from './commit.ts';
@@ -92,7 +93,8 @@ export async function deployRelease(
 
     const planned = await planRelease(deps, placed);
     const guarded = await guardReleaseWrites(deps, planned.plan, { ...placed, input: planned.input });
-    plan = tenantView ? redactWarnings(guarded, tenantView) : guarded;
+    const checked = withSlaveCheck(guarded, { name: app, record: placed.record }, placed.live);
+    plan = tenantView ? redactWarnings(checked, tenantView) : checked;
     update = recordUpdateFor(placed, planned);
   } catch (error) {
     if (imagesAction) await operation.forget(master, IMAGE_VOLUMES_TITLE, imagesAction);

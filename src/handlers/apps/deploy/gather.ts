@@ -1,10 +1,11 @@
-import { customNames, ownedVolumes, protectedVolumes } from '../../../app/claims.ts';
+import { customNames, protectedVolumes } from '../../../app/claims.ts';
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { nameInAddress } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
 import { isUnderSameName } from '../../../app/rename.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
+import { takeoverNeedsOf } from '../../../app/takeover-needs.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { liveMember } from '../../operations/placement.ts';
@@ -183,20 +184,11 @@ function requiredVacancy(
   return spec.data.from === 'volumes' ? 'everything' : 'containers';
 }
 
-/**
- * Returns what must exist on the master beforehand. update.sh may create external volumes and
- * networks, and another app's volume arrives with that app's own failover.
- */
-function hostNeeds({ spec, release, others, course }: AdmittedDeploy): HostNeeds | undefined {
-  const isScripted = spec.update && release.hasUpdateScript;
-  const arriving = course.isTakeover ? others.flatMap(ownedVolumes) : [];
-  return (
-    release.host && {
-      ...release.host,
-      external: release.host.external.filter(
-        ({ kind, name }) =>
-          kind === 'secret' || (!isScripted && !(kind === 'volume' && arriving.includes(name))),
-      ),
-    }
-  );
+/** Returns what must exist on the master beforehand. update.sh may create everything but secrets. */
+function hostNeeds({ spec, release, record, others, course }: AdmittedDeploy): HostNeeds | undefined {
+  if (!release.host) return undefined;
+  const { paths: _, ...host } = release.host;
+  if (spec.update && release.hasUpdateScript)
+    return { ...host, external: host.external.filter(({ kind }) => kind === 'secret') };
+  return course.isTakeover ? takeoverNeedsOf(release.host, record, others) : host;
 }

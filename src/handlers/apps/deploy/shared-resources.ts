@@ -13,6 +13,7 @@ import {
   separatedPartnersOf,
   separationWarnings,
 } from '../../../placement/sharing.ts';
+import { checkProposedSlave, chooseWithReadySlave } from '../standby/slave-check.ts';
 import type { AdmittedDeploy, DeployDeps, ReleaseSpec } from './stages.ts';
 
 const usesOf = ({ release }: AdmittedDeploy): OutsideResource[] =>
@@ -50,18 +51,27 @@ export async function reconsiderNodes(
   deps: Pick<DeployDeps, 'memory'>,
   deploy: AdmittedDeploy,
 ): Promise<Pick<ReleaseSpec, 'master' | 'slave'> | undefined> {
-  const { spec, old } = deploy;
-  if (!spec.chooseNodes) return undefined;
+  const { operation, spec, old, record, release } = deploy;
+  const { chooseNodes } = spec;
+  if (!chooseNodes) return undefined;
   const { app, apps } = sharingOf(deps, deploy);
   const companions = companionsOf(app.name, apps);
   const provided = apps.flatMap(({ provides = [] }) => provides);
   const required = old ? [] : usesOf(deploy).filter((each) => !provided.includes(resourceKey(each)));
-  if (companions.length === 0 && required.length === 0) return undefined;
+  const isNewSlave = (node: string) => node !== '' && node !== old?.slave && node !== old?.master;
+  if (companions.length === 0 && required.length === 0 && !isNewSlave(spec.slave)) return undefined;
   const unpreparedNodes: string[] = [];
   for (const { name = '', reachable, witness } of required.length > 0 ? deps.memory.nodes() : [])
     if (reachable && !witness && (await missingOn(name, deploy, required)).length > 0)
       unpreparedNodes.push(name);
-  const { master, slave } = spec.chooseNodes({ companions, unpreparedNodes });
+  const { master, slave } = await chooseWithReadySlave(
+    (blockedSlaves) => chooseNodes({ companions, unpreparedNodes, blockedSlaves }),
+    async (nodes) => {
+      if (!isNewSlave(nodes.slave)) return false;
+      const proposed = { name: app.name, record: { ...record, master: nodes.master }, needs: release.host };
+      return (await checkProposedSlave(operation, nodes.slave, proposed)) !== undefined;
+    },
+  );
   return master === spec.master && slave === spec.slave ? undefined : { master, slave };
 }
 

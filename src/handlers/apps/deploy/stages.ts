@@ -42,7 +42,7 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   /** Empty for no slave. */
   slave: string;
   /** Set if covey may choose the nodes. It gets the needs that only the release shows. */
-  chooseNodes?(needs: Pick<AppNeeds, 'companions' | 'unpreparedNodes'>): AppNodes;
+  chooseNodes?(needs: Pick<AppNeeds, 'companions' | 'unpreparedNodes' | 'blockedSlaves'>): AppNodes;
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean;
   /** If absent, the app keeps its protection goal. */

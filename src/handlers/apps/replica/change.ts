@@ -1,12 +1,13 @@
 import { type PastOperation, withOperation } from '../../../app/history.ts';
 import { lockKey, replicaCopyLockKey } from '../../../app/keys.ts';
-import type { StoredProtectionGoal } from '../../../app/protection-goal.ts';
+import { automaticFailoverOf, type StoredProtectionGoal } from '../../../app/protection-goal.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { assertNotImporting } from '../../../app/stopped.ts';
 import { assertNoWitness } from '../../../cluster/placement/witness.ts';
 import { appNotFoundError, type ExistingRecord, loadRecord } from '../../../cluster/records.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
+import { standbyWarning } from '../../../engine/actions/survey.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { readJournal } from '../../../engine/journal.ts';
 import { runWithoutLock } from '../../../engine/operations/background-preparation.ts';
@@ -24,6 +25,7 @@ import { warningProgress } from '../../../lib/warnings.ts';
 import { assertMasterAlive, liveMember } from '../../operations/placement.ts';
 import { replicaSeparationWarnings } from '../../placement/replica-warnings.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
+import { checkProposedSlave } from '../standby/slave-check.ts';
 import { assertReplicaPossible, copyReplica } from './copy.ts';
 
 export interface ReplicaChange {
@@ -150,6 +152,10 @@ async function attemptChange(deps: EngineContext, request: ReplicaRequest, chang
     emitPlan(emit, { ...commit, steps: [...steps, ...commit.steps] });
     if (dryRun) return undefined;
     const sentBytes = await copyReplica(runner, { name: app, to: change.slave, steps });
+    if (steps.length > 0 && automaticFailoverOf(planned.record)) {
+      const obstacle = await checkProposedSlave(runner, change.slave, { name: app, record: planned.record });
+      if (obstacle) emit(warningProgress(app, standbyWarning(change.slave, obstacle)));
+    }
     // A restore replaces the data without changing the record.
     await runner.assertUninterrupted();
     return { ...planned, existing, sentBytes };

@@ -37,6 +37,8 @@ export async function createCluster(fields: object = {}) {
     hasLeader: true,
     liveVolumes: ['data'],
     newest: SENT,
+    /** The nodes that would refuse the app's failover. */
+    blocked: [] as string[],
     onSend: async (_to: string): Promise<unknown> => undefined,
   };
   const steps: string[] = [];
@@ -51,6 +53,10 @@ export async function createCluster(fields: object = {}) {
         containers: [],
         holds: false,
         creates: false,
+        ...(action.standby &&
+          state.blocked.includes(node) && {
+            proposalObstacle: { cause: 'a port is in use', fix: 'Free it.' },
+          }),
       };
     }
     steps.push(`${action.kind}@${node}`);

@@ -9,10 +9,12 @@ import { createCluster, GOAL, signal } from './cluster.ts';
 
 useConsul();
 
+const readNeeds = async () => ({ ports: [], networks: [], external: [] });
+
 async function createMaster(fields: object = {}) {
   const cluster = await createCluster(fields);
   const watch = createClusterWatch(cluster.deps.memory, 45_000);
-  const rebuilds = replicaRebuildJobs(cluster.deps, watch, 1);
+  const rebuilds = replicaRebuildJobs({ ...cluster.deps, readNeeds }, watch, 1);
   const kinds = [rebuilds, failoverSuspensionJobs(cluster.deps, watch)];
   let now = 0;
   /** Lets time pass with these nodes down, runs the listed jobs once, and returns the record. */
@@ -25,6 +27,15 @@ async function createMaster(fields: object = {}) {
   };
   return { ...cluster, rebuilds, after };
 }
+
+test.each([
+  ['avoids a node that would refuse the failover', ['n3'], 'n4'],
+  ['still creates a replica if every node would refuse the failover', ['n3', 'n4'], 'n3'],
+])('a rebuild %s', async (_, blocked, slave) => {
+  const { after, state } = await createMaster();
+  state.blocked = blocked;
+  expect(await after(46, ['n2'])).toMatchObject({ slave });
+});
 
 test('replaces a slave only after it has been down for the configured time', async () => {
   const { after } = await createMaster();

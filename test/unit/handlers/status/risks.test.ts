@@ -97,6 +97,28 @@ function status(
   return statusFrom(memory, 'n1', undefined, request);
 }
 
+describe('an app whose slave would refuse the failover', () => {
+  const standbyObstacles = [{ app: 'a', cause: 'port 81 is in use', fix: 'Free the port.' }];
+
+  it('is reported with the cause and the fix right after its deploy, and would be down', async () => {
+    const record = { deploy_date: formatDeployDate(new Date()) };
+    const reply = await status(
+      { a: { record }, b: {} },
+      { nodes: { n2: { standbyObstacles } }, ifLost: 'n1' },
+    );
+    expect(reply.details).toMatchObject([{ app: 'a', reason: 'failover-blocked', fix: 'Free the port.' }]);
+    expect(reply.ifLost?.apps).toMatchObject([
+      { effect: 'down', reason: 'port 81 is in use', risk: { failover: 'none' } },
+      { effect: 'restarts' },
+    ]);
+  });
+
+  it('is not affected by the report of a former slave', async () => {
+    const { risks } = await status({ a: {} }, { nodes: { n3: { standbyObstacles } } });
+    expect(risks).toMatchObject([{ failover: 'automatic' }]);
+  });
+});
+
 describe('the data at risk', () => {
   const seconds = async (app: TestApp) => Number((await status({ a: app })).risks?.[0]?.atRiskSeconds);
 

@@ -1,0 +1,51 @@
+import { posix } from 'node:path';
+import { isSystemPath, isTimeZoneFile } from '../settings/data/classify.ts';
+import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
+import type { HostNeeds } from './host-needs.ts';
+
+type NeededPath = NonNullable<HostNeeds['paths']>[number];
+type Mount = NonNullable<ComposeService['volumes']>[number];
+
+/**
+ * Returns the paths outside the release that must exist on the app's node. A writable directory that
+ * Docker creates is omitted: it is unreplicated data, which is expected to start empty.
+ */
+export function neededPathsOf(
+  config: ComposeConfig,
+  { project, folder }: { project: string; folder: string | undefined },
+): NeededPath[] {
+  const services = Object.values(config.services).filter((service) => serviceReplicas(service) > 0);
+  const found = services.flatMap(({ volumes, devices, secrets, configs }): NeededPath[] => [
+    ...(volumes ?? []).flatMap((mount) => pathsOfMount(mount, config)),
+    ...[
+      ...(devices ?? []).map((device) => (typeof device === 'string' ? device.split(':')[0] : device.source)),
+      ...(secrets ?? []).map(({ source }) => config.secrets?.[source]?.file),
+      ...(configs ?? []).map(({ source }) => config.configs?.[source]?.file),
+    ].flatMap((path) => (path ? [{ path }] : [])),
+  ]);
+  // covey itself creates the release, and the files in memory that contain variables.
+  const isCoveys = (path: string) =>
+    `${path}/`.startsWith(`${folder}/`) || path.includes(`/${project}/values/`);
+  const outside = found.filter(({ path }) => posix.isAbsolute(path) && !isCoveys(path));
+  return [...Map.groupBy(outside, ({ path }) => path)].map(([path, uses]) => ({
+    path,
+    ...(uses.every(({ isCreated }) => isCreated) && { isCreated: true }),
+  }));
+}
+
+function pathsOfMount({ type, source, bind, read_only: isReadOnly }: Mount, config: ComposeConfig) {
+  if (!source) return [];
+  if (type === 'volume') {
+    const { o: options, device } = config.volumes?.[source]?.driver_opts ?? {};
+    return typeof device === 'string' && /(^|,)r?bind(,|$)/.test(`${options}`) ? [{ path: device }] : [];
+  }
+  if (type !== 'bind') return [];
+  // Compose prints `create_host_path` only if it is true, which it is for the short syntax.
+  if (bind && !bind.create_host_path) return [{ path: source }];
+  const isSocket = /[.]sock(et)?$/.test(source);
+  const isOptional = isSocket
+    ? source.endsWith('/docker.sock')
+    : isSystemPath(source) || isTimeZoneFile(source);
+  const isInput = isReadOnly || posix.extname(source) !== '';
+  return isInput && !isOptional ? [{ path: source, isCreated: true }] : [];
+}

@@ -1,0 +1,48 @@
+import { BlockList, isIPv4 } from 'node:net';
+
+/** A range from which Docker allocates subnets with the prefix length `Size`. */
+export interface AddressPool {
+  Base: string;
+  Size: number;
+}
+
+/** The 31 subnets that Docker uses unless `default-address-pools` is set. */
+const BUILT_IN_POOLS: readonly AddressPool[] = [
+  { Base: '172.17.0.0/16', Size: 16 },
+  { Base: '172.18.0.0/15', Size: 16 },
+  { Base: '172.20.0.0/14', Size: 16 },
+  { Base: '172.24.0.0/13', Size: 16 },
+  { Base: '192.168.0.0/16', Size: 20 },
+];
+
+/**
+ * Returns an upper bound for the number of networks that Docker can still create. Docker also skips
+ * the subnets that overlap a route of the host.
+ * @param used the subnets of the existing networks
+ */
+export function countFreeSubnets(
+  configured: readonly AddressPool[] | null | undefined,
+  used: readonly string[],
+): number {
+  const taken = used.map(parseSubnet).filter(({ address }) => isIPv4(address));
+  let free = 0;
+  for (const { Base, Size: size } of configured?.length ? configured : BUILT_IN_POOLS) {
+    const { address, prefix } = parseSubnet(Base);
+    if (!isIPv4(address)) continue;
+    const pool = new BlockList();
+    pool.addSubnet(address, prefix);
+    // Several smaller subnets may share one of the pool's.
+    const blocks = new Map<number, number>();
+    for (const subnet of taken.filter((each) => pool.check(each.address))) {
+      const first = subnet.address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0);
+      blocks.set(Math.floor(first / 2 ** (32 - size)), 2 ** Math.max(0, size - subnet.prefix));
+    }
+    free += Math.max(0, 2 ** (size - prefix) - [...blocks.values()].reduce((sum, each) => sum + each, 0));
+  }
+  return free;
+}
+
+function parseSubnet(subnet: string): { address: string; prefix: number } {
+  const [address = '', prefix] = subnet.split('/');
+  return { address, prefix: Number(prefix) };
+}

@@ -1,0 +1,35 @@
+import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import { composeSchema } from '../../../app/definition/compose.ts';
+import { type HostNeeds, hostNeedsOf } from '../../../app/definition/host-needs.ts';
+import { neededPathsOf } from '../../../app/definition/needed-paths.ts';
+import { projectOf } from '../../../app/identity.ts';
+import { deployDirectory, type NamedRecord } from '../../../app/record.ts';
+import type { ClusterView } from '../../../cluster/view.ts';
+import type { Compose } from '../../../docker/compose/compose.ts';
+import { isPinnedRelease } from '../../../docker/compose/release-files.ts';
+
+/** Returns the needs of an app's running release, or undefined if that release is not on this node. */
+export type ReadReleaseNeeds = (app: NamedRecord, signal: AbortSignal) => Promise<HostNeeds | undefined>;
+
+/** Reads the same model as a failover. A pinned release never changes, so it is read only once. */
+export function createReleaseNeedsReader(
+  deployRoot: string,
+  compose: Pick<Compose, 'config'>,
+  view: () => ClusterView | undefined,
+): ReadReleaseNeeds {
+  const cache = new Map<string, { folder: string; needs: HostNeeds }>();
+  return async ({ name, record }, signal) => {
+    const folder = deployDirectory(deployRoot, name, record);
+    const cached = cache.get(name);
+    if (cached?.folder === folder) return cached.needs;
+    if (!(await isPinnedRelease(folder))) return undefined;
+    const project = projectOf(name);
+    const config = composeSchema.parse(await compose.config(folder, project, { signal }));
+    const paths = neededPathsOf(config, { project, folder });
+    const needs = { ...hostNeedsOf(config, project, CLUSTER_NETWORK), paths };
+    const existing = new Set(view()?.apps.map((app) => app.name));
+    for (const app of cache.keys()) if (!existing.has(app)) cache.delete(app);
+    cache.set(name, { folder, needs });
+    return needs;
+  };
+}

@@ -1,0 +1,86 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { covey, eventually, must, NODES, record, runOn } from '../../e2e/support.ts';
+import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+
+const APP = 'picky';
+const HOST_PATH = '/opt/picky';
+const SUBNET = '10.231.7.0/24';
+const COMPOSE = `services:
+  web:
+    build: .
+    init: true
+    env_file: .env
+    volumes: ["${HOST_PATH}:/conf:ro", "./release:/release:ro", "./.env:/srv/.env:ro", "data:/data"]
+networks:
+  default: { ipam: { config: [{ subnet: "\${SUBNET}" }] } }
+volumes:
+  data:
+`;
+
+let laptop: Laptop;
+
+const status = async (...flags: string[]) =>
+  JSON.parse((await covey('node1', 'status', '--json', ...flags)).stdout);
+const failoverIs = (expected: string) =>
+  eventually(
+    async () => (await status()).risks.find(({ app }: { app: string }) => app === APP),
+    ({ failover }) => failover === expected,
+    45_000,
+  );
+
+async function clean(): Promise<void> {
+  await removeApp(APP);
+  for (const node of NODES) {
+    await runOn(node, ['docker', 'network', 'rm', 'squatter']);
+    await must(node, 'rm', '-rf', HOST_PATH);
+  }
+}
+
+beforeAll(async () => {
+  await clean();
+  laptop = await createLaptop();
+  await laptop.write(APP, { 'compose.yaml': COMPOSE, '.env': `SUBNET=${SUBNET}\n` }, NOTES_TEMPLATE);
+  for (const node of ['node1', 'node3']) await must(node, 'mkdir', HOST_PATH);
+});
+afterAll(async () => {
+  await clean();
+  await laptop.remove();
+});
+
+it('a new app gets the slave that has its host path', async () => {
+  const plan = await laptop.covey(APP, 'up', '--yes', '--master', 'node1');
+  expect(plan).not.toContain('would not fail over');
+  expect(await record(APP)).toMatchObject({ slave: 'node3' });
+  await failoverIs('automatic');
+});
+
+it('a deploy warns about a slave that lacks the path, and status reports it until it is fixed', async () => {
+  await must('node3', 'rmdir', HOST_PATH);
+  await laptop.write(APP, { release: 'second' });
+  const cause = `the slave node3 cannot start the app: host path ${HOST_PATH} does not exist`;
+  expect(await laptop.covey(APP, 'up', '--yes')).toContain(cause);
+  await failoverIs('none');
+  expect((await status()).details).toContainEqual(
+    expect.objectContaining({
+      app: APP,
+      reason: 'failover-blocked',
+      fix: expect.stringContaining(HOST_PATH),
+    }),
+  );
+  expect((await covey('node1', 'status', '--if-lost', 'node1')).stdout).toContain(cause);
+  expect(await laptop.covey(APP, 'failover', APP)).toContain(`${cause}. On node3: Copy or mount`);
+
+  await must('node3', 'mkdir', HOST_PATH);
+  await failoverIs('automatic');
+});
+
+it('a subnet that is taken on the slave later is found without a deploy', async () => {
+  await must('node3', 'docker', 'network', 'create', '--subnet', SUBNET, 'squatter');
+  expect((await failoverIs('none')).reason).toContain('overlaps');
+});
+
+it('a change to a slave that would refuse the failover warns', async () => {
+  const output = await laptop.covey(APP, 'move', APP, '--to', 'node1', '--slave', 'node2', '--same-commit');
+  expect(output).toContain('the slave node2 cannot start the app');
+});
