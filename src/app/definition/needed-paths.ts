@@ -7,8 +7,8 @@ type NeededPath = NonNullable<HostNeeds['paths']>[number];
 type Mount = NonNullable<ComposeService['volumes']>[number];
 
 /**
- * Returns the paths outside the release that must exist on the app's node. A writable directory that
- * Docker creates is omitted: it is unreplicated data, which is expected to start empty.
+ * Returns the paths outside the release that the app's node must provide. System paths that Docker
+ * creates are omitted, because apps mount them whether or not a distribution has them.
  */
 export function neededPathsOf(
   config: ComposeConfig,
@@ -33,7 +33,7 @@ export function neededPathsOf(
   }));
 }
 
-function pathsOfMount({ type, source, bind, read_only: isReadOnly }: Mount, config: ComposeConfig) {
+function pathsOfMount({ type, source, bind }: Mount, config: ComposeConfig) {
   if (!source) return [];
   if (type === 'volume') {
     const { o: options, device } = config.volumes?.[source]?.driver_opts ?? {};
@@ -46,6 +46,5 @@ function pathsOfMount({ type, source, bind, read_only: isReadOnly }: Mount, conf
   const isOptional = isSocket
     ? source.endsWith('/docker.sock')
     : isSystemPath(source) || isTimeZoneFile(source);
-  const isInput = isReadOnly || posix.extname(source) !== '';
-  return isInput && !isOptional ? [{ path: source, isCreated: true }] : [];
+  return isOptional ? [] : [{ path: source, isCreated: true }];
 }

@@ -121,7 +121,7 @@ async function missingPaths(
     if (!(await engine.hasHostPath(path, { signal })))
       obstacles.push({
         what: `host path ${path} does not exist`,
-        cure: `Copy or mount ${path} on the node, or remove it from the compose file.`,
+        cure: `Create, copy or mount ${path} on the node, or remove it from the compose file.`,
       });
   return obstacles;
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
 import { covey, eventually, must, NODES, record, runOn } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
@@ -19,6 +20,7 @@ volumes:
 `;
 
 let laptop: Laptop;
+let isNode1Off = false;
 
 const status = async (...flags: string[]) =>
   JSON.parse((await covey('node1', 'status', '--json', ...flags)).stdout);
@@ -44,6 +46,12 @@ beforeAll(async () => {
   for (const node of ['node1', 'node3']) await must(node, 'mkdir', HOST_PATH);
 });
 afterAll(async () => {
+  if (isNode1Off) await lab.start('node1');
+  await eventually(
+    () => covey('node1', 'health'),
+    ({ exitCode }) => exitCode === 0,
+    120_000,
+  );
   await clean();
   await laptop.remove();
 });
@@ -69,7 +77,7 @@ it('a deploy warns about a slave that lacks the path, and status reports it unti
     }),
   );
   expect((await covey('node1', 'status', '--if-lost', 'node1')).stdout).toContain(cause);
-  expect(await laptop.covey(APP, 'failover', APP)).toContain(`${cause}. On node3: Copy or mount`);
+  expect(await laptop.covey(APP, 'failover', APP)).toContain(`${cause}. On node3: Create`);
 
   await must('node3', 'mkdir', HOST_PATH);
   await failoverIs('automatic');
@@ -83,4 +91,20 @@ it('a subnet that is taken on the slave later is found without a deploy', async 
 it('a change to a slave that would refuse the failover warns', async () => {
   const output = await laptop.covey(APP, 'move', APP, '--to', 'node1', '--slave', 'node2', '--same-commit');
   expect(output).toContain('the slave node2 cannot start the app');
+});
+
+it('the slave refuses the failover for the reported cause, and takes over once that is fixed', async () => {
+  await failoverIs('none');
+  const since = new Date().toISOString();
+  isNode1Off = true;
+  await lab.kill('node1');
+  await eventually(
+    () => must('node2', 'sh', '-c', 'docker logs --since "$1" covey-peer 2>&1', 'sh', since),
+    (log) => log.includes(`host path ${HOST_PATH} does not exist`),
+  );
+  await must('node2', 'mkdir', HOST_PATH);
+  await eventually(
+    async () => JSON.parse(await must('node2', 'consul', 'kv', 'get', `app/${APP}`)),
+    ({ master }) => master === 'node2',
+  );
 });

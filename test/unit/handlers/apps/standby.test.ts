@@ -114,9 +114,9 @@ it.each<[string, TestApp, string]>([
   ],
   ['a container name', { record: { ct: { web: 'squatter' } } }, 'container squatter belongs to'],
   ['a read-only directory', mounting('/opt/conf', READ_ONLY), 'host path /opt/conf'],
-  ['a file', mounting('/etc/shop.conf', {}), 'host path /etc/shop.conf'],
+  ['a writable directory', mounting('/mnt/nas', {}), 'host path /mnt/nas'],
   ['a socket', mounting('/run/db.sock', {}), 'host path /run/db.sock'],
-  ['a path that Docker must not create', mounting('/mnt/media', { bind: {} }), 'host path /mnt/media'],
+  ['a path that Docker must not create', mounting('/run/x', { bind: {} }), 'host path /run/x'],
   ['a device', { web: { devices: [{ source: '/dev/ttyUSB0' }] } }, 'host path /dev/ttyUSB0'],
   ['the directory of a volume', withVolume({ driver_opts: { o: 'bind', device: '/mnt/v' } }), '/mnt/v'],
 ])('reports a slave that lacks %s', async (_, shop, cause) => {
@@ -125,7 +125,7 @@ it.each<[string, TestApp, string]>([
 });
 
 it.each<[string, TestApp]>([
-  ['a writable directory that Docker creates', mounting('/mnt/media', {})],
+  ['the socket of Docker', mounting('/var/run/docker.sock', {})],
   ['the time zone', mounting('/etc/timezone', READ_ONLY)],
   ['a path of an app without settings', { ...mounting('/opt/conf', READ_ONLY), record: { settings: null } }],
   ['an app without automatic failover', { ...joining('backend'), record: { protection_goal: null } }],
