@@ -84,8 +84,8 @@ export const WARNING_REASONS = {
     'failover-no-replica',
     'failover-replica-interval',
     'failover-volume-empty',
-    'failover-separates',
     'failover-blocked',
+    'failover-separates',
   ],
   node: [
     'node-not-cleaned',

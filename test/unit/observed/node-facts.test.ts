@@ -48,6 +48,7 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     findings: [],
     faultyCertificates: [],
     sizes: [],
+    standby: [],
     writes: [],
     saved: [],
     unchanged: [],
