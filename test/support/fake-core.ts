@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { Registry } from 'prom-client';
 import { createLiveSettings } from '../../src/config/live-settings.ts';
 import { loadConfig } from '../../src/config/load.ts';
 import type { AssembledPeer } from '../../src/handlers/feature.ts';
@@ -40,6 +41,7 @@ export function fakeCore(directory: string): PeerCore {
     config,
     settings: createLiveSettings(config),
     nodeSettings: {},
+    metrics: new Registry(),
     signal: closing.signal,
     consul: { client: { raw: {} }, kv, locks: {}, members: {}, registration: {} },
     docker: {},
