@@ -93,6 +93,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
   const checks = features.flatMap(({ periodicChecks = [], checks = [] }) => [...periodicChecks, ...checks]);
   expect(checks.map(({ name }) => name)).toEqual([
     'snapshot sets',
+    'freezes',
     'snapshot history',
     'store errors',
     'store metadata',
