@@ -1,5 +1,6 @@
 import { additionalNodes } from '../../../app/definition/balanced.ts';
 import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
+import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import { isAppStopped } from '../../../app/stopped.ts';
 import type { RecordedApp, ViewedApp } from '../../../cluster/view.ts';
 import type { RecoveredApp__Output as RecoveredApp } from '../../../generated/covey/v1/RecoveredApp.ts';
@@ -25,10 +26,15 @@ export function describeRecoveredApp(app: ViewedApp, survivors: readonly string[
 type Description = Omit<RecoveredApp, 'app'>;
 
 function withMaster({ name, record }: RecordedApp, survivors: readonly string[]): Description {
-  const { master, slave, takeover } = record;
-  const running = takeover && slave !== null ? 'Starts again automatically' : 'Keeps running';
-  const effect = `${isAppStopped(record) ? 'Stays stopped' : running} on ${master}.`;
-  if (slave === null || survivors.includes(slave)) return { state: 'intact', effect, fix: '' };
+  const { master, slave } = record;
+  const isSlaveLost = slave !== null && !survivors.includes(slave);
+  // Without a majority, only the slave can confirm the lease that the app needs.
+  const running =
+    isSlaveLost && automaticFailoverOf(record)
+      ? `Is down until the recovery, and then starts again automatically on ${master}.`
+      : `Keeps running on ${master}.`;
+  const effect = isAppStopped(record) ? `Stays stopped on ${master}.` : running;
+  if (!isSlaveLost) return { state: 'intact', effect, fix: '' };
   return {
     state: 'replica-lost',
     effect: `${effect} Its replica on ${slave} is lost.`,

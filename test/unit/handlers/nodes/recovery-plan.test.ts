@@ -51,3 +51,14 @@ it.each([
   const app = readApp('shop', JSON.stringify({ ...recordOnFirstNode('shop'), slave: 'n2' }), 1);
   expect(describeRecoveredApp(app, survivors)).toMatchObject({ state, fix: expect.stringMatching(fix) });
 });
+
+it.each([
+  [['n1', 'n2'], true, 'Keeps running on n1.'],
+  [['n1'], false, 'Keeps running on n1.'],
+  [['n1'], true, 'Is down until the recovery'],
+])('with the survivors %j and automatic failover %s, the effect is "%s"', (survivors, failover, effect) => {
+  const record = { ...recordOnFirstNode('shop'), slave: 'n2', protection_goal: { replica: true, failover } };
+  expect(describeRecoveredApp(readApp('shop', JSON.stringify(record), 1), survivors).effect).toContain(
+    effect,
+  );
+});
