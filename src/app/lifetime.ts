@@ -28,8 +28,8 @@ export const periodsUntil = (
 ): AppRecord['continues'] => [...(continues ?? []), { from: createdAt ?? 0, until }];
 
 /**
- * Returns whether a snapshot with this date (Unix milliseconds) has the data of an earlier app with
- * the same volume. Such a snapshot is not a replica of this app.
+ * Returns whether a snapshot with this date (Unix milliseconds) has the data of an earlier volume
+ * of the same name, which this app or an earlier one has removed. Such a snapshot is not a replica of this app.
  */
 export const isEarlierData = (
   { earlier_data: earlier }: Pick<AppRecord, 'earlier_data'>,

@@ -21,7 +21,7 @@ type LastState = SnapshotName & { node: string };
  * Completes the plan of a deploy that reuses the name of a removed volume, such as that of a
  * destroyed app. The last state of that volume would fall under the app's retention if it is a plain
  * snapshot, so the plan saves it as a safety snapshot. An app with settings also gets a warning.
- * A new app's record gets the dates of those states, so that no failover starts from the earlier data.
+ * The record gets the dates of those states, so that no failover starts from the earlier data.
  */
 export async function withEarlierData(
   deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
@@ -39,10 +39,15 @@ export async function withEarlierData(
       action: { kind: 'save-last-state', snapshots: snapshots.map(({ name }) => name) },
     }),
   );
-  const earlier = states
+  const added = states
     .map(({ volume, at }) => ({ volume, until: Math.ceil((at ?? 0) / 1000) }))
     // A date from a wrong clock would also cover the new app's snapshots.
-    .filter(({ until }) => !input.existing && until <= input.now);
+    .filter(({ until }) => until <= input.now);
+  // Another deploy may follow before the first replication.
+  const retained = (input.existing?.record.earlier_data ?? []).filter(
+    ({ volume }) => input.record.volumes.includes(volume) && !added.some((each) => each.volume === volume),
+  );
+  const earlier = [...retained, ...added];
   return {
     input: earlier.length === 0 ? input : { ...input, record: { ...input.record, earlier_data: earlier } },
     plan: {
