@@ -1,4 +1,5 @@
 import { additionalNodes, balancedServicesOn, isFullyBalanced } from '../../app/definition/balanced.ts';
+import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { isAppStopped, isBalancingSuspended, staysStoppedWarnings } from '../../app/stopped.ts';
@@ -18,6 +19,8 @@ export interface LifecycleInput extends VolumePlanInput {
   services: readonly string[];
   /** Leaves out the services that are running on an additional node. */
   skipsRunning?: boolean;
+  /** Names of the live members. */
+  live: readonly string[];
   /** The surveys of the additional nodes that can take part. */
   additionalSurveys: Readonly<Record<string, NodeSurvey>>;
 }
@@ -25,7 +28,7 @@ export interface LifecycleInput extends VolumePlanInput {
 /**
  * Plans a stop. The commit comes first: once every node serves the maintenance page, no new request
  * reaches the containers, and those in flight can finish. If a node fails after the commit, it
- * stops its containers as soon as it can.
+ * stops its containers as soon as it can. The last step replicates what they wrote while stopping.
  * @param next the record with the stop
  */
 export function planStop(input: LifecycleInput, next: AppRecord): Plan {
@@ -39,8 +42,29 @@ export function planStop(input: LifecycleInput, next: AppRecord): Plan {
     const title = `wait for in-flight requests, and stop ${describeSelection(input, node)}`;
     steps.add(node, title, { kind: 'halt', project, ...(only && { only }) });
   }
-  const warnings = skippedNodeWarnings(input, 'It stops its containers as soon as it can.');
+  const warnings = [
+    ...skippedNodeWarnings(input, 'It stops its containers as soon as it can.'),
+    ...addFinalReplication(steps, input),
+  ];
   return { app: name, operation: 'stop', steps: steps.list, warnings };
+}
+
+/** Sends the replicated volumes to the slave. Returns a warning instead if the slave is down. */
+function addFinalReplication(steps: PlanBuilder, { existing, survey, live }: LifecycleInput): Problem[] {
+  const { record } = existing;
+  const { master, slave, importing } = record;
+  const isStored = (volume: string) => survey.volumes.includes(volume) && !survey.outsideStore?.[volume];
+  const volumes = record.volumes.filter(
+    (volume) => replicationIntervalMs(record, volume) > 0 && isStored(volume),
+  );
+  // A failover must not find a replica with only a part of the imported data.
+  if (slave === null || importing || volumes.length === 0) return [];
+  if (live.includes(slave)) {
+    steps.add(master, `replicate the volumes to ${slave}`, { kind: 'send', volumes, to: slave, rounds: 1 });
+    return [];
+  }
+  const message = `The slave ${slave} is down. Until it returns, only ${master} has the data written since the last replication.`;
+  return [createWarning('replica-outdated', { node: slave, message })];
 }
 
 /**

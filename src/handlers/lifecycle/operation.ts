@@ -127,6 +127,7 @@ async function surveyApp(
     project: projectOf(name),
     existing,
     survey,
+    live,
     additionalSurveys: await surveyAdditionalNodes(query),
     inMaintenance: await isInMaintenance(deps.kv, name, operation.signal),
   };

@@ -145,6 +145,21 @@ describe('Stop', () => {
     expect(history()).toEqual(['stop done']);
   });
 
+  it('replicates the volumes after the containers have stopped', async () => {
+    const { run, actions } = cluster({ slave: 'n2', volumes: ['shop_data', 'shop_unused'] });
+    expect((await run('stop')).steps.slice(-2)).toEqual(['halt@n1', 'send@n1']);
+    expect(actions.get('send@n1')).toMatchObject({ volumes: ['shop_data'], to: 'n2' });
+  });
+
+  it.each([
+    ['is down', { down: ['n2'] }, 'replica-outdated'],
+    ['rejects the transfer', { failsAt: 'send@n1' }, 'step-failed'],
+  ])('succeeds with a warning if the slave %s', async (_, world, warning) => {
+    const { run, history } = cluster({ slave: 'n2' }, world);
+    expect((await run('stop')).warnings).toEqual([warning]);
+    expect(history()).toEqual(['stop done']);
+  });
+
   it('adds a service to those that are stopped, and keeps the checks of other sites', async () => {
     const { run, record, actions } = cluster({ stopped: { ...STOP, services: ['migrate'] } });
     await run('stop', { services: ['db'] });
