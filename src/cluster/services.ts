@@ -117,6 +117,7 @@ export function serviceProblems(app: ExistingRecord, nodes: readonly NodeStatus[
     if (status?.reachable !== true) return [];
     const appContainers = containersOf(name, status.containers);
     const fix = `Run \`covey logs ${name} --node ${node}\` to find the cause, then deploy the app again.`;
+    const waitingFix = `It starts as soon as the services in its \`depends_on\` are ready. Run \`covey logs ${name} --node ${node}\` to check them.`;
     const fields = { app: name, node, fix };
     if (node === record.master && isDownOnMaster(app, nodes))
       return statusProblem('app-not-running', {
@@ -132,6 +133,7 @@ export function serviceProblems(app: ExistingRecord, nodes: readonly NodeStatus[
         : 'it has no container';
       return statusProblem('service-down', {
         ...fields,
+        ...(containers[0]?.state === 'created' && node === record.master && { fix: waitingFix }),
         subject: service,
         message: `Service ${service} of ${name} is down on ${node}: ${cause}.`,
       });

@@ -85,6 +85,7 @@ export const WARNING_REASONS = {
     'failover-replica-interval',
     'failover-volume-empty',
     'failover-blocked',
+    'failover-service-not-ready',
     'failover-separates',
   ],
   node: [

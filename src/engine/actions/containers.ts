@@ -22,7 +22,9 @@ import {
   startReplacements,
   stopReplaced,
 } from './partial/replacement.ts';
+import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { startCreatedContainers } from './start-created.ts';
+import { startUnblockedContainers } from './start-dependents.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
 import {
   preStopWarningsOf,
@@ -110,12 +112,15 @@ export const startStep = defineNodeStep({
     isPreview: z.boolean().optional(),
     /** Set if the other services keep running. */
     partial: partialStartSchema.optional(),
+    /** Services whose dependencies are not ready in time are left to the reconciliation loop. */
+    isFailover: z.boolean().optional(),
   }),
   app: 'starts',
   run: async (deps: StartDeps, action, options) => {
     const { folder, project, only, underscores, services, created, partial } = action;
     const startedAt = performance.now();
     if (partial) await startReplacements(deps, { folder, project }, partial, options);
+    else if (action.isFailover) await startForFailover(deps, { folder, project, only, underscores }, options);
     else if (!created || only || !(await startCreatedContainers(deps, { folder, project }, options)))
       await startAllServices(deps, { folder, project, only, underscores, services }, options);
     const awaited = awaitedServicesOf(await readPinnedModel(folder));
@@ -140,6 +145,18 @@ async function startAllServices(
   const { only, ...allServices } = release;
   if (only) await startRelease(deps, allServices, { ...options, noStart: true });
   await startRelease(deps, release, options);
+}
+
+async function startForFailover(
+  deps: StartDeps,
+  release: Parameters<typeof startRelease>[1],
+  { signal, report }: ActionOptions,
+): Promise<void> {
+  await removeDroppedServices(deps, release, signal);
+  const options = { signal, onLine: createLineReporter(report) };
+  await startRelease(deps, { ...release, only: undefined }, { ...options, noStart: true });
+  const isWaiting = ({ state }: Container) => state === 'created' || state === 'exited';
+  await startUnblockedContainers(deps, release, { ...options, isWaiting, waitMs: FAILOVER_STARTUP_MS });
 }
 
 /**

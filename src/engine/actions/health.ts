@@ -29,6 +29,7 @@ import {
   pendingFor,
   type ReadinessOptions,
 } from './readiness/container-readiness.ts';
+import { waitForFailoverStartup } from './readiness/failover-readiness.ts';
 import { otherProtocolWarning } from './readiness/protocol-warning.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
@@ -97,6 +98,8 @@ export const healthStep = defineNodeStep({
     startup: z.number().nonnegative().optional(),
     /** The result of the operation's `hold` step. The coordinator fills it in. */
     baseline: baselineSchema.optional(),
+    /** The wait is short, and a service that is not ready is only a warning. */
+    isFailover: z.boolean().optional(),
   }),
   light: true,
   fill: (action, { waited, startup, results }) =>
@@ -122,6 +125,10 @@ export const healthStep = defineNodeStep({
       last = pending;
     };
     const hasSettings = (await readReleaseSettings(action.folder)) !== undefined;
+    if (action.isFailover) {
+      const started = await waitForFailoverStartup(deps.engine, { ...action, hasSettings }, options);
+      return { unnamed: writableAnonymousVolumes(started.containers), ...warningFields(started.warnings) };
+    }
     const baseline =
       action.baseline ?? (hasSettings ? await baselineOfReplaced(deps, action, options) : undefined);
     const target = { ...action, baseline, hasSettings, isKnown, hangTimeoutMs, holdEnds, onPending };

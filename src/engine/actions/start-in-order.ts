@@ -11,7 +11,7 @@ export interface StartInOrderDeps {
   engine: Pick<Engine, 'containers' | 'startContainer' | 'checkHealthNow'>;
 }
 
-interface ExistingRelease {
+export interface ExistingRelease {
   folder: string;
   project: string;
   underscores?: boolean | undefined;
@@ -19,20 +19,41 @@ interface ExistingRelease {
   only?: readonly string[] | undefined;
 }
 
+type StartOptions = { signal: AbortSignal; onLine?: (line: string) => void } & Pick<
+  UpOptions,
+  'keepSecretFiles'
+>;
+
 /**
  * Starts the existing containers of a pinned release as `depends_on` requires. Requests may be held, so
  * it uses Docker's API, and starts a Compose process only for a service that needs one.
  * Errors: as `startWhenConditionsAreMet`.
  */
 export async function startInOrder(
-  { compose, engine }: StartInOrderDeps,
-  { folder, project, underscores, only }: ExistingRelease,
-  options: { signal: AbortSignal; onLine?: (line: string) => void } & Pick<UpOptions, 'keepSecretFiles'>,
+  deps: StartInOrderDeps,
+  release: ExistingRelease,
+  options: StartOptions,
 ): Promise<void> {
-  const { signal, onLine, keepSecretFiles } = options;
+  const { folder, project, only } = release;
   const model = await readPinnedModel(folder);
-  const withActions = servicesWithStartActions(model);
-  const start = async (containers: readonly Container[]) => {
+  const start = createContainerStarter(deps, release, model, options);
+  const [conditions, timeoutMs] = [startConditionsOf(model), startTimeoutMs(model)];
+  await startWhenConditionsAreMet(
+    deps.engine,
+    { project, only, conditions, timeoutMs, start },
+    options.signal,
+  );
+}
+
+/** Returns a function that starts containers of a release regardless of their dependencies. */
+export function createContainerStarter(
+  { compose, engine }: StartInOrderDeps,
+  { folder, project, underscores }: ExistingRelease,
+  pinnedModel: unknown,
+  { signal, onLine, keepSecretFiles }: StartOptions,
+): (containers: readonly Container[]) => Promise<void> {
+  const withActions = servicesWithStartActions(pinnedModel);
+  return async (containers) => {
     const byService = Map.groupBy(containers, ({ service }) => service);
     const names = [...byService.keys()];
     if (keepSecretFiles || names.some((name) => withActions.includes(name))) {
@@ -44,8 +65,6 @@ export async function startInOrder(
     onLine?.(`starting ${names.join(', ')}`);
     await compose.withSecrets(folder, project, () => startContainers(engine, containers), { signal });
   };
-  const [conditions, timeoutMs] = [startConditionsOf(model), startTimeoutMs(model)];
-  await startWhenConditionsAreMet(engine, { project, only, conditions, timeoutMs, start }, signal);
 }
 
 /** Docker completes a start even if its caller has gone, so an undo must not begin before all are done. */

@@ -134,19 +134,34 @@ export function addStart(
   // A failover has its hold already.
   if (!existing || (isAppStopped(existing.record) && input.data.from !== 'replicas'))
     addStartupHold(steps, input);
-  steps.add(master, title, { ...start, ...inherits, ...only, ...created });
+  const failover = resumesRunningCode(input) && { isFailover: true };
+  steps.add(master, title, { ...start, ...inherits, ...only, ...created, ...failover });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);
   if (!isStopped)
-    steps.add(master, 'wait until the containers are healthy', {
-      kind: 'health',
-      folder,
-      project,
-      sites,
-      known,
-      ...only,
-    });
+    steps.add(
+      master,
+      failover ? 'wait for the containers to start' : 'wait until the containers are healthy',
+      {
+        kind: 'health',
+        folder,
+        project,
+        sites,
+        known,
+        ...only,
+        ...failover,
+      },
+    );
   steps.add(master, 'register the Consul health checks', registerAction(name, record, registered));
+}
+
+/**
+ * Returns whether the plan fails over the commit that was running. An undo would then only prolong the
+ * outage. New code must prove healthy as in any deploy, because the running commit is still an option.
+ */
+function resumesRunningCode({ data, existing, release, update }: DeployInput): boolean {
+  const isSameCommit = (existing?.record.commit ?? release.commit) === release.commit;
+  return data.from === 'replicas' && isSameCommit && !(update && release.hasUpdateScript);
 }
 
 /** Stops the services that are recorded as stopped, in case a script has started them. */

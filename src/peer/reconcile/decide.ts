@@ -78,6 +78,7 @@ export interface ReconcilePreconditions {
 /**
  * The next action for an app on this node:
  * - `start`: start the recorded release.
+ * - `resume`: start the containers that a failover has left waiting for their dependencies.
  * - `stop`: stop `containers`, or all of the app's containers. They are not removed.
  * - `clear`: remove the leftovers of another master's app after snapshotting its data, or remove
  *   the unneeded release directories of this node's own app.
@@ -88,13 +89,13 @@ export interface ReconcilePreconditions {
  * - `settled`: there is nothing to do.
  */
 export type ReconcileDecision =
-  | { verdict: 'start' | 'clear' | 'follow' | 'fetch' }
+  | { verdict: 'start' | 'resume' | 'clear' | 'follow' | 'fetch' }
   | { verdict: 'stop'; containers?: readonly Container[]; why: string }
   | { verdict: 'wait'; soon: boolean; why: string }
   | { verdict: 'ask'; why: string }
   | { verdict: 'settled'; why?: string };
 
-export type ReconcileWork = 'start' | 'stop' | 'clear' | 'follow' | 'fetch';
+export type ReconcileWork = 'start' | 'resume' | 'stop' | 'clear' | 'follow' | 'fetch';
 export type WorkDecision = Extract<ReconcileDecision, { verdict: ReconcileWork }>;
 
 export const isWorkDecision = (decision: ReconcileDecision): decision is WorkDecision =>
@@ -187,12 +188,14 @@ function decideUncommitted({
 /** Decides for an app whose master is this node. All of it must run, unless a user stopped it. */
 function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): ReconcileDecision {
   const { node, isDue, isForbidden, inBackOff, preconditions } = situation;
-  if (!isDue && hasUnusedReleaseDirs(situation, app)) {
+  const resumes = !isDue && hasWaitingContainers(situation, app);
+  if (!isDue && !resumes && hasUnusedReleaseDirs(situation, app)) {
     if (inBackOff.has('clear')) return WAIT_FOR_RETRY;
     return preconditions?.isLocked ? WAIT_FOR_OPERATION : { verdict: 'clear' };
   }
   const containers = situation.containers.filter(({ service }) => !isServiceStopped(app.record, service));
-  if (!isDue || isAppStopped(app.record) || isUp({ ...situation, containers })) return { verdict: 'settled' };
+  const isSettled = !isDue || isAppStopped(app.record) || isUp({ ...situation, containers });
+  if (isSettled && !resumes) return { verdict: 'settled' };
   if (isForbidden)
     return { verdict: 'wait', soon: true, why: 'the lease is not held, so the app may have failed over' };
   if (preconditions?.isLocked) return WAIT_FOR_OPERATION;
@@ -204,8 +207,27 @@ function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): Reconc
       why: `Not starting the app because ${preconditions.master === undefined ? 'it has no record' : `its master is ${preconditions.master}`}`,
     };
   if (preconditions?.lost !== undefined) return { verdict: 'ask', why: preconditions.lost };
-  return inBackOff.has('start') ? WAIT_FOR_RETRY : { verdict: 'start' };
+  if (!resumes) return inBackOff.has('start') ? WAIT_FOR_RETRY : { verdict: 'start' };
+  return inBackOff.has('resume')
+    ? { verdict: 'wait', soon: true, why: 'containers are waiting for their dependencies' }
+    : { verdict: 'resume' };
 }
+
+/** Returns true if the recorded release has been started, except for some of its containers. */
+function hasWaitingContainers(
+  { containers, deployRoot }: ReconcileSituation,
+  { name, record }: RecordedApp,
+): boolean {
+  const directory = deployDirectory(deployRoot, name, record);
+  const expected = containers.filter(({ oneOff, service }) => !oneOff && !isServiceStopped(record, service));
+  return (
+    expected.some((each) => isNeverStarted(each, directory)) &&
+    expected.some(({ state }) => state !== 'created')
+  );
+}
+
+export const isNeverStarted = ({ state, workingDir }: Container, releaseDirectory: string): boolean =>
+  state === 'created' && workingDir === releaseDirectory;
 
 /**
  * Decides for an app of another master. This node keeps only the parts that the record assigns it.

@@ -3,6 +3,7 @@ import { deployDirectory, hasUnderscores } from '../../app/record.ts';
 import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
 import { appIn, type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import { startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
 import { startRelease } from '../../engine/actions/start-release.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -14,6 +15,7 @@ import type { Watched } from '../../lib/watched.ts';
 import { createBackoffTracker } from '../back-off.ts';
 import {
   decideReconciliation,
+  isNeverStarted,
   isWorkDecision,
   type ReconcileDecision,
   type ReconcileWork,
@@ -78,6 +80,7 @@ export interface ReconcileLoop {
 const WORK_SETTINGS: Record<ReconcileWork, { rest: number; longest?: number; failed: string }> = {
   // Users are waiting for these, so they are retried quickly.
   start: { rest: 0, longest: 5_000, failed: 'Cannot start the app' },
+  resume: { rest: 1_000, longest: 60_000, failed: "Cannot start the app's remaining containers" },
   stop: { rest: 0, longest: 5_000, failed: 'Cannot stop the app' },
   // The only obstacle may be a container that a user is about to remove.
   clear: { rest: 60_000, longest: 60_000, failed: "Cannot remove the app's leftovers from this node" },
@@ -164,7 +167,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     const current = await situationFor(view, local, name, work === 'stop');
     const { verdict } = decideReconciliation(current);
     const record = recordOf(view, name);
-    if (verdict === 'start' && record)
+    if ((verdict === 'start' || verdict === 'resume') && record)
       return decideReconciliation({
         ...current,
         preconditions: await queryStartPreconditions(deps, { name, record }, signal),
@@ -205,18 +208,16 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       const all = decision.containers ?? (await deps.engine.containers({ project, signal }));
       await stop(name, all, decision.why, signal);
     } else if (record) {
+      const folder = deployDirectory(deps.deployRoot, name, record);
+      const underscores = hasUnderscores(project, record);
+      const release = { folder, project, underscores, ...onlyRunningField(record) };
+      if (decision.verdict === 'resume') {
+        const isWaiting = (container: Container) => isNeverStarted(container, folder);
+        const onLine = (line: string) => logger.info({ app: name }, `Dependencies are ready: ${line}`);
+        return startUnblockedContainers(deps, release, { signal, onLine, isWaiting, waitMs: 0 });
+      }
       logger.info({ app: name }, 'Starting the app because this node is its master');
-      const directory = deployDirectory(deps.deployRoot, name, record);
-      await startRelease(
-        deps,
-        {
-          folder: directory,
-          project,
-          underscores: hasUnderscores(project, record),
-          ...onlyRunningField(record),
-        },
-        { signal },
-      );
+      await startRelease(deps, release, { signal });
     }
   }
 
@@ -340,7 +341,10 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     const cached = startupPasses.has(true) && due.size === 0 ? deps.cachedContainers?.() : undefined;
     const local = await scanLocalResources(deps, { view, signal }, cached);
     const isCurrent = deps.isCurrent();
-    const names = appNamesToReconcile(view, local).filter((name) => !deps.isUnrecorded(name));
+    const all = appNamesToReconcile(view, local);
+    const names = all.filter((name) => !deps.isUnrecorded(name));
+    // No event follows when the guard of an uncommitted app notices the commit.
+    if (names.length < all.length) wakeSoon();
     if (!startupPasses.has(isCurrent)) {
       for (const name of names) if (!seenAtStartup.has(name)) due.add(name);
       for (const name of names) seenAtStartup.add(name);

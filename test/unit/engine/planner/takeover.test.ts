@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
+import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { planDestroy } from '../../../../src/engine/planner/destroy.ts';
 import { aWarning } from '../../../support/warnings.ts';
-import { type App, actionOf, type Case, full, identity, ids, plan, record } from './cases.ts';
+import { type App, actionOf, type Case, full, identity, ids, input, plan, record } from './cases.ts';
 
 describe('a failover', () => {
   const lost: Case = {
@@ -37,6 +38,18 @@ describe('a failover', () => {
       present: [],
     });
     expect(actionOf(all, 'start@n2')?.newVolumes).toEqual(full(['new']));
+  });
+
+  it.each([
+    ['the running commit', '0123456789abcdef', false, true],
+    ['another commit', 'fedcba', false, undefined],
+    ['a commit with update.sh', '0123456789abcdef', true, undefined],
+  ])('of %s tolerates unhealthy services only if no new code runs', (_, commit, update, isFailover) => {
+    const deploy = input({ ...lost, update });
+    const existing = deploy.existing && { ...deploy.existing, record: { ...deploy.existing.record, commit } };
+    const all = planDeploy({ ...deploy, existing });
+    expect(actionOf(all, 'start@n2')?.isFailover).toBe(isFailover);
+    expect(actionOf(all, 'health@n2')?.isFailover).toBe(isFailover);
   });
 
   it('warns about the age of the replicas, the old master and dropped volumes', () => {

@@ -53,6 +53,30 @@ const testVerdicts = (cases: readonly Case[]) =>
     expect(decideReconciliation({ ...base, ...overrides })).toMatchObject({ verdict });
   });
 
+describe('an app with a container that has never started', () => {
+  const waiting = web({ state: 'created' });
+  const db = web({ service: 'db' });
+  const failedOver = { ...own, isDue: false, containers: [db, waiting] };
+  const stopped = { by: 'alice', at: 1, services: ['web'] };
+  testVerdicts([
+    ['resumes its start', failedOver, 'resume'],
+    ['waits for an operation', { ...failedOver, preconditions: locked }, 'wait'],
+    ['waits for the lease', { ...failedOver, isForbidden: true }, 'wait'],
+    ['waits for an undo', { ...failedOver, preconditions: { ...unlocked, isToBeUndone: true } }, 'wait'],
+    [
+      'is settled if the service is stopped',
+      { ...failedOver, app: app('shop', 'n1', { stopped }) },
+      'settled',
+    ],
+    [
+      'is settled if it is of another release',
+      { ...failedOver, containers: [db, { ...waiting, ...old }] },
+      'settled',
+    ],
+    ['is settled if no container has started', { ...failedOver, containers: [waiting] }, 'settled'],
+  ]);
+});
+
 describe('an app whose master is this node', () => {
   testVerdicts([
     ['starts when the node boots', own, 'start'],

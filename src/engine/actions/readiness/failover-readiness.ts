@@ -1,0 +1,99 @@
+import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import type { Upstream } from '../../../app/definition/sites.ts';
+import type { Container, Engine } from '../../../docker/engine.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { ActionOptions } from '../action.ts';
+import { serviceContainers } from '../service-containers.ts';
+import { sitesOf } from './baseline.ts';
+import { checkReadiness } from './container-readiness.ts';
+import { createStartupChecks } from './startup-checks.ts';
+
+/**
+ * How long after the start of its first container a failover commits at the latest. The commit sends
+ * requests to the containers, including the held ones, so an app that starts normally gets this time.
+ */
+export const FAILOVER_STARTUP_MS = 20_000;
+
+/** The time for the containers that were started last. */
+const MIN_WAIT_MS = 3_000;
+
+const POLL_INTERVAL_MS = 50;
+
+/** An immediate crash happens within this time. */
+const STEADY_MS = 300;
+
+interface FailoverTarget {
+  folder: string;
+  project: string;
+  sites: readonly Upstream[];
+  only?: readonly string[] | undefined;
+  hasSettings: boolean;
+}
+
+/**
+ * Waits for the containers of a failover that are still starting, for a limited time. Returns all
+ * containers, and a warning for each service that is not ready. No state of a container is an error.
+ */
+export async function waitForFailoverStartup(
+  engine: Pick<Engine, 'containers' | 'checkHealthNow'>,
+  target: FailoverTarget,
+  { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
+): Promise<{ containers: Container[]; warnings: Problem[] }> {
+  const { folder, sites, hasSettings } = target;
+  let containers = await serviceContainers(engine, target, signal);
+  const startTimes = containers
+    .filter(({ state, workingDir }) => state !== 'created' && workingDir === folder)
+    .map(({ startedAt }) => startedAt.getTime());
+  const elapsedMs = Date.now() - Math.min(Date.now(), ...startTimes);
+  const expired = AbortSignal.timeout(Math.max(MIN_WAIT_MS, FAILOVER_STARTUP_MS - elapsedMs));
+  const options = {
+    sites,
+    network: CLUSTER_NETWORK,
+    steadyOf: () => STEADY_MS,
+    silent: new Set<string>(),
+    startupChecks: hasSettings ? createStartupChecks(engine, undefined, signal) : undefined,
+    baseline: undefined,
+    signal: AbortSignal.any([signal, expired]),
+  };
+  // A server may exit until its database is up, so a site's container is awaited across restarts.
+  const isStarting = (container: Container): boolean => {
+    const { state, health, restarts } = container;
+    if (sitesOf(container, sites).length > 0) return state === 'running' || state === 'restarting';
+    return state === 'running' && health !== 'unhealthy' && restarts === 0;
+  };
+  let unready = containers;
+  let lastMessage = '';
+  for (;;) {
+    const results = await Promise.all(containers.map((each) => checkReadiness(each, options)));
+    signal.throwIfAborted();
+    // The expiry aborts all probes, including those of containers that have responded until now.
+    if (expired.aborted) break;
+    unready = containers.filter((_, index) => results[index] !== undefined);
+    const starting = unready.filter(isStarting).map(({ name }) => name);
+    if (starting.length === 0) break;
+    const message = `waiting for ${starting.join(', ')}`;
+    if (message !== lastMessage) report(-1, message);
+    lastMessage = message;
+    await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    containers = await serviceContainers(engine, target, signal);
+  }
+  const byService = new Map(unready.map((container) => [container.service, container]));
+  return { containers, warnings: [...byService.values()].map(notReadyWarning) };
+}
+
+function notReadyWarning(container: Container): Problem {
+  return createWarning('failover-service-not-ready', {
+    subject: container.service,
+    message: `Service ${container.service} ${describeState(container)}.`,
+    fix: 'The failover does not wait for it. Run `covey status` to see whether it has recovered.',
+  });
+}
+
+function describeState({ state, health, exitCode, restarts }: Container): string {
+  if (state === 'created') return 'starts as soon as the services in its `depends_on` are ready';
+  if (state === 'exited' || state === 'dead') return `has exited with status ${exitCode}`;
+  if (state === 'restarting' || restarts > 0) return 'keeps exiting';
+  return health === 'unhealthy' ? 'is unhealthy' : 'is still starting';
+}

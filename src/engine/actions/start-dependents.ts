@@ -1,0 +1,94 @@
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { type StartCondition, startConditionsOf } from '../../docker/compose/start-conditions.ts';
+import type { Container } from '../../docker/engine.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
+import { createStartupChecks } from './readiness/startup-checks.ts';
+import { serviceContainers } from './service-containers.ts';
+import { createContainerStarter, type ExistingRelease, type StartInOrderDeps } from './start-in-order.ts';
+
+const POLL_INTERVAL_MS = 100;
+
+/** A task that Docker has restarted this often is treated as failed. */
+const MAX_TASK_RETRIES = 3;
+
+interface UnblockedStartOptions {
+  signal: AbortSignal;
+  onLine?: (line: string) => void;
+  /** How long to wait for conditions that are not met yet, in milliseconds. */
+  waitMs: number;
+  /** Selects the containers to start. */
+  isWaiting(container: Container): boolean;
+}
+
+/**
+ * Starts the waiting containers of a release that has run before, as their `depends_on` conditions
+ * are met. Unlike in a deploy, no state of a dependency is an error. An unhealthy one may be a
+ * database that is still recovering, so its dependents keep waiting. A task that has failed blocks
+ * nothing, because it succeeded when the release was deployed.
+ * Errors: those of Docker, if it cannot start a container.
+ */
+export async function startUnblockedContainers(
+  deps: StartInOrderDeps,
+  release: ExistingRelease,
+  { waitMs, isWaiting, ...options }: UnblockedStartOptions,
+): Promise<void> {
+  const { engine } = deps;
+  const { signal, onLine } = options;
+  const model = await readPinnedModel(release.folder);
+  const conditions = startConditionsOf(model);
+  const start = createContainerStarter(deps, release, model, options);
+  // For an app without settings, only Docker runs health checks.
+  const hasSettings = (await readReleaseSettings(release.folder)) !== undefined;
+  const checks = hasSettings ? createStartupChecks(engine, undefined, signal) : undefined;
+  const deadline = performance.now() + waitMs;
+  const started = new Set<string>();
+  const isPending = (container: Container) => !started.has(container.id) && isWaiting(container);
+
+  async function isMet({ condition, required }: StartCondition, dependency: Container): Promise<boolean> {
+    if (isPending(dependency)) return false;
+    const { state, health, restarts } = dependency;
+    const hasExited = state === 'exited' || state === 'dead';
+    if (condition === 'service_completed_successfully') return hasExited || restarts >= MAX_TASK_RETRIES;
+    if (condition !== 'service_healthy') return true;
+    if (!required && (state !== 'running' || health === 'unhealthy')) return true;
+    if (state !== 'running') return false;
+    return checks ? (await checks(dependency)) === undefined : health === 'healthy' || health === 'none';
+  }
+
+  async function isUnblocked(service: string, containers: readonly Container[]): Promise<boolean> {
+    for (const condition of conditions.get(service) ?? [])
+      for (const dependency of containers.filter((each) => each.service === condition.service))
+        if (!(await isMet(condition, dependency))) return false;
+    return true;
+  }
+
+  async function startAll(next: readonly Container[]): Promise<void> {
+    try {
+      await start(next);
+    } catch (thrown) {
+      signal.throwIfAborted();
+      const containers = await serviceContainers(engine, release, signal);
+      if (containers.some(({ id, state }) => state === 'created' && next.some((each) => each.id === id)))
+        throw thrown;
+      // The containers have started, so only a `post_start` hook has failed.
+      onLine?.(asCoveyError(thrown).message);
+    }
+    for (const { id } of next) started.add(id);
+  }
+
+  for (;;) {
+    const containers = await serviceContainers(engine, release, signal);
+    const waiting = new Set(containers.filter(isPending).map(({ service }) => service));
+    if (waiting.size === 0) return;
+    const next: Container[] = [];
+    // Compose would remove the containers of a service that a start leaves out.
+    for (const service of waiting)
+      if (await isUnblocked(service, containers))
+        next.push(...containers.filter((each) => each.service === service));
+    if (next.length > 0) await startAll(next);
+    else if (performance.now() >= deadline) return;
+    else await sleepOrThrow(POLL_INTERVAL_MS, signal);
+  }
+}
