@@ -3,6 +3,7 @@ import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import type { ObservedLease } from '../lease/observer.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Fact } from '../observed/facts.ts';
+import type { AppOperationState } from './app-operations.ts';
 import type { ClusterView } from './view.ts';
 
 /** This peer's cached state of the cluster, from gossip and from Consul. Reading it never waits. */
@@ -18,6 +19,8 @@ export interface Memory {
   view(): ClusterView;
   /** Another node's lease for automatic failover, as this node has observed it. */
   lease(node: string): ObservedLease | undefined;
+  /** The app's running or unfinished operation, if it has one. */
+  operation(app: string): AppOperationState | undefined;
   /** The site certificates that a node has last reported as missing or overdue. */
   faultyCertificates(node: string): readonly Fact<'certificate'>[];
   /** The apps whose sites a node has last reported as failing. */

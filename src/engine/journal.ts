@@ -62,6 +62,11 @@ export interface Journal {
    * replaces an earlier step of the same kind on the same node, since both use the same directory.
    */
   prepare(step: Step): Promise<void>;
+  /**
+   * Replaces the journal of an earlier operation, and takes over the steps that remain to be undone.
+   * The commit abandons them. After a failure they stay in the journal. Call it before any other write.
+   */
+  inherit(earlier: StoredJournal, steps: readonly Step[]): Promise<void>;
   /** Returns the prepared steps that are not undone. */
   prepared(): readonly Step[];
   /**
@@ -165,8 +170,21 @@ export async function loadUncommittedRecords(
 
 /** Returns the readable journals of all apps. */
 export async function loadJournalEntries(kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<JournalEntry[]> {
+  return [...(await loadJournalsByApp(kv, signal)).values()];
+}
+
+/** Like `loadJournalEntries`, by app name. */
+export async function loadJournalsByApp(
+  kv: Pick<Kv, 'list'>,
+  signal: AbortSignal,
+): Promise<Map<string, JournalEntry>> {
   const all = await kv.list(JOURNAL_PREFIX, { signal, consistent: true });
-  return all.flatMap(({ value }) => tryParseEntry(value) ?? []);
+  return new Map(
+    all.flatMap(({ key, value }) => {
+      const entry = tryParseEntry(value);
+      return entry ? [[key.slice(JOURNAL_PREFIX.length), entry] as const] : [];
+    }),
+  );
 }
 
 function tryParseEntry(value: string): JournalEntry | undefined {
@@ -238,6 +256,23 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
       const prepared = { ...step, id: `${PREPARED_PREFIX}${step.id}` };
       const steps = [...current.steps.filter(({ id }) => id !== prepared.id), prepared];
       await write({ ...current, steps, begun: steps.map(({ id }) => id) });
+    },
+    inherit: async (earlier, remaining) => {
+      const idOf = ({ id }: Step) => (id.startsWith(INHERITED_PREFIX) ? id : `${INHERITED_PREFIX}${id}`);
+      const results = Object.fromEntries(
+        remaining.map((step) => [idOf(step), earlier.entry.results[step.id]]),
+      );
+      const steps = remaining.map((step) => ({ ...step, id: idOf(step) }));
+      index = earlier.index;
+      // Set before the write, so that the earlier journal is not deleted if the write fails.
+      current = {
+        ...current,
+        steps,
+        results,
+        begun: steps.map(({ id }) => id),
+        revision: earlier.entry.revision,
+      };
+      await write(current);
     },
     prepared: () => current.steps.filter(({ id }) => isPrepared(id)),
     dropPrepared: ({ node, action }) => {
@@ -320,6 +355,8 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
 
 /** Prefixes the IDs of prepared steps, because the plan may have the same kind on the same node. */
 const PREPARED_PREFIX = 'prepare-';
+/** Prefixes the IDs of an earlier operation's steps. See `Journal.inherit`. */
+const INHERITED_PREFIX = 'earlier-';
 const isPrepared = (id: string): boolean => id.startsWith(PREPARED_PREFIX);
 
 function lightStepsAfter(steps: readonly Step[], id: string): string[] {

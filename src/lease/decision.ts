@@ -27,13 +27,18 @@ export interface FailoverSituation {
         seenAfter: number;
       }
     | undefined;
-  /** An unreachable node on which an operation ran steps that are neither undone nor committed. */
+  /** A node on which an unfinished operation has started a copy of the app that nothing would stop. */
   unfinishedOn: string | undefined;
+  /** An unfinished operation may have left this node with the data of another release. */
+  mayHaveWrongData?: boolean;
+  /** The app is stopped, and a replica is from before the stop. */
+  missesStop?: boolean;
   /** The paths in the release directory at which the master has reported unprotected data. */
   unprotectedWrites?: readonly string[];
   /**
-   * The age of each volume's replica on this node. It is null if there is no replica, and `unknown`
-   * if it could only be derived from a wrong clock.
+   * The age of each volume's replica on this node at the master's last renewal, after which the app
+   * has stopped writing. It is null if there is no replica, and `unknown` if it could only be derived
+   * from a wrong clock.
    */
   volumes: readonly { volume: string; age: number | null | 'unknown' }[];
 }
@@ -68,11 +73,14 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
         'so only its peer may have failed and the app may still be running there',
     );
   if (unfinishedOn !== undefined)
-    return refuse(`an unfinished operation has run steps on ${unfinishedOn}, which is unreachable`);
+    return refuse(`an unfinished operation may have left the app running on ${unfinishedOn}`);
+  if (situation.mayHaveWrongData)
+    return refuse("an unfinished operation may have left a replica that does not match the app's release");
   if (situation.unprotectedWrites?.length)
     return refuse(`only ${master} has the data in ${situation.unprotectedWrites.join(', ')}`);
   const problems = replicaProblems(situation);
   if (problems.length > 0) return refuse(problems.join('; '));
+  if (situation.missesStop) return refuse('the app is stopped, and its replica is from before the stop');
   if (lease.silentFor < after - FAILOVER_HEAD_START_MS)
     return wait(
       `${master} has been unreachable for ${formatDuration(lease.silentFor)} of the required ${formatDuration(after)}`,

@@ -12,6 +12,7 @@ import { engineWithRemovalHook } from '../docker/removal-hook.ts';
 import { openFences } from '../engine/guards/fences.ts';
 import { createMountGuard } from '../engine/guards/mounts.ts';
 import { joinObservers } from '../engine/operations/log.ts';
+import { createOperationTracker, type OperationTracker } from '../engine/operations/operation-tracker.ts';
 import { remotePerformer } from '../engine/operations/remote-steps.ts';
 import { tlsPathsOf } from '../handlers/certificates/renewal.ts';
 import { type NodeSettings, openNodeSettings } from '../handlers/config/node/apply.ts';
@@ -45,6 +46,7 @@ const TIMEOUTS_MS = { acknowledge: 15_000, hold: 5_000, observe: 3_000, examine:
 /** The core, with the parts that only src/peer uses. */
 export interface PeerCore extends Core {
   uncommitted: UncommittedGuard;
+  operations: OperationTracker;
   recovery: NodeRecovery;
   nodeSettings: NodeSettings;
   /** Counts the gRPC calls for the metrics. */
@@ -187,12 +189,20 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     throw new CoveyError('internal', 'A feature used the assembled peer before all features were created.');
   }
 
+  const operations = createOperationTracker(consul.kv, logger);
   const cluster: ClusterContext = {
     node,
     logger,
     kv,
     members: () => members.list(),
-    memory: createClusterMemory({ node, gossip, view, changed: watched.memory, signs: lease.signs }),
+    memory: createClusterMemory({
+      node,
+      gossip,
+      view,
+      changed: watched.memory,
+      signs: lease.signs,
+      operationOf: operations.of,
+    }),
     peer: createPeerClients(peers),
     timeouts: TIMEOUTS_MS,
     deployRoot: config.deploy,
@@ -238,6 +248,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     },
     assembled,
     uncommitted,
+    operations,
     recovery,
     watchCall: counters.watchCall,
     setAssembled: (peer) => {

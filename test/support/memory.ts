@@ -17,6 +17,7 @@ export interface MemoryState {
   isConsulReachable?: boolean;
   consulHasLeader?: boolean;
   leases?: Record<string, ObservedLease>;
+  operations?: Record<string, ReturnType<Memory['operation']>>;
   follows?: Record<string, Follow>;
   faultyCertificates?: Record<string, ReturnType<Memory['faultyCertificates']>>;
   failingSites?: Record<string, ReturnType<Memory['failingSites']>>;
@@ -50,6 +51,7 @@ export function fakeMemory({ nodes = [], members, records = {}, ...rest }: Memor
     consulHasLeader: () => rest.consulHasLeader ?? true,
     follows: () => new Map(Object.entries(rest.follows ?? {})),
     lease: (node) => rest.leases?.[node],
+    operation: (app) => rest.operations?.[app],
     faultyCertificates: (node) => rest.faultyCertificates?.[node] ?? [],
     failingSites: (node) => rest.failingSites?.[node] ?? [],
     backups: () => rest.backups,

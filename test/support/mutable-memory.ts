@@ -19,6 +19,7 @@ export function mutableMemory(initial: MemoryState): Memory & { becomes(next: Me
     isConsulReachable: () => current.isConsulReachable(),
     consulHasLeader: () => current.consulHasLeader(),
     lease: (node) => current.lease(node),
+    operation: (app) => current.operation(app),
     faultyCertificates: (node) => current.faultyCertificates(node),
     failingSites: (node) => current.failingSites(node),
     changes: changed.changes,

@@ -111,8 +111,10 @@ export async function runOperation(
   };
   try {
     const waitsForAllNodes = kind === 'recover';
-    for (const each of dryRun ? [] : [own, ...(source ? [source] : [])])
-      await recoverOperation(deps, { ...each, isMasterLost, waitsForAllNodes, onChange, logger });
+    for (const each of dryRun ? [] : [own, ...(source ? [source] : [])]) {
+      const successor = request.isTakeover && each === own ? journal : undefined;
+      await recoverOperation(deps, { ...each, isMasterLost, successor, waitsForAllNodes, onChange, logger });
+    }
     if (!dryRun && !isAutomaticOperation(kind) && (await restoreKnownRecord(deps, app, lock))) {
       const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
       reportWarnings([createWarning('record-restored', { message })]);

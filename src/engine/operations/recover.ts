@@ -12,7 +12,7 @@ import { problemText } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
-import { openJournal, readJournal, startedStepsOf, unfinishedSteps } from '../journal.ts';
+import { type Journal, openJournal, readJournal, startedStepsOf, unfinishedSteps } from '../journal.ts';
 import type { Step } from '../plan.ts';
 import {
   isUndoneIndependently,
@@ -36,6 +36,11 @@ interface Recovery {
   waitsForAllNodes: boolean;
   /** If true, recovery does not even wait for the master, since a failover replaces its data. */
   isMasterLost: boolean;
+  /**
+   * The journal of a failover, which inherits the undos of the nodes that are down. If the failover
+   * does not commit, a master that returns must not run the app on half-done steps.
+   */
+  successor?: Pick<Journal, 'inherit'> | undefined;
   performer: Performer;
   onChange: (change: StepChange) => void;
   logger: Logger;
@@ -48,7 +53,7 @@ interface Recovery {
  */
 export async function recoverOperation(
   deps: EngineContext,
-  { app, lock, waitsForAllNodes, isMasterLost, performer, onChange, logger }: Recovery,
+  { app, lock, waitsForAllNodes, isMasterLost, successor, performer, onChange, logger }: Recovery,
 ): Promise<void> {
   const interrupted = await readJournal(deps.kv, app, lock.signal);
   if (!interrupted) return;
@@ -81,12 +86,17 @@ export async function recoverOperation(
     journal,
     signal: lock.signal,
   };
+  const live = liveMemberNames(members);
   let undoRemarks: string[] = [];
+  let owed: Step[] = [];
   if (committed) {
     let isFinished = true;
     const results = new Map(Object.entries(entry.results));
+    // A failover must not wait for a connection to the lost master to time out at each step.
+    const isSkipped = (node: string) =>
+      hasLeft(node) || (isMasterLost && !live.includes(node) && entry.operation !== 'rename');
     for (const step of unfinishedSteps(entry).filter(
-      (each) => isUndoneByCoordinator(each) || !hasLeft(each.node),
+      (each) => isUndoneByCoordinator(each) || !isSkipped(each.node),
     )) {
       const { failed, warnings } = await runStepAfterCommit(step, options, results);
       for (const warning of warnings) logger.warn(problemText(warning));
@@ -98,7 +108,6 @@ export async function recoverOperation(
         hint: "Check this peer's log for the remaining steps and their nodes. covey retries them automatically.",
       });
   } else {
-    const live = liveMemberNames(members);
     const master = stored && masterOf(app, stored.value);
     const isAwaited = (node: string) =>
       !hasLeft(node) &&
@@ -120,6 +129,7 @@ export async function recoverOperation(
       throw new CoveyError('unavailable', message, { hint });
     }
     await deferRenameUndo({ kv: deps.kv, logger }, { app, lock, entry }, skipped);
+    owed = skipped.filter((step) => !isUndoneByCoordinator(step) && stepKindOf(step.action).undo !== null);
   }
   // Update the history before deleting the journal. After a crash in between, the next recovery
   // writes the same entry.
@@ -128,7 +138,9 @@ export async function recoverOperation(
   await updateHistory({ kv: deps.kv, logger, app, guard: lock.guard }, (history) =>
     withRecoveredOperation(history, { ...ended, endedBy: deps.node, at: Date.now() }),
   );
-  await journal.close();
+  if (!successor || owed.length === 0) return journal.close();
+  // The undos above have written the journal, so its index has changed.
+  await successor.inherit((await readJournal(deps.kv, app, lock.signal)) ?? interrupted, owed);
 }
 
 /**

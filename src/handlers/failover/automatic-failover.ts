@@ -7,7 +7,8 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { FenceAction } from '../../engine/actions/coordinator.ts';
-import { readJournal, startedStepsOf } from '../../engine/journal.ts';
+import { readJournal } from '../../engine/journal.ts';
+import { describeUnfinished } from '../../engine/operations/operation-tracker.ts';
 import { decideFailover } from '../../lease/decision.ts';
 import type { LeaseObserver } from '../../lease/observer.ts';
 import {
@@ -105,7 +106,8 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       void probeMaster(master);
     }
     for (const app of apps.filter(({ record }) => record.slave === node)) {
-      const situation = isWaiting(app.name) ? undefined : failoverSituationOf(current, app, Date.now());
+      // `failOver` reads the journal, because the cached one may be outdated.
+      const situation = isWaiting(app.name) ? undefined : failoverSituationOf(current, app, Date.now(), null);
       if (situation === undefined) continue;
       const decision = decideFailover(situation);
       if (decision.verdict !== 'take over')
@@ -141,9 +143,10 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
   async function failOver(app: ExistingRecord): Promise<void> {
     const { name, record } = app;
     try {
-      const unfinishedOn = await unfinishedNode(deps, app, signal);
-      const situation = failoverSituationOf(memory, app, Date.now());
-      const decision = situation && decideFailover({ ...situation, unfinishedOn });
+      const journal = await readJournal(deps.kv, name, signal);
+      const unfinished = journal ? describeUnfinished(journal.entry) : null;
+      const situation = failoverSituationOf(memory, app, Date.now(), unfinished);
+      const decision = situation && decideFailover(situation);
       const observed = memory.lease(record.master);
       if (situation === undefined || decision?.verdict !== 'take over' || observed === undefined) {
         warnOnce(name, decision?.verdict === 'refuse' ? decision.why : '');
@@ -198,20 +201,4 @@ async function isLeaseUnchanged(
     .finally(deadline.done);
   const lease = entry && parseLease(entry.value);
   return lease?.incarnation === incarnation && lease.counter === counter;
-}
-
-/** Returns the master or a dead node, if an uncommitted operation has started a step there. */
-async function unfinishedNode(
-  { kv, memory }: FailoverDeps,
-  { name, record }: ExistingRecord,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  const entry = (await readJournal(kv, name, signal))?.entry;
-  if (entry === undefined || entry.committed) return undefined;
-  const live = memory.members().flatMap((member) => (member.state === 'alive' ? [member.name] : []));
-  // A change of the slave or of the goal is only a commit, which leaves nothing on a node.
-  const nodes = startedStepsOf(entry)
-    .filter(({ step }) => step.action.kind !== 'commit')
-    .map(({ step }) => step.node);
-  return nodes.find((node) => node === record.master || !live.includes(node));
 }

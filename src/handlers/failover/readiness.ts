@@ -1,5 +1,7 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
 import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '../../app/protection-goal.ts';
+import { isAppStopped } from '../../app/stopped.ts';
+import type { UnfinishedOperation } from '../../cluster/app-operations.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { memberStateOf, nodeReportOf, nodesReaching, volumeOn } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
@@ -16,16 +18,24 @@ import type { ProblemSource } from '../feature.ts';
  * Returns the facts on which an app's slave decides whether to fail over, as this node sees them.
  * Returns undefined if the app has no automatic failover or no slave.
  * @param now Unix milliseconds
+ * @param unfinished the app's unfinished operation, or null if it has none. The default is the cached one.
  */
 export function failoverSituationOf(
   memory: Memory,
   { name, record }: Pick<ExistingRecord, 'name' | 'record'>,
   now: number,
+  unfinished: UnfinishedOperation | null = cachedUnfinishedOperation(memory, name),
 ): FailoverSituation | undefined {
   const { master, slave } = record;
   const limits = failoverLimits({ takeover: automaticFailoverOf(record) });
   if (limits === undefined || slave === null) return undefined;
   const lease = memory.lease(master);
+  const replicas = record.volumes.map((volume) => ({
+    volume,
+    age: replicaAgeOf(memory, { master, slave }, volume, now),
+  }));
+  // Only an app with settings replicates at once after a stop, whether or not its data has changed.
+  const stoppedAt = record.settings && isAppStopped(record) ? (record.stopped?.at ?? 0) : 0;
   return {
     master,
     ...limits,
@@ -39,15 +49,49 @@ export function failoverSituationOf(
       hasChanged: lease.hasChanged,
       seenAfter: lease.seenAfter,
     },
-    unfinishedOn: undefined,
+    unfinishedOn: unfinished ? unguardedNodeOf(memory, master, unfinished) : undefined,
+    mayHaveWrongData: unfinished !== null && mayHaveWrongData(memory, record, unfinished),
+    missesStop: replicas.some(
+      ({ age }) => typeof age === 'number' && now - age + CLOCK_TOLERANCE_MS < stoppedAt,
+    ),
     unprotectedWrites: areWritesGuarded(record)
       ? reportedWritesOf(memory.nodes(), { name, record }).paths
       : [],
-    volumes: record.volumes.map((volume) => ({
+    volumes: replicas.map(({ volume, age }) => ({
       volume,
-      age: replicaAgeOf(memory, { master, slave }, volume, now),
+      age: typeof age === 'number' ? Math.max(0, age - (lease?.silentFor ?? 0)) : age,
     })),
   };
+}
+
+function cachedUnfinishedOperation(memory: Memory, app: string): UnfinishedOperation | null {
+  const state = memory.operation(app);
+  return state && 'unfinished' in state ? state.unfinished : null;
+}
+
+/** The master's lease stops the app there, and the failover's recovery stops it on the live nodes. */
+function unguardedNodeOf(
+  memory: Memory,
+  master: string,
+  { startedOn, renamedOn }: UnfinishedOperation,
+): string | undefined {
+  const isUnguarded = (node: string) => node !== master && memberStateOf(memory.members(), node) !== 'alive';
+  return renamedOn ?? startedOn.find(isUnguarded);
+}
+
+/**
+ * An app with settings does not replicate data that may be undone. Other apps replicate as soon as
+ * their lock is free, which may be before the undo.
+ */
+function mayHaveWrongData(
+  memory: Memory,
+  { settings, master, slave, volumes }: ExistingRecord['record'],
+  { dataChange, isRollbackUnsent }: UnfinishedOperation,
+): boolean {
+  if (isRollbackUnsent) return true;
+  if (settings || !dataChange?.nodes.includes(master)) return false;
+  const report = nodeReportOf(memory.nodes(), slave);
+  return volumes.some((volume) => Number(volumeOn(report, volume)?.newestAt ?? 0) > dataChange.since);
 }
 
 /** The tolerated error in measuring the difference between clocks. */

@@ -36,6 +36,7 @@ import {
   deadMasterProblems,
   unreachableNodeProblem,
 } from './outages.ts';
+import { withoutExpectedProblems } from './planned-operations.ts';
 import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
 import { assessApps, type RiskDeps } from './risks.ts';
@@ -174,7 +175,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
       cause
         ? [statusProblem(reason, { app: name, message: `Cannot read the ${subject} of ${name}: ${cause}` })]
         : [];
-    const problems = [
+    const found = [
       ...dead,
       ...running.filter(({ reason }) => dead.length === 0 || reason !== 'master-unreachable'),
       ...protectionProblems(assessed, health, Date.now()).filter(
@@ -187,6 +188,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
       ...queryProblem('lock-unknown', 'lock', lock.error),
       ...queryProblem('history-unknown', 'last operation', last.error),
     ];
+    const problems = withoutExpectedProblems(found, deps.memory, health.nodes);
     return {
       ...described,
       releases,

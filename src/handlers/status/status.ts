@@ -25,6 +25,7 @@ import {
   nodeProblems,
   unreachableNodeProblems,
 } from './outages.ts';
+import { withoutExpectedProblems } from './planned-operations.ts';
 import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
 import { assessApps, type RiskDeps } from './risks.ts';
@@ -68,7 +69,7 @@ function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
   const apps = records.readable;
   const now = Date.now();
   const assessed = assessApps(deps, apps, health, now);
-  const problems = [
+  const found = [
     consulProblems(node, health),
     [
       ...nodeProblems(health),
@@ -85,6 +86,7 @@ function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
   ]
     .toSorted((a, b) => positionOf(a) - positionOf(b))
     .flat();
+  const problems = withoutExpectedProblems(found, memory, nodes);
   const times = problemTimes.update(problems).map(({ problem, ...time }) => ({
     ...time,
     text: problemText(problem),

@@ -11,6 +11,7 @@ import { memoizeByObject } from '../../lib/memoize.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { type PublishedFacts, publishedFactsOf } from '../../observed/node-facts.ts';
+import { createSyncTimeCache } from './sync-times.ts';
 
 /** Cached, because the reports are requested several times per second and rarely change. */
 const containersOf = memoizeByObject((apps: ClusterView['apps']) =>
@@ -28,8 +29,10 @@ export function createClusterMemory(deps: {
   view: () => ClusterView | undefined;
   changed: Pick<Watched<void>, 'changes'>;
   signs: Pick<LeaseObserver, 'leaseOf'>;
+  operationOf: Memory['operation'];
 }): Memory {
   const { node, gossip, changed } = deps;
+  const withLatestSyncs = createSyncTimeCache(gossip, deps.view);
   const factsOf = (name: string): PublishedFacts | undefined => {
     const state = gossip.states().get(name);
     return state && publishedFactsOf(state);
@@ -76,7 +79,7 @@ export function createClusterMemory(deps: {
   function volumesOf(name: string, { volumes, unchanged, compared }: PublishedFacts): VolumeStatus[] {
     const snapshots = new Map(unchanged.map(({ volume, snapshot }) => [volume, snapshot]));
     const unchangedAt = compared ? gossip.toLocalTime(name, `${name} compared`, compared.at) : 0;
-    return volumes.map((each) => {
+    return withLatestSyncs(name, volumes).map((each) => {
       const unchangedSince = snapshots.get(each.volume);
       const volume = withLocalTimes(name, each);
       return unchangedSince ? { ...volume, unchangedSince, unchangedAt } : volume;
@@ -144,6 +147,7 @@ export function createClusterMemory(deps: {
     isConsulReachable: gossip.isConsulReachable,
     consulHasLeader: gossip.consulHasLeader,
     lease: deps.signs.leaseOf,
+    operation: deps.operationOf,
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
     failingSites: (name) => factsOf(name)?.failingSites ?? [],
     changes: changed.changes,

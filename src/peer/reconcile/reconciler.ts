@@ -16,7 +16,7 @@ const CONSUL_TIMEOUT_MS = 30_000;
 
 /** Creates the reconciliation loop, and the tasks that run it and the guard of uncommitted apps. */
 export function createReconciler(
-  { consul, docker, store, gossip, proxies, watched, guards, uncommitted, engine }: PeerCore,
+  { consul, docker, store, gossip, proxies, watched, guards, uncommitted, operations, engine }: PeerCore,
   { compose }: ReleasesFeature,
   { regainImage }: ImagesFeature,
 ): Feature & Pick<ReconcileLoop, 'ready' | 'startWithLease'> {
@@ -72,6 +72,7 @@ export function createReconciler(
         if ((await proxies.waitForView(soon)) === undefined) await current;
         await loop.run(signal);
       },
+      'operation tracking': (signal) => operations.run(signal),
       'uncommitted operations': (signal) => uncommitted.run(loop.start, signal),
     },
   };

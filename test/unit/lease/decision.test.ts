@@ -96,9 +96,9 @@ describe('the slave leaves the decision to an operator', () => {
       'node1 was still alive 7 s after its last lease renewal, so only its peer may have failed and the app may still be running there',
     ],
     [
-      'if an unfinished operation ran on an unreachable node',
+      'if an unfinished operation has started the app on an unreachable node',
       { unfinishedOn: 'node3' },
-      'an unfinished operation has run steps on node3, which is unreachable',
+      'an unfinished operation may have left the app running on node3',
     ],
     ['if a volume has no replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [

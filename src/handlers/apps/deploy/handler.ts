@@ -14,7 +14,9 @@ import {
 } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { FenceAction } from '../../../engine/actions/coordinator.ts';
+import { readJournal } from '../../../engine/journal.ts';
 import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
+import { describeUnfinished } from '../../../engine/operations/operation-tracker.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
@@ -204,8 +206,6 @@ export async function failOverAutomatically(
   };
   const { readable } = await loadRecords(deps.kv, signal);
   const alongside = volumeCoOwners(app, readable);
-  // `isMasterLost` is not set, so an earlier operation must first be fully undone on the master.
-  // The master may come back before its lease is revoked, and would then run on that state.
   const request = {
     app,
     requestId,
@@ -213,11 +213,12 @@ export async function failOverAutomatically(
     by: AUTOMATIC_FAILOVER_CALLER,
     alongside,
     isTakeover: true,
+    isMasterLost: true,
     signal,
     emit,
   } as const;
   await runOperation(deps, request, (operation) =>
-    deployRelease(deps, operation, ({ records, live }) => {
+    deployRelease(deps, operation, async ({ records, live }) => {
       const existing = findApp(records, app);
       const { record } = existing;
       if (record.master !== fence.holder || record.slave !== node || !automaticFailoverOf(record))
@@ -226,6 +227,12 @@ export async function failOverAutomatically(
           `The automatic failover of ${app} from ${fence.holder} to ${node} no longer applies, because the app's record has changed.`,
         );
       assertMaster(existing, live, { fromReplica: true });
+      // Another node may have been lost since the slave read the journal. Recovery has skipped it then.
+      const inherited = await readJournal(deps.kv, app, operation.signal);
+      const startedOn = inherited ? describeUnfinished(inherited.entry).startedOn : [];
+      const other = startedOn.find((each) => each !== record.master);
+      if (other !== undefined)
+        throw new CoveyError('refused', `An unfinished operation may have left ${app} running on ${other}.`);
       return {
         identity: findIdentity(record.repo_url, record.branch, existingAppsOf(records)),
         commit: record.commit ?? '',

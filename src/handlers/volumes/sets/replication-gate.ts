@@ -80,13 +80,17 @@ async function isOpenInConsul(
   signal: AbortSignal,
 ): Promise<boolean> {
   const read = (key: string) => kv.get(key, { consistent: true, signal });
-  if ((await read(lockKey(app)))?.session !== undefined) {
-    const journal = await readJournal(kv, app, signal);
-    if (journal && isChangingApp(journal.entry)) return false;
-  }
+  const isLocked = (await read(lockKey(app)))?.session !== undefined;
+  const journal = (await readJournal(kv, app, signal))?.entry;
+  if (journal && (isLocked ? isChangingApp(journal) : awaitsUndoOn(node, journal))) return false;
   const entry = await read(`${APP_PREFIX}${app}`);
   return entry !== undefined && parseRecord(app, entry.value).master === node;
 }
+
+/** An interrupted operation holds no lock until its recovery, which then reverts the data. */
+const awaitsUndoOn = (node: string, entry: JournalEntry): boolean =>
+  !entry.committed &&
+  startedStepsOf(entry).some(({ step }) => step.node === node && !PREPARATORY_STEPS.has(step.action.kind));
 
 function isChangingApp(entry: JournalEntry): boolean {
   // A promotion would make older data the newest set.

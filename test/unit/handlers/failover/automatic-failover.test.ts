@@ -215,6 +215,51 @@ describe('a slave', () => {
     expect(failovers).toHaveLength(1);
   });
 
+  const startAction = { kind: 'start', folder: '/f', project: 'a', newVolumes: [] };
+  const checkAction = { kind: 'check', name: 'a', record: '' };
+  const promoteAction = { kind: 'promote', snapshots: [] };
+  it.each([
+    ['a deploy that was still preparing', 1, 'deploy', 'node1', checkAction, {}],
+    ['a deploy that had started its release on the master', 1, 'deploy', 'node1', startAction, {}],
+    ['a move that was preparing on a lost node', 1, 'deploy', 'node3', checkAction, {}],
+    [
+      'a deploy of services on a lost additional node',
+      1,
+      'deploy',
+      'node3',
+      { ...startAction, services: ['web'] },
+      {},
+    ],
+    ['a rename that had started the app under its new name', 0, 'rename', 'node1', startAction, {}],
+    ['a deploy whose data may have been replicated', 0, 'deploy', 'node1', startAction, { begun: 1 }],
+    [
+      'a rollback whose data the slave does not have',
+      0,
+      'rollback',
+      'node1',
+      promoteAction,
+      { committed: true },
+    ],
+  ])(
+    'after %s, starts %i failovers',
+    async (_, count, operation, node, action, more: { begun?: number; committed?: boolean }) => {
+      const { begun = Date.now() + 60_000, committed = false } = more;
+      const steps = [{ id: 'step', node, title: 'step', afterCommit: committed, action }];
+      const plan = { operation, steps } as unknown as Plan;
+      const entry = newJournalEntry({
+        requestId: 'r',
+        coordinator: 'node1',
+        plan,
+        draft: { operation, by: 'alice', begun },
+      });
+      const journal = JSON.stringify({ ...entry, begun: ['step'], committed });
+      const { memory, failovers } = await slave(cluster('alive'), { journal });
+      memory.becomes(cluster('failed'));
+      await time.runTo(time.now() + 30_000);
+      expect(failovers).toHaveLength(count);
+    },
+  );
+
   it('does not fail over while a lost node may have started the app', async () => {
     const step = {
       id: 'start@node3',
@@ -230,7 +275,7 @@ describe('a slave', () => {
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 30_000);
     expect(failovers).toEqual([]);
-    expect(logged[0]).toContain('has run steps on node3');
+    expect(logged[0]).toContain('may have left the app running on node3');
     memory.becomes(
       cluster('failed', { members: [member('node1', 'failed'), member('node2'), member('node3')] }),
     );

@@ -83,11 +83,21 @@ describe('the status', () => {
       {
         nodes: [
           node('node1', { containers: [container] }),
-          node('node2', { volumes: [volume(now - 7_200_000)] }),
+          node('node2', { volumes: [volume(now - observedLease.silentFor - 7_200_000)] }),
           node('node3'),
         ],
       },
       'a would not fail over automatically from node1 to node2: the replica of volume a_db is 2 h old, and the limit is 1 h',
+    ],
+    [
+      'an unfinished operation has started the app on a lost node',
+      { operations: { a: { unfinished: { startedOn: ['node4'], isRollbackUnsent: false } } } },
+      'a would not fail over automatically from node1 to node2: an unfinished operation may have left the app running on node4',
+    ],
+    [
+      'the replica of a stopped app is from before its stop',
+      { records: { a: record({ settings: {}, stopped: { by: 'alice', at: now - 30_000 } }) } },
+      'a would not fail over automatically from node1 to node2: the app is stopped, and its replica is from before the stop',
     ],
     [
       'the master has no lease',
@@ -122,12 +132,18 @@ describe('the status', () => {
 });
 
 describe('the age of a replica', () => {
-  const ageWith = (nodes: MemoryState['nodes']) =>
+  const ageWith = (nodes: MemoryState['nodes'], silentFor = 0) =>
     failoverSituationOf(
-      fakeMemory({ ...ready, nodes: nodes ?? [] }),
+      fakeMemory({ ...ready, nodes: nodes ?? [], leases: { node1: { ...observedLease, silentFor } } }),
       { name: 'a', record: parseRecord('a', record()) },
       now,
     )?.volumes[0]?.age;
+
+  it("is measured at the master's last renewal, however long the failover is delayed", () => {
+    const delayMs = 20 * 60_000;
+    expect(ageWith([node('node2', { volumes: [volume(now - delayMs - 5_000)] })], delayMs)).toBe(5_000);
+    expect(ageWith([node('node2', { volumes: [volume(now - delayMs + 500)] })], delayMs)).toBe(0);
+  });
 
   it('is the time since the master last reported that it was in sync', () => {
     const slave = node('node2', { volumes: [volume(now - 7_200_000)] });

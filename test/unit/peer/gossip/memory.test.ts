@@ -54,6 +54,7 @@ const make = (options: {
     view: () => options.view,
     changed: createWatched<void>(undefined),
     signs: createLeaseObserver(() => 0),
+    operationOf: () => undefined,
   });
 
 describe('a node', () => {
