@@ -26,6 +26,7 @@ const EMPTY_STATUS: Status = {
   times: [],
   kinds: [],
   proofs: [],
+  failoverTests: [],
   details: [],
   risks: [],
   ifLost: null,

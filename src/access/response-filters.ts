@@ -51,6 +51,7 @@ export function filterStatusForTenant(reply: StatusReply, view: TenantView): Sta
     backedUpAt:
       reply.backedUpAt &&
       Object.fromEntries(Object.entries(reply.backedUpAt).filter(([app]) => view.owns(app))),
+    failoverTests: reply.failoverTests && ownItems(reply.failoverTests, view),
     risks: reply.risks && ownItems(reply.risks, view),
     ...(ifLost && {
       ifLost: { node: ifLost.node, keepsMajority: ifLost.keepsMajority, apps: ownItems(ifLost.apps, view) },

@@ -63,6 +63,9 @@ export const CRON_PREFIX = 'covey/cron/';
 /** Each node's lease on its apps with automatic failover, by node name. */
 export const LEASE_PREFIX = 'covey/lease/';
 
+/** The schedule and the last result of each app's failover tests, by app name. */
+export const FAILOVER_TEST_PREFIX = 'covey/failover-tests/';
+
 /** The cordoned nodes, by node name. See `Cordon`. */
 export const CORDON_PREFIX = 'covey/cordons/';
 

@@ -254,7 +254,7 @@ export function assertNoVolumeLost(
   const lost = volumes.filter((volume) => used.includes(volume) && !present.includes(volume));
   if (lost.length === 0) return;
   const replica = slave
-    ? `stop covey-peer and covey-consul on ${master} and fail over to ${slave} with \`--master ${slave} --from-replica\`, which loses the writes since the last replication, or `
+    ? `stop covey-peer and covey-consul on ${master} and fail over to ${slave} with \`covey failover now APP\`, which loses the writes since the last replication, or `
     : '';
   const noun = lost.length === 1 ? 'volume' : 'volumes';
   throw new CoveyError('refused', `The master ${master} has lost ${noun} ${lost.join(', ')}.`, {

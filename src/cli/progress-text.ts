@@ -40,6 +40,7 @@ export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTex
 /** Returns the operation in the user's terms, such as `move shop to node2`. */
 function operationText({ app, operation, purpose, newMaster }: Plan): string {
   if (purpose === 'replica') return `change the replication of ${app}`;
+  if (operation === 'test-failover') return `test the failover of ${app}`;
   // The API still uses the former name of `covey verify`.
   const term = purpose || (operation === 'prove' ? 'verify' : operation);
   return `${term} ${app}${newMaster ? ` to ${newMaster}` : ''}`;

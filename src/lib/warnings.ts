@@ -77,6 +77,7 @@ export const WARNING_REASONS = {
   replica: ['slave-down', 'slave-removed', 'replica-outdated', 'no-replica-node'],
   failover: [
     'failover-data-loss',
+    'failover-test-lacks-path',
     'failover-other-replica',
     'failover-old-master',
     'failover-no-slave',

@@ -19,6 +19,7 @@ import { followFeature } from '../handlers/follow/feature.ts';
 import { imagesFeature } from '../handlers/images/feature.ts';
 import { importFeature } from '../handlers/import/feature.ts';
 import { ingressFeature } from '../handlers/ingress/feature.ts';
+import { isolatedCopiesFeature } from '../handlers/isolated-copies/feature.ts';
 import { lifecycleFeature } from '../handlers/lifecycle/feature.ts';
 import { maintenanceFeature } from '../handlers/maintenance/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
@@ -77,15 +78,17 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const images = imagesFeature(core, access, tenants, volumes, releases, disks);
   const apps = appsFeature(core, operations, secrets, volumes, releases);
   const up = upFeature(core, operations, secrets, push, ingress, floatingIp);
-  const backups = backupsFeature(core, secrets, volumes, releases, images, certificates, config);
+  const copies = isolatedCopiesFeature(core, secrets, releases, images);
+  const backups = backupsFeature(core, secrets, volumes, copies, images, certificates, config);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);
-  const status = statusFeature(core, access, follow, backups);
+  const reconciler = createReconciler(core, releases, images);
+  const failover = failoverFeature(core, secrets, reconciler, copies);
+  const status = statusFeature(core, access, follow, backups, failover);
   const webUi = webUiFeature(core, access, follow);
   const sites = sitesFeature(core);
   const metrics = metricsFeature(core, access, backups, sites, disks);
   const oneOff = oneOffFeature(core, releases, images);
-  const reconciler = createReconciler(core, releases, images);
 
   // Tasks, jobs, checks and shutdown steps run in this order.
   const all = [
@@ -101,6 +104,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     containersFeature(core, secrets, releases, images),
     oneOff,
     portForwardFeature(core, oneOff),
+    copies,
     backups,
     lifecycle,
     plansFeature(apps, up, volumes, backups, lifecycle),
@@ -122,7 +126,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     push,
     follow,
     previewsFeature(core, volumes, push, follow),
-    failoverFeature(core, secrets, reconciler),
+    failover,
     replicasFeature(core, apps),
     secrets,
     config,

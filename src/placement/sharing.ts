@@ -135,7 +135,7 @@ export function separationWarnings(
       return `To reunite them, run \`${commandFor(other, 'master')}\` afterwards.`;
     if (other.slave !== app.master)
       return `When ${other.name} runs again, run \`${commandFor(other, 'master')}\`.`;
-    return `Unless ${other.name} fails over automatically, run \`covey move ${shellQuote(other.name)} --to ${app.master} --from-replica\`.`;
+    return `Unless ${other.name} fails over automatically, run \`covey failover now ${shellQuote(other.name)}\`.`;
   };
   const isMoving = before !== undefined && before.master !== app.master;
   return [

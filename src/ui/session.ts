@@ -116,7 +116,7 @@ const methods = clusterMethods as unknown as Methods;
 const OPERATIONS = [
   ...['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Rollback', 'Migrate', 'Backup'],
   ...['Stop', 'Start', 'Restart', 'Up', 'Protect', 'SetFailover', 'ChangeSource', 'Rename'],
-  ...['RestoreInto', 'ProveBackup'],
+  ...['RestoreInto', 'ProveBackup', 'TestFailover'],
 ];
 const CALLS = [
   ...['WhoAmI', 'Apps', 'Nodes', 'Loads', 'Traffic', 'Status', 'Watch', 'History'],
@@ -125,7 +125,7 @@ const CALLS = [
   ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
   ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
   ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges', 'DeleteSnapshots'],
-  ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification'],
+  ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification', 'ScheduleFailoverTest'],
 ];
 
 /** A plan fetches the repository, which may be large. The backup store is remote, and may be slow. */

@@ -282,7 +282,7 @@ function assertDrainable({ node, to }: DrainSpec, nodes: readonly NodeSummary[])
     throw new CoveyError('refused', `${name} is not alive: its state in Consul is "${member.state}".`, {
       hint:
         name === node
-          ? 'Bring the node back to move its apps. Or fail them over with `covey move APP --to NODE --from-replica`, which loses the writes since the last replication.'
+          ? 'Bring the node back to move its apps. Or fail them over with `covey failover now APP`, which loses the writes since the last replication.'
           : 'Specify another node with `--to`, or omit `--to`.',
     });
   }

@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { normaliseRepo } from '../../src/app/identity.ts';
 import {
   composeFile,
   covey,
@@ -74,7 +73,7 @@ it('an app with a completed task and an internal certificate is healthy', async 
 it('the app of a dead master is down, and status has the takeover command', async () => {
   await lab.kill('node2');
   expect(await untilPrinted('status', `${shortName(app)} is down: its master node2`)).toContain(
-    `covey deploy ${normaliseRepo(app.http)} master --master node1 --from-replica`,
+    `covey failover now ${shortName(app)}`,
   );
   expect(await untilPrinted('apps', app.name)).toMatch(/^outages\S+ .* down /m);
 });

@@ -81,7 +81,7 @@ describe('a manual failover', () => {
     await lab.kill('node2');
     await waitForNodeState('node3', 'node2', 'failed');
     const plain = await covey('node3', 'deploy', app.http, 'master', '--master', 'node1');
-    expect(plain.stderr).toMatch(/node2.* is down or unreachable[\s\S]*--from-replica/);
+    expect(plain.stderr).toMatch(/node2.* is down or unreachable[\s\S]*covey failover now /);
     const unconfirmed = await failOver('node3', 'node1');
     expect(unconfirmed.stderr).toMatch(/Cannot ask for confirmation/);
     const { stdout } = await failOver('node3', 'node1', '--plan');

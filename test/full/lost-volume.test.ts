@@ -45,7 +45,7 @@ it('an app whose volume is lost is not started without its data, and starts once
       ...['node3', 'deploy', app.http, 'master', '--master', master, '--slave', 'node2', '--wait'],
     );
     expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining(message)]);
-    expect(stderr).toContain('--master node2 --from-replica');
+    expect(stderr).toContain('covey failover now');
   }
   expect(await record(app.name)).toEqual(before);
   expect(await resourcesOn(app, 'node1')).toMatchObject({ containers: 0, volumes: 0 });

@@ -91,8 +91,8 @@ it('the survivor of three recovers the cluster and takes over the app', async ()
   await must('node3', 'docker', 'restart', 'covey-consul', 'covey-peer');
   await waitForOutput('node3', 'covey cluster recover --plan', /Lost nodes: node1, node2/);
   const output = await must('node3', 'covey', 'cluster', 'recover', '--confirm-lost', LOST.join());
-  expect(output).toMatch(/covey move \S+ --to node3 --from-replica/);
-  await must('node3', 'covey', 'move', app.name, '--to', 'node3', '--from-replica', '--yes');
+  expect(output).toMatch(/covey failover now \S+/);
+  await must('node3', 'covey', 'failover', 'now', app.name, '--yes');
   await waitForNote('node3', 'one');
   await postNote('node3', HOST, 'two');
 });

@@ -160,6 +160,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       times: [],
       details: [],
       proofs: [],
+      failoverTests: [],
       backedUpAt: Object.fromEntries(
         apps.slice(0, 4).map(({ name }, at) => [name, now - (2 + at) * HOUR_MS]),
       ),

@@ -41,6 +41,7 @@ export function statusFrom(
     problemTimes,
     sources,
     verifications,
+    failoverTests: () => new Map(),
     backedUpAt: (app) => backups()?.last.get(app)?.good?.at,
     allowedNodes: () => tenantNodes,
     trafficSources: () => [],

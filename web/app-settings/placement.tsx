@@ -17,6 +17,12 @@ import { Card, Facts } from '../ui/layout.tsx';
 import { Loaded } from '../ui/states.tsx';
 import type { AppDialogProps } from './dialog-slot.tsx';
 import { useDialogSlot } from './dialog-slot.tsx';
+import {
+  describeFailoverTest,
+  FailoverTestDialog,
+  FailoverTestScheduleDialog,
+  useFailoverTest,
+} from './failover-test.tsx';
 import { describeFailoverSettings, FAILOVER_COST } from './failover-text.ts';
 
 export function PlacementCard({ app }: { app: App }) {
@@ -27,6 +33,7 @@ export function PlacementCard({ app }: { app: App }) {
     app.name,
   );
   const settings = fetched.data?.settings;
+  const test = useFailoverTest(app.name);
   return (
     <Card
       title={t('Placement')}
@@ -57,6 +64,8 @@ export function PlacementCard({ app }: { app: App }) {
               </Badge>
             ),
           ],
+          [t('Last failover test'), describeFailoverTest(test)],
+          [t('Time between two tests'), test?.everyMs ? formatTimeSpan(test.everyMs) : undefined],
           [t('Not replicated'), settings?.unreplicated.join(', ')],
         ]}
       />
@@ -70,6 +79,21 @@ export function PlacementCard({ app }: { app: App }) {
           )
         }
       </Loaded>
+      {test?.error && (
+        <Alert tone="bad" title={t('The last failover test failed')}>
+          <p>{test.error}</p>
+        </Alert>
+      )}
+      {canAct && app.slave && (
+        <div class="row">
+          <Button isSmall onClick={() => open(FailoverTestDialog, { app })}>
+            {t('Test the failover')}
+          </Button>
+          <Button isSmall onClick={() => open(FailoverTestScheduleDialog, { app })}>
+            {t('Schedule failover tests')}
+          </Button>
+        </div>
+      )}
       {dialog}
     </Card>
   );

@@ -1,4 +1,5 @@
 import { Archive, Copy, GitCommitHorizontal, Server } from 'lucide';
+import { useFailoverTest } from '../app-settings/failover-test.tsx';
 import { AppCharts } from '../charts/app-charts.tsx';
 import { useUi } from '../context.ts';
 import { shortCommit } from '../deployments/entries.ts';
@@ -52,6 +53,10 @@ function KeyFigures({ app, details }: AppTabProps) {
   const { facts } = useUi().cluster;
   const risk = facts.risks.get(app.name);
   const lag = replicaLagOf(app, risk);
+  const test = useFailoverTest(app.name);
+  const tested = test?.error
+    ? t('The last failover test failed')
+    : test?.when && t('Failover tested {}', formatRelativeTime(test.when));
   const hasData = app.volumes.length > 0;
   const volumes = [
     formatCount(app.volumes.length, 'volume'),
@@ -70,7 +75,10 @@ function KeyFigures({ app, details }: AppTabProps) {
         title={t('Runs on')}
         icon={Server}
         value={app.master}
-        detail={<span title={risk?.reason}>{describeFailover(risk)}</span>}
+        tone={test?.error ? 'warn' : undefined}
+        detail={
+          <span title={risk?.reason}>{[describeFailover(risk), tested].filter(Boolean).join(' · ')}</span>
+        }
       />
       <Stat
         title={app.slave ? t('Replica on {}', app.slave) : t('Replica')}

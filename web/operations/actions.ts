@@ -84,7 +84,6 @@ export function initialFields(action: UiAction): ActionFields {
 /** Returns the call for an action, or undefined if a field is missing or invalid. */
 export function buildActionCall(action: UiAction, fields: ActionFields): ActionCall | undefined {
   const { master, slave, source, data, replicas } = fields;
-  const nodes = ['--master', master, ...(slave ? ['--slave', slave] : [])];
   if (action.kind === 'drain') {
     const { node } = action;
     const command = ['drain', node, '--same-commit', ...(replicas ? ['--replicas'] : [])];
@@ -115,8 +114,11 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
       if (action.isLost)
         return {
           method: 'Deploy',
-          request: { ...origin, master, slave, fromReplica: true },
-          command: ['deploy', app.repo, app.branch, ...nodes, '--from-replica'],
+          request: { ...origin, master, slave, fromReplica: true, sameCommit: true },
+          command:
+            master === app.slave && !slave
+              ? ['failover', 'now', app.name]
+              : ['move', app.name, '--to', master, ...(slave ? ['--slave', slave] : []), '--from-replica'],
         };
       return {
         method: 'Deploy',

@@ -9,6 +9,7 @@ const METHOD_TERMS: Record<string, string> = {
   ChangeSource: 'deploy',
   RestoreInto: 'restore',
   ProveBackup: 'prove',
+  TestFailover: 'test-failover',
   SetFailover: 'configure',
 };
 
@@ -18,7 +19,8 @@ const PURPOSE_TERMS: Record<string, string> = { move: 'move', failover: 'takeove
 export function operationTitleOf({ plan, method, app }: UiOperation): string {
   const purpose = PURPOSE_TERMS[plan?.purpose ?? ''];
   const term = purpose ?? plan?.operation ?? METHOD_TERMS[method] ?? method.toLowerCase();
-  return `${capitalize(translateTerm(term))} ${appTitleOf({ name: plan?.app ?? app })}`.trim();
+  const title = term === 'test-failover' ? t('Failover test') : capitalize(translateTerm(term));
+  return `${title} ${appTitleOf({ name: plan?.app ?? app })}`.trim();
 }
 
 export const currentStepOf = ({ steps }: UiOperation) =>

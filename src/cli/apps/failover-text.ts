@@ -15,7 +15,9 @@ export function failoverLines(app: string, settings: FailoverSettings): string[]
   const details = [
     ...(suspension ? [SUSPENSIONS[suspension] ?? suspension] : []),
     ...(automatic ? automaticLines(settings) : []),
-    ...(automatic || suspension ? [] : ['If the master is lost, the app is down until you fail over.']),
+    ...(automatic || suspension
+      ? []
+      : [`If the master is lost, the app is down until you run \`covey failover now ${app}\`.`]),
     ...(automatic || ['small-cluster', 'importing'].includes(suspension) ? costLines(app, settings) : []),
     ...(rebuild ? ['covey replaces a missing replica as soon as another node can store it.'] : []),
   ];

@@ -28,6 +28,7 @@ master becomes the slave. To change only the slave, pass the current master to
 If the master is lost, \`--from-replica\` fails over (takeover): the running
 commit starts from the replicas on the new master. This loses the writes since
 the last replication. Pass \`--slave\` to replicate to another node afterwards.
+\`covey failover now\` is the short form for a failover to the slave.
 
 Examples:
   covey move shop --to node2 --plan

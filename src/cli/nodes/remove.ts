@@ -7,7 +7,7 @@ const REMOVE_TIMEOUT_MS = 30_000;
 
 const help = `
 The node must be down and must not be the master or slave of any app. First fail
-over its apps with \`covey move --from-replica\`, or remove them with
+over its apps with \`covey failover now\`, or remove them with
 \`covey destroy --lost\`. Assign another slave to the apps that replicated to it.
 Make sure that the machine stays off, or it will rejoin as an empty node.
 

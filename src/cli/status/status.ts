@@ -3,6 +3,7 @@ import type { NodeLoss__Output as NodeLoss } from '../../generated/covey/v1/Node
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { failoverTestsText } from '../apps/failover-test-text.ts';
 import { verificationsText } from '../backups/verification-text.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { nodeTable } from '../nodes/nodes.ts';
@@ -81,6 +82,7 @@ export function statusText(reply: StatusReply, showsAll = false): string {
   ];
   if (balanced.length > 0) parts.push(formatTable(['APP', 'NODE', 'RUNS', 'STATE'], balanced, ''));
   if (reply.risks.length > 0) parts.push(risksText(reply.risks, showsAll));
+  if (reply.failoverTests.length > 0) parts.push(failoverTestsText(reply.failoverTests));
   if (reply.proofs.length > 0) parts.push(verificationsText(reply.proofs));
   if (quarantines.length > 0) parts.push(formatTable(['NODE', 'APP', 'REFUSED', 'ERROR'], quarantines, ''));
   const notices = noticesText(reply);

@@ -9,7 +9,7 @@ import { requiredSecretFiles } from './release-secrets.ts';
 import type { SecretFile } from './secret-files.ts';
 
 /**
- * The compose project of the isolated copy that verifies a backup, and the name of its only
+ * The compose project of an isolated copy of an app, and the name of its only
  * network. It cannot collide with an app's project, which never contains a "-".
  */
 export const COPY_PROJECT = 'covey-proof';
@@ -19,12 +19,14 @@ export const COPY_PROJECT = 'covey-proof';
  */
 const BRIDGE = 'cvt-proof';
 
+/** Reserved for tests (RFC 2544). A subnet that Docker chose could be one that an app needs later. */
+const SUBNET = '198.18.254.0/24';
+
 /**
  * Docker before 25 gives an internal network a default route through the node, which leads to the
- * ports that live apps publish. The route is therefore pointed at an unused address. Docker accepts
- * that only with a fixed subnet; this one is reserved for tests (RFC 2544).
+ * ports that live apps publish. The route is therefore pointed at an unused address.
  */
-const UNROUTED_IPAM = { subnet: '198.18.254.0/24', aux_addresses: { DefaultGatewayIPv4: '198.18.254.254' } };
+const UNROUTED_IPAM = { aux_addresses: { DefaultGatewayIPv4: '198.18.254.254' } };
 
 /** From this major version on, an internal network has no default route and rejects a gateway. */
 const FIRST_DOCKER_WITHOUT_ROUTE = 25;
@@ -113,15 +115,21 @@ export interface IsolatedCopy {
   images: ReadonlyMap<string, string>;
   /** The secret files that must exist before the copy starts. */
   secrets: SecretFile[];
-  /** Host paths that the app uses. No backup contains them, so they are empty in the copy. */
+  /** Host paths that the app uses. No backup or replica contains them, so they are empty in the copy. */
   missing: string[];
 }
 
 /**
  * Converts a pinned release into an isolated copy with its own project, network and volumes. Only
  * the node can reach the copy, and the copy can reach nothing.
+ * @param stoppedServices the services that get no container
  */
-export function createIsolatedCopy(pinned: unknown, paths: CopyPaths, dockerVersion: string): IsolatedCopy {
+export function createIsolatedCopy(
+  pinned: unknown,
+  paths: CopyPaths,
+  dockerVersion: string,
+  stoppedServices: readonly string[] = [],
+): IsolatedCopy {
   const hasDefaultRoute = Number.parseInt(dockerVersion, 10) < FIRST_DOCKER_WITHOUT_ROUTE;
   const { services, volumes, secrets, configs, 'x-covey-source': source } = config.parse(pinned);
   const { tenant: _, ...sourceWithoutTenant } = source ?? {};
@@ -150,7 +158,8 @@ export function createIsolatedCopy(pinned: unknown, paths: CopyPaths, dockerVers
     );
   const entries = Object.entries(services).map(([name, each]) => {
     const mounts = (each.volumes ?? []).map((one) => isolateMount(one, mapPath, missing));
-    return [name, { ...isolateService(name, each, paths, mapPath), volumes: mounts }];
+    const declared = stoppedServices.includes(name) ? { ...each, scale: 0 } : each;
+    return [name, { ...isolateService(name, declared, paths, mapPath), volumes: mounts }];
   });
   const copyVolumes = Object.entries(volumes ?? {}).map(([key, declared]) => {
     const device = paths.volumes.get(declared?.name ?? key);
@@ -166,7 +175,7 @@ export function createIsolatedCopy(pinned: unknown, paths: CopyPaths, dockerVers
           name: COPY_PROJECT,
           internal: true,
           driver_opts: { 'com.docker.network.bridge.name': BRIDGE },
-          ...(hasDefaultRoute && { ipam: { config: [UNROUTED_IPAM] } }),
+          ipam: { config: [{ subnet: SUBNET, ...(hasDefaultRoute && UNROUTED_IPAM) }] },
         },
       },
       volumes: Object.fromEntries(copyVolumes),

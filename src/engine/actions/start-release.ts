@@ -30,6 +30,8 @@ interface FetchedRelease {
   project: string;
   /** Containers and images are named in the style of Compose v1. */
   underscores?: boolean | undefined;
+  /** Starts like a release with settings, although the directory has none. For isolated copies. */
+  hasSettings?: boolean;
   /** The services to start. Absent means all. */
   services?: readonly string[] | undefined;
   /** Starts only these, and leaves the containers of the other services as they are. */
@@ -56,7 +58,10 @@ export async function startRelease(
   const reusesContainers =
     !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
   const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
-  const mayCheckEarly = !options.noStart && !services && (await readReleaseSettings(folder)) !== undefined;
+  const mayCheckEarly =
+    !options.noStart &&
+    !services &&
+    (release.hasSettings ?? (await readReleaseSettings(folder)) !== undefined);
   const checksEarly = mayCheckEarly && awaitsHealthChecks(await readPinnedModel(folder));
   await withFailedContainerLogs(engine, { project, signal }, async () => {
     // `compose start` would also start the dependencies of a service.

@@ -393,7 +393,8 @@ function isLasting(container: Container, deployRoot: string): boolean {
   );
 }
 
-async function findNewestSnapshots(
+/** Returns the snapshot of each volume from which a failover to this node starts. */
+export async function findNewestSnapshots(
   store: VolumeStore,
   volumes: readonly string[],
   setVolumes: readonly string[] = [],

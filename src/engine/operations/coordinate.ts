@@ -287,7 +287,7 @@ export async function revokeLease(
       'refused',
       `${holder} has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.`,
       {
-        hint: `Check the peer on ${holder}. If the machine is permanently lost, deploy with \`--from-replica\`.`,
+        hint: `Check the peer on ${holder}. If the machine is permanently lost, fail over with \`covey failover now APP\`.`,
       },
     );
   if ((await deps.withdraw()) > 0) throw leaseRenewedError(holder);

@@ -1,4 +1,5 @@
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
+import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import { createWatched } from '../../lib/watched.ts';
@@ -95,3 +96,22 @@ export async function withHeartbeat<T>(
     clearInterval(timer);
   }
 }
+
+/** Streams the progress events of `work`, and then its result. */
+export const streamStepEvents = (
+  work: (send: (event: StepEvent) => void) => Promise<unknown>,
+): AsyncGenerator<StepEvent> =>
+  streamMessages(async (emit) => {
+    // The heartbeat needs a text, because events with an empty detail are not forwarded.
+    let last: StepEvent = { percent: -1, detail: 'still in progress' };
+    const result = await withHeartbeat(
+      () => emit(last),
+      (resetHeartbeat) =>
+        work((event) => {
+          last = event;
+          resetHeartbeat();
+          emit(last);
+        }),
+    );
+    emit({ percent: 100, result: JSON.stringify(result) });
+  });

@@ -7,7 +7,7 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { CertificatesFeature } from '../certificates/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ImagesFeature } from '../images/feature.ts';
-import type { ReleasesFeature } from '../releases/feature.ts';
+import type { IsolatedCopiesFeature } from '../isolated-copies/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
 import type { BackupClockCheck } from './backup.ts';
@@ -34,7 +34,7 @@ import { createBackupRetention } from './store/retention.ts';
 import { createBackupStore } from './store/store.ts';
 import { backupStoreHandler, setBackupStoreHandler } from './store/store-handlers.ts';
 import { createUpkeep } from './store/upkeep.ts';
-import { createBackupVerifier } from './verification/backup-verifier.ts';
+import { backupSource } from './verification/backup-source.ts';
 import { verificationJobs } from './verification/verification-jobs.ts';
 import { proveBackupHandler, verifyNewestBackup } from './verification/verify.ts';
 
@@ -51,10 +51,10 @@ export interface BackupsFeature extends Feature {
 /** Off-cluster backups of apps and of Consul's data, their verification, and restores. */
 export function backupsFeature(
   { config, docker, store, cluster, engine }: Core,
-  { vault, files }: SecretsFeature,
+  { vault }: SecretsFeature,
   { checkClock: checkVolumeClock }: VolumesFeature,
-  { compose }: ReleasesFeature,
-  { registry, regainImage }: ImagesFeature,
+  { runCopy }: IsolatedCopiesFeature,
+  { registry }: ImagesFeature,
   { storage }: CertificatesFeature,
   { listSettingParts }: { listSettingParts: ListSettingParts },
 ): BackupsFeature {
@@ -79,20 +79,13 @@ export function backupsFeature(
   });
   const catalog = createBackupCatalog(repository, createClusterBackups(repository));
   const upkeep = createUpkeep({ ...repository, retention: createBackupRetention(repository) });
-  const verifier = createBackupVerifier({
+  const sourceDeps = {
     node,
-    deployRoot,
-    engine: docker,
-    compose,
     store,
-    regainImage,
-    health: config.health,
     restic,
     backupStore,
-    secrets: files,
-    logger,
     edge: { address: '127.0.0.1', http: 80, https: 443 },
-  });
+  };
   const state = createWatched<BackupState | undefined>(undefined);
   const backupState = state.get;
   const deps = { ...engine, vault, backups: catalog };
@@ -124,7 +117,7 @@ export function backupsFeature(
       Peer: {
         SaveBackup: saveBackupHandler(contents),
         LoadBackup: loadBackupHandler(contents),
-        TryBackup: tryBackupHandler(verifier.verify),
+        TryBackup: tryBackupHandler((backup, options) => runCopy(backupSource(sourceDeps, backup), options)),
       },
     },
     jobs: () => [
@@ -163,7 +156,6 @@ export function backupsFeature(
         for await (const { entries } of kv.watch(BACKUP_KEYS_PREFIX, signal))
           state.set(parseBackupState(entries));
       },
-      'test restore cleanup': verifier.sweep,
     },
     problems: backupProblemSource(backupState),
   };

@@ -18,6 +18,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { failoverSituationOf } from './readiness.ts';
+import { failoverTestRow, readFailoverTest } from './test-state.ts';
 
 /** Handles `Failover`, which returns an app's settings and what would prevent its failover. */
 export function failoverHandler({
@@ -41,7 +42,8 @@ export function failoverHandler({
     });
     const written = ifAvailable(() => reportedWritesOf(memory.nodes(), existing).paths) ?? [];
     settings.unreplicated.push(...written);
-    return { app, master, slave: slave ?? '', settings, obstacle: obstacle ?? '' };
+    const test = failoverTestRow(app, (await readFailoverTest(kv, existing, signal)).state);
+    return { app, master, slave: slave ?? '', settings, obstacle: obstacle ?? '', test };
   };
 }
 

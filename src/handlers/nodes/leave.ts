@@ -98,7 +98,7 @@ async function waitUntilLeft(
 }
 
 const FAILOVER_HINT =
-  'If the node is the master of an app, fail over with `covey move APP --to NODE --from-replica`, or remove the app with `covey destroy APP --lost`. ' +
+  'If the node is the master of an app, fail over with `covey failover now APP`, or remove the app with `covey destroy APP --lost`. ' +
   'If it is the slave of an app, run `covey move APP --to MASTER --slave NODE`, or pass `--no-slave` instead of `--slave`.';
 
 /**

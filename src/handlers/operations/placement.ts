@@ -96,11 +96,11 @@ export function assertMaster(
   const isAlive = live.includes(record.master);
   if (fromReplica && isAlive)
     throw new CoveyError('refused', `${record.master}, the master of ${name}, is alive.`, {
-      hint: "Deploy without `--from-replica`: the master's data is newer than any replica.",
+      hint: `A failover would lose the master's newest data. To move the app with all of it, run \`covey move ${name} --to NODE --same-commit\`.`,
     });
   if (!fromReplica && !isAlive) {
     const replica = record.slave
-      ? ` To fail over to ${record.slave} and lose the writes since the last replication, deploy with \`--master ${record.slave} --from-replica\`.`
+      ? ` To fail over to ${record.slave} and lose the writes since the last replication, run \`covey failover now ${name}\`.`
       : '';
     throw new CoveyError('refused', `${record.master}, the master of ${name}, is down or unreachable.`, {
       hint: `Bring ${record.master} back, then deploy again: it has the newest data.${replica}`,

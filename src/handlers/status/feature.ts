@@ -1,6 +1,7 @@
 import type { AccessFeature } from '../access/feature.ts';
 import type { BackupsFeature } from '../backups/feature.ts';
 import { verificationRows } from '../backups/list-backups.ts';
+import type { FailoverFeature } from '../failover/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { FollowFeature } from '../follow/feature.ts';
 import { appHandler, appsHandler } from './apps.ts';
@@ -19,6 +20,7 @@ export function statusFeature(
   { allowedNodes }: AccessFeature,
   { follows }: FollowFeature,
   { backupState }: BackupsFeature,
+  { failoverTests }: FailoverFeature,
 ): StatusFeature {
   const deps = {
     ...cluster,
@@ -28,6 +30,7 @@ export function statusFeature(
     allowedNodes,
     trafficSources: () => assembled().features.flatMap(({ trafficIfLost }) => trafficIfLost ?? []),
     verifications: () => verificationRows(backupState()),
+    failoverTests,
     backedUpAt: (app: string) => backupState()?.last.get(app)?.good?.at,
   };
   return {

@@ -145,10 +145,7 @@ function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   if (!isAlive(health, slave))
     return `Start ${master}. A failover is not possible, because the slave ${slave} is not alive either.`;
   if (health.hasLeader === false) return `Start ${master}. A failover needs a Consul majority.`;
-  const command = app.record.settings?.source
-    ? moveCommand(app, slave)
-    : `${deployCommandOf(app.record)} --master ${slave}`;
-  return `Start ${master}, or make sure that it is off and fail over with \`${command} --from-replica\`.`;
+  return `Start ${master}, or make sure that it is off and fail over with \`covey failover now ${app.name}\`.`;
 }
 
 /** Returns the fix for an app whose replica covey does not maintain. */

@@ -14,6 +14,7 @@ import { formatDuration } from '../../lib/durations.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { type FailoverTestStates, failoverTestRows } from '../failover/test-state.ts';
 import type { ProblemSource } from '../feature.ts';
 import { findingProblems } from './findings.ts';
 import { simulateNodeLoss, type TrafficSource } from './node-loss.ts';
@@ -21,7 +22,6 @@ import {
   clusterHealth,
   consulProblems,
   deadMasterProblems,
-  moveCommand,
   nodeProblems,
   unreachableNodeProblems,
 } from './outages.ts';
@@ -40,6 +40,7 @@ interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps {
   sources: () => readonly ProblemSource[];
   /** Returns the result of each app's last backup verification. */
   verifications: () => BackupProof[];
+  failoverTests: () => FailoverTestStates;
   /** Returns the time of an app's newest backup, if it has one. */
   backedUpAt: (app: string) => number | undefined;
 }
@@ -101,6 +102,7 @@ function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
     ...(lostNode && { ifLost: simulateNodeLoss(lostNode, assessed, health, deps.trafficSources()) }),
     balanced: apps.flatMap((app) => balancedRows(app, nodes)),
     proofs: verifications().filter(({ app = '' }) => appIn(view, app)),
+    failoverTests: failoverTestRows(deps.failoverTests(), apps),
     backedUpAt: Object.fromEntries(
       apps.map(({ name }) => [name, deps.backedUpAt(name)]).filter(([, at]) => at),
     ),
@@ -141,7 +143,7 @@ function membershipProblems(
             message: `${app} ${effect} ${node} is no longer a member of the cluster.`,
             fix:
               node === master && slave && members.has(slave)
-                ? `Start ${node}, or make sure that it is off and fail over with \`${moveCommand({ name: app }, slave)} --from-replica\`.`
+                ? `Start ${node}, or make sure that it is off and fail over with \`covey failover now ${app}\`.`
                 : `Start ${node}, or see docs/guides/nodes.md, "Remove a lost node".`,
           }),
         ),

@@ -28,6 +28,8 @@ export const appParameters: Readonly<Record<string, string>> = {
   'history app': 'history APP',
   'logs app': 'logs APP',
   'failover app': 'failover APP',
+  'failover test app': 'failover test APP',
+  'failover now app': 'failover now APP --yes',
   'maintenance app': 'maintenance on APP',
   'migrate source': 'migrate APP blog --yes',
   'migrate target': 'migrate blog APP --yes',

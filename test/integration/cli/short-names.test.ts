@@ -12,6 +12,7 @@ const app = (repo: string, branch: string) => ({
   repo: `https://h/${repo}`,
   branch,
   master: 'node1',
+  slave: 'node3',
   urls: [`http://${branch}.example.com`],
 });
 const shop = app('shop', 'master');
@@ -64,6 +65,7 @@ async function run(
     Logs: stream,
     Protect: stream,
     Failover: call,
+    TestFailover: stream,
     ProveBackup: stream,
     Restore: stream,
     ChangeSource: stream,

@@ -87,6 +87,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'Cannot check the branch for new commits to deploy',
     'Cannot deploy the preview of a merge request',
     'Cannot remove the preview',
+    'The scheduled failover test failed',
     'Cannot create a new replica',
     "Cannot adapt the app's automatic failover to the size of the cluster",
   ]);

@@ -154,7 +154,7 @@ describe('a new slave', () => {
 test.each([
   ['a new app', undefined, NODES, 'covey move web --to n1 --slave n2 --same-commit'],
   ['a move', { master: 'n1', slave: 'n2' }, NODES, 'covey move db --to n2 --slave n3 --same-commit'],
-  ['a failover', { master: 'n1', slave: 'n2' }, ['n2', 'n3'], 'covey move db --to n2 --from-replica'],
+  ['a failover', { master: 'n1', slave: 'n2' }, ['n2', 'n3'], 'covey failover now db'],
 ])(
   'the warning of %s that separates two apps has the command that reunites them',
   (_, before, live, command) => {

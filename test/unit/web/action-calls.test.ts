@@ -60,8 +60,8 @@ test('a move of an app that waits for a new replica does not decline the slave',
 test('a failover defaults to the slave and places no replica on the lost node', () => {
   expect(initialCall({ kind: 'move', app, isLost: true })).toEqual({
     method: 'Deploy',
-    request: { ...origin, master: 'node2', slave: '', fromReplica: true },
-    command: ['deploy', ...Object.values(origin), '--master', 'node2', '--from-replica'],
+    request: { ...origin, master: 'node2', slave: '', fromReplica: true, sameCommit: true },
+    command: ['failover', 'now', app.name],
   });
   expect(initialCall({ kind: 'move', app, to: 'node3', isLost: true })?.request).toMatchObject({
     master: 'node3',

@@ -2,44 +2,13 @@ import { z } from 'zod';
 import { BACKUP_VERIFICATION_PREFIX, parseKeyValue } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { unlessInvalid } from '../../../lib/errors.ts';
-import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
+import type { CopyOptions, CopyResult } from '../../isolated-copies/copy.ts';
 
-/** The result of a successful verification, as reported by the node that ran the copy. */
-export const verificationResultSchema = z.object({
-  node: z.string(),
-  /** The time from the start of the download until the copy responded, in milliseconds. */
-  took: z.number(),
-  /** A human-readable summary of what was checked and compared. */
-  found: z.string(),
-  /** Warnings for the caller. The copy responded despite them. */
-  warnings: z.array(z.string()),
-  warningDetails: warningDetailsSchema,
-});
-
-export type VerificationResult = z.output<typeof verificationResultSchema>;
-
-/**
- * The phases of a verification, in order. The last one is reported only if the others succeeded.
- */
-export const VERIFICATION_PHASES = {
-  load: 'restore the backup into a copy',
-  start: 'start the copy in isolation',
-  ask: 'wait until the copy responds',
-  clear: 'remove the copy',
-} as const;
-
-export type VerificationPhase = keyof typeof VERIFICATION_PHASES;
-
-/**
- * Verifies a backup on this node: restores it into a copy that is isolated from the network, waits
- * until the copy responds, and removes it. Verifications run one at a time.
- * Errors: those of `Restic`; `refused` if the node has too little free space, `not-found` if an
- * image is unavailable, `failed` if the copy does not become ready.
- */
+/** Verifies a backup with an isolated copy on this node. Errors: those of `Restic` and `RunCopy`. */
 export type VerifyBackupCopy = (
   backup: { app: string; id: string },
-  options: { signal: AbortSignal; report: (phase: VerificationPhase, detail: string) => void },
-) => Promise<VerificationResult>;
+  options: CopyOptions,
+) => Promise<CopyResult>;
 
 /**
  * The value of `covey/backup-proofs/APP`: the outcome of the app's most recent verifications. Times
@@ -91,7 +60,7 @@ export async function readVerifiedBackupTime(
 export async function recordVerificationOutcome(
   kv: Pick<Kv, 'get' | 'put'>,
   app: string,
-  outcome: (VerificationResult & { at: number }) | { error: string },
+  outcome: (CopyResult & { at: number }) | { error: string },
 ): Promise<void> {
   const key = `${BACKUP_VERIFICATION_PREFIX}${app}`;
   const when = Date.now();

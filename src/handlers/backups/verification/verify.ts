@@ -3,24 +3,21 @@ import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/reco
 import { liveMemberNames } from '../../../cluster/view.ts';
 import { describeLockHolder } from '../../../consul/lock-holder.ts';
 import { streamMessages, withHeartbeat } from '../../../engine/operations/progress.ts';
+import { STEP_IDLE_TIMEOUT_MS } from '../../../engine/operations/remote-steps.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import { createWarning, readWarnings, warningProgress } from '../../../lib/warnings.ts';
+import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
+import type { CopyResult } from '../../isolated-copies/copy.ts';
+import { readCopyEvents, withCopyProgress } from '../../isolated-copies/copy-progress.ts';
 import { isBackupOfEarlierApp } from '../backup.ts';
 import { isReplacedByNewApp } from '../backup-state.ts';
 import type { BackupDeps } from '../catalog.ts';
 import type { BackupOptions } from '../create-backup.ts';
-import { remoteTestRestore } from '../remote.ts';
 import { noBackupStore } from '../store/store.ts';
-import {
-  recordVerificationOutcome,
-  VERIFICATION_PHASES,
-  type VerificationPhase,
-  type VerificationResult,
-} from './verification-state.ts';
+import { recordVerificationOutcome } from './verification-state.ts';
 
 /**
  * Handles `ProveBackup`, which restores an app's newest backup into a copy and checks that the copy
@@ -43,7 +40,7 @@ export async function verifyNewestBackup(
   deps: BackupDeps,
   app: string,
   options: BackupOptions,
-): Promise<VerificationResult> {
+): Promise<CopyResult> {
   const { signal, emit, by } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   const lock = await acquireVerificationLock(deps, app, options);
@@ -63,7 +60,6 @@ export async function verifyNewestBackup(
         hint: `Run \`covey backup ${app}\` to create one.`,
       });
     const result = await verifyOnAnyNode(deps, existing, backup.id, { ...options, signal: lockedSignal });
-    for (const warning of readWarnings(result)) emit(warningProgress(app, warning));
     await record({ ...result, at: backup.at });
     deps.logger.info({ app, by, ...result }, 'Verified the newest backup with a test restore');
     emit({ outcome: { app, elapsedMs: result.took } });
@@ -110,7 +106,7 @@ async function verifyOnAnyNode(
   existing: ExistingRecord,
   id: string,
   options: BackupOptions,
-): Promise<VerificationResult> {
+): Promise<CopyResult> {
   const nodes = await candidateNodes(deps, existing);
   for (const [index, node] of nodes.entries()) {
     try {
@@ -152,37 +148,13 @@ async function candidateNodes(deps: BackupDeps, { record }: ExistingRecord): Pro
   return [...(slave ? [slave] : []), ...others, master].filter((node) => live.includes(node));
 }
 
-async function verifyOnNode(
+function verifyOnNode(
   deps: BackupDeps,
   { node, ...backup }: { node: string; app: string; id: string },
   { signal, emit }: BackupOptions,
-): Promise<VerificationResult> {
-  const steps = Object.entries(VERIFICATION_PHASES).map(([part, title]) => ({
-    id: `${part}@${node}`,
-    node,
-    title,
-  }));
-  emit({ plan: { app: backup.app, operation: 'prove', steps } });
-  let current: { part: VerificationPhase; startedAt: number; detail: string } | undefined;
-  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) => {
-    if (current === undefined) return;
-    const step = { id: `${current.part}@${node}`, node, title: VERIFICATION_PHASES[current.part] };
-    emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - current.startedAt } });
-  };
-  const report = (part: VerificationPhase, detail: string) => {
-    if (current?.part !== part) {
-      emitStep('DONE', current?.detail ?? '');
-      current = { part, startedAt: Date.now(), detail };
-    }
-    current.detail = detail;
-    emitStep('RUNNING', detail);
-  };
-  try {
-    const result = await remoteTestRestore(deps.peer(node))(backup, { signal, report });
-    emitStep('DONE', current?.detail ?? '');
-    return result;
-  } catch (thrown) {
-    emitStep('FAILED', asCoveyError(thrown).message);
-    throw thrown;
-  }
+): Promise<CopyResult> {
+  const plan = { app: backup.app, node, operation: 'prove', loadTitle: 'restore the backup into a copy' };
+  return withCopyProgress(plan, emit, (report) =>
+    readCopyEvents(deps.peer(node).TryBackup(backup, { signal, idle: STEP_IDLE_TIMEOUT_MS }), report),
+  );
 }

@@ -49,7 +49,7 @@ function withoutMaster({ name, record }: RecordedApp, survivors: readonly string
     return {
       state: 'needs-failover',
       effect: `Stays down, because its master ${master} is lost. A failover loses the writes since the last replication.`,
-      fix: `Fail over with \`covey move ${app} --to ${slave} --from-replica\`.`,
+      fix: `Fail over with \`covey failover now ${app}\`.`,
     };
   const lost = `Stays down, because its master ${master} is lost and it has no surviving slave.`;
   const restore =

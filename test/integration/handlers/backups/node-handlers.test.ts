@@ -5,8 +5,9 @@ import {
   saveBackupHandler,
   tryBackupHandler,
 } from '../../../../src/handlers/backups/node-handlers.ts';
-import { remoteBackups, remoteTestRestore } from '../../../../src/handlers/backups/remote.ts';
+import { remoteBackups } from '../../../../src/handlers/backups/remote.ts';
 import type { VerifyBackupCopy } from '../../../../src/handlers/backups/verification/verification-state.ts';
+import { readCopyEvents } from '../../../../src/handlers/isolated-copies/copy-progress.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import { createPeerClients, type PeerClients } from '../../../../src/rpc/peer-client.ts';
@@ -95,10 +96,12 @@ it('verifies a backup on another node and relays its progress, its result or its
     signal,
     report: (part: string, detail: string) => void progress.push(`${part} ${detail}`),
   };
-  const result = await remoteTestRestore(peer('node1'))({ app: 'shop', id: 'a' }, options);
+  const verify = (id: string) =>
+    readCopyEvents(peer('node1').TryBackup({ app: 'shop', id }, { signal: options.signal }), options.report);
+  const result = await verify('a');
   expect(result).toMatchObject({ took: 2, found: 'web answers 200', warnings: ['/srv is empty'] });
   expect(progress).toEqual(['load ', 'ask waiting for web']);
-  await expect(remoteTestRestore(peer('node1'))({ app: 'shop', id: 'gone' }, options)).rejects.toMatchObject({
+  await expect(verify('gone')).rejects.toMatchObject({
     code: 'refused',
     message: 'there is no room',
   });

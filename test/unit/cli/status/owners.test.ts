@@ -117,6 +117,7 @@ test('covey status has an OWNER column only if a tenant owns an app', () => {
     balanced: [],
     times: [],
     proofs: [],
+    failoverTests: [],
     risks: [],
   };
   expect(statusText({ ...reply, owners: { shop: 'agency' } }).split('\n')).toEqual(

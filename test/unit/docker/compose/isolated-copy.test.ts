@@ -168,3 +168,10 @@ it('mounts a data file from the restored volume, and not through the link to the
     [],
   ]);
 });
+
+it('starts no container of a stopped service, and uses a subnet that no app needs', () => {
+  const { config } = createIsolatedCopy({ services: { web: {}, worker: {} } }, paths, '26.1.5', ['worker']);
+  const { services, networks } = config as Model;
+  expect([services.web?.scale, services.worker?.scale]).toEqual([undefined, 0]);
+  expect(networks.default).toHaveProperty('ipam', { config: [{ subnet: '198.18.254.0/24' }] });
+});

@@ -74,7 +74,7 @@ const tenantAppCalls = [
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
   ...['Traffic', 'Steps', 'Outdated', 'SiteCertificates'],
-  ...['Protect', 'OpenSite', 'Failover', 'SetFailover'],
+  ...['Protect', 'OpenSite', 'Failover', 'SetFailover', 'TestFailover', 'ScheduleFailoverTest'],
   ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],

@@ -46,6 +46,7 @@ describe('a tenant sees', () => {
       ],
       details: each({ kind: 'service', severity: 'error', message: 'It is down.' }),
       balanced: each({ node: 'n1' }),
+      failoverTests: each({ node: 'n2' }),
       backedUpAt: { [ownApp]: 1, [bank]: 2 },
     };
     const one = (part: object) => [{ app: ownApp, ...part }];
@@ -66,6 +67,7 @@ describe('a tenant sees', () => {
         kinds: ['service'],
         notices: [],
         balanced: one({ node: 'n1' }),
+        failoverTests: one({ node: 'n2' }),
         backedUpAt: { [ownApp]: 1 },
       },
     ]);

@@ -266,7 +266,7 @@ describe('removing a lost node', () => {
       {
         code: 'refused',
         message: 'node4 is still the master of a.',
-        hint: expect.stringMatching(/--from-replica/),
+        hint: expect.stringMatching(/covey failover now/),
       },
     ],
     [

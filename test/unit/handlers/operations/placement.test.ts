@@ -37,7 +37,7 @@ describe('assertMaster', () => {
         return (thrown as { hint: string }).hint;
       }
     };
-    expect(hintOf('n2')).toContain('--master n2 --from-replica');
+    expect(hintOf('n2')).toContain('covey failover now ');
     expect(hintOf(null)).not.toContain('replica');
   });
 });

@@ -44,7 +44,7 @@ describe('an app whose master is dead', () => {
       problems: [
         'n1 is not alive. Start n1, or check its network connection.',
         'shop is down: its master n1 is not alive. Start n1, or make sure that it is off and fail over with ' +
-          `\`covey deploy ${REPO} main --master n2 --from-replica\`.`,
+          '`covey failover now shop`.',
       ],
       kinds: ['node', 'master'],
       details: [
@@ -77,11 +77,11 @@ describe('an app whose master is dead', () => {
     expect(problems?.at(-1)).toContain(advice);
   });
 
-  it('gets a command without the password of its repository, quoted for the shell', async () => {
+  it('gets a command without the password of its repository', async () => {
     const fields = { slave: 'n2', repo_url: 'https://ci:hunter2@git.example.com/shop', branch: 'a;b' };
     const line = (await problemsOf(cluster(['n1'], { shop: record(fields) })))?.at(-1);
     expect(line).not.toContain('hunter2');
-    expect(line).toContain(" 'a;b' --master n2");
+    expect(line).toContain('`covey failover now shop`');
   });
 
   it('is degraded, not down, while another node runs its services', async () => {

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { COPY_PROJECT } from '../../../../../src/docker/compose/isolated-copy.ts';
 import { readPinnedModel } from '../../../../../src/docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../../../src/docker/engine.ts';
-import { createBackupVerifier } from '../../../../../src/handlers/backups/verification/backup-verifier.ts';
+import { backupSource } from '../../../../../src/handlers/backups/verification/backup-source.ts';
+import type { VerifyBackupCopy } from '../../../../../src/handlers/backups/verification/verification-state.ts';
+import { createCopyRunner } from '../../../../../src/handlers/isolated-copies/copy-runner.ts';
 import { createSecretFiles } from '../../../../../src/handlers/secrets/secret-files.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import type { Machine } from '../../apps/fake-machine.ts';
@@ -35,7 +37,7 @@ async function switchableServer() {
 }
 
 /**
- * Sets up backup verification on a node with a fake Docker. A started copy is a server on `port`
+ * Sets up isolated copies and backup verification on a node with a fake Docker. A started copy is a server on `port`
  * whose page title is the row in the copy's volume.
  */
 export async function verifyingNode(
@@ -103,19 +105,19 @@ export async function verifyingNode(
     logger,
     hasContainers: async () => false,
   });
-  const proofs = createBackupVerifier({
+  const runner = createCopyRunner({
     node,
     deployRoot: root,
     engine,
     store,
-    restic,
-    backupStore: where,
     secrets,
     logger,
-    compose: { up } as unknown as Parameters<typeof createBackupVerifier>[0]['compose'],
+    compose: { up } as unknown as Parameters<typeof createCopyRunner>[0]['compose'],
     regainImage: async () => false,
     health: { timeout: 10_000, steady: 0 },
-    edge: { address: '127.0.0.1', http: live.port, https: live.port },
   });
-  return { ...proofs, docker, port, live, folder: secrets.folder };
+  const edge = { address: '127.0.0.1', http: live.port, https: live.port };
+  const verify: VerifyBackupCopy = (backup, options) =>
+    runner.run(backupSource({ node, store, restic, backupStore: where, edge }, backup), options);
+  return { ...runner, verify, docker, port, live, folder: secrets.folder };
 }

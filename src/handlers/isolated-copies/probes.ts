@@ -1,9 +1,9 @@
-import type { DrillTarget } from '../../../drill/connections/client.ts';
-import { createOneShotClient } from '../../../drill/connections/http1.ts';
-import { describeRequestError } from '../../../drill/expected.ts';
-import { runCommand } from '../../../lib/command.ts';
-import { CoveyError } from '../../../lib/errors.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import type { DrillTarget } from '../../drill/connections/client.ts';
+import { createOneShotClient } from '../../drill/connections/http1.ts';
+import { describeRequestError } from '../../drill/expected.ts';
+import { runCommand } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 
 const RETRY_DELAY_MS = 500;
 
@@ -47,11 +47,9 @@ export async function waitForPage(
 }
 
 function pageError(what: string, last: ProbedPage | string): CoveyError {
-  const hint =
-    'Restore the backup into another volume to inspect its data. See docs/guides/restore-backup.md.';
   return typeof last === 'string'
-    ? new CoveyError('failed', `${what} does not respond: ${last.replace(/\.$/, '')}.`, { hint })
-    : new CoveyError('failed', `${what} responded with HTTP ${last.status}.`, { hint });
+    ? new CoveyError('failed', `${what} does not respond: ${last.replace(/\.$/, '')}.`)
+    : new CoveyError('failed', `${what} responded with HTTP ${last.status}.`);
 }
 
 /** Formats a page as `200 “Shop”`. */

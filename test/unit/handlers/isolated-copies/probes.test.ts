@@ -6,7 +6,7 @@ import {
   formatProbedPage,
   parseHtmlTitle,
   waitForPage,
-} from '../../../../../src/handlers/backups/verification/verification-probes.ts';
+} from '../../../../src/handlers/isolated-copies/probes.ts';
 
 const { signal } = new AbortController();
 let server: Server | undefined;

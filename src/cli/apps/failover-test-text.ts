@@ -1,0 +1,26 @@
+import type { FailoverTest__Output as FailoverTest } from '../../generated/covey/v1/FailoverTest.ts';
+import { formatDuration, formatElapsed } from '../../lib/durations.ts';
+import { formatTable, sanitizeLine } from '../output.ts';
+
+function resultText({ when, node, tookMs, found, error }: FailoverTest, now: number): string {
+  if (when === 0) return 'none yet';
+  const occasion = `${formatDuration(Math.max(0, now - when))} ago on ${node}`;
+  return sanitizeLine(
+    error ? `failed ${occasion}: ${error}` : `passed ${occasion}, up in ${formatElapsed(tookMs)}: ${found}`,
+  );
+}
+
+const scheduleText = ({ everyMs }: FailoverTest): string =>
+  everyMs > 0 ? `every ${formatDuration(everyMs)}` : 'off';
+
+/** Describes the last failover test of one app, and its schedule. */
+export const failoverTestLines = (test: FailoverTest, now = Date.now()): string[] => [
+  `last test: ${resultText(test, now)}`,
+  `scheduled tests: ${scheduleText(test)}`,
+];
+
+/** Returns the table of failover tests in `covey status`. */
+export function failoverTestsText(tests: readonly FailoverTest[], now = Date.now()): string {
+  const rows = tests.map((test) => [test.app, scheduleText(test), resultText(test, now)]);
+  return formatTable(['APP', 'SCHEDULE', 'LAST FAILOVER TEST'], rows, '');
+}

@@ -1,0 +1,76 @@
+import type { NamedRecord } from '../../app/record.ts';
+import { reportedPeers } from '../../cluster/node-support.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import type { EngineContext } from '../../engine/context.ts';
+import { type EmitProgress, streamMessages } from '../../engine/operations/progress.ts';
+import { STEP_IDLE_TIMEOUT_MS } from '../../engine/operations/remote-steps.ts';
+import { MINUTE_MS, parseInterval } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { DATA_FILES_CAPABILITY } from '../../observed/facts.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import { readCopyEvents, withCopyProgress } from '../isolated-copies/copy-progress.ts';
+import { type FailoverTestState, failoverTestRow, updateFailoverTest } from './test-state.ts';
+
+type TestFailoverDeps = Pick<EngineContext, 'kv' | 'members' | 'gossip' | 'peer' | 'logger'>;
+
+/** Handles `TestFailover`. */
+export function testFailoverHandler(deps: TestFailoverDeps): RpcHandlers['Cluster']['TestFailover'] {
+  return ({ app }, { signal }) => streamMessages((emit) => testFailover(deps, app, { signal, emit }));
+}
+
+/** Runs a failover test on the app's slave. It takes no lock, so that no operation waits for it. */
+export async function testFailover(
+  deps: TestFailoverDeps,
+  name: string,
+  { signal, emit }: { signal: AbortSignal; emit: EmitProgress },
+): Promise<void> {
+  const existing = findApp(await loadRecords(deps.kv, signal), name);
+  const { name: app } = existing;
+  const node = await findTestingNode(deps, existing);
+  const plan = { app, node, operation: 'test-failover', loadTitle: 'clone the newest replica' };
+  const { took, found } = await withCopyProgress(plan, emit, (report) =>
+    readCopyEvents(deps.peer(node).TestReplica({ app }, { signal, idle: STEP_IDLE_TIMEOUT_MS }), report),
+  );
+  deps.logger.info({ app, node, took, found }, 'The failover test passed');
+  emit({ outcome: { app, elapsedMs: took } });
+}
+
+/** Returns the app's slave. Errors: `refused` if it cannot run a test. */
+async function findTestingNode(deps: TestFailoverDeps, { name, record }: NamedRecord): Promise<string> {
+  const { master, slave } = record;
+  const refusal = (reason: string, hint: string) =>
+    new CoveyError('refused', `Cannot test the failover of ${name}: ${reason}.`, { hint });
+  if (slave === null)
+    throw refusal('it has no slave', `Add one with \`covey move ${name} --to ${master} --slave NODE\`.`);
+  if (record.importing) throw refusal('its import has not finished', 'Try again after the import.');
+  const members = await deps.members();
+  if (!liveMemberNames(members).includes(slave))
+    throw refusal(`its slave ${slave} is not alive`, `Start ${slave}, or check its network connection.`);
+  const { peer } = reportedPeers(deps.gossip, members).find(({ member }) => member.name === slave) ?? {};
+  // Failover tests came in the same version as data files.
+  if (peer && !peer.capabilities?.includes(DATA_FILES_CAPABILITY))
+    throw refusal(`its slave ${slave} runs an older version of covey`, 'Finish the upgrade of the cluster.');
+  return slave;
+}
+
+/** Handles `ScheduleFailoverTest`. */
+export function scheduleFailoverTestHandler({
+  kv,
+}: Pick<EngineContext, 'kv'>): RpcHandlers['Cluster']['ScheduleFailoverTest'] {
+  return async (request, { signal }) => {
+    const every = parseInterval(request.every);
+    if (every > 0 && every < MINUTE_MS)
+      throw new CoveyError('invalid', 'The interval between two failover tests must be at least 1m.', {
+        hint: 'Use a value such as `--every 7d`, or `--every off`.',
+      });
+    const existing = findApp(await loadRecords(kv, signal), request.app);
+    const change = ({ last, ...rest }: FailoverTestState): FailoverTestState => ({
+      ...rest,
+      schedule: every > 0 ? { every, since: Date.now() } : undefined,
+      // An app that cannot start in isolation would otherwise have a problem forever.
+      last: every === 0 && last?.error ? undefined : last,
+    });
+    return failoverTestRow(existing.name, await updateFailoverTest(kv, existing, change, signal));
+  };
+}

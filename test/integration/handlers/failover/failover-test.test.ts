@@ -1,0 +1,196 @@
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { deployDirectory, recordSchema } from '../../../../src/app/record.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
+import { readPinnedModel } from '../../../../src/docker/compose/release-files.ts';
+import { concealValues } from '../../../../src/docker/compose/settings/concealed.ts';
+import {
+  scheduleFailoverTestHandler,
+  testFailoverHandler,
+} from '../../../../src/handlers/failover/test-handlers.ts';
+import { testReplicaHandler } from '../../../../src/handlers/failover/test-replica.ts';
+import { parseFailoverTests } from '../../../../src/handlers/failover/test-state.ts';
+import { useDisk } from '../../../support/disk-fixture.ts';
+import { fakePeers, receivedEvents } from '../../../support/peers.ts';
+import { APP, createBackupCluster, VOLUME } from '../backups/backup-cluster.ts';
+import { verifyingNode } from '../backups/verification/verifying-node.ts';
+
+useDisk();
+
+const { signal } = new AbortController();
+const caller = { name: 'alice', role: 'operator' } as const;
+const KEY = `covey/failover-tests/${APP}`;
+const LOGS = VOLUME.replace(/data$/, 'logs');
+let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
+let node: Awaited<ReturnType<typeof verifyingNode>>;
+let release: string;
+
+const changeRecord = (fields: object) =>
+  cluster.kv.write(`app/${APP}`, JSON.stringify({ ...cluster.record(), ...fields }));
+
+function reportCapabilities(capabilities: string[]): void {
+  const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }];
+  Object.assign(cluster.deps.gossip, { states: () => new Map([['n2', { entries }]]) });
+}
+
+/** Gives the slave a replica of the volumes in which the data is `row`. */
+async function replicate(row: string, volumes = [VOLUME]): Promise<Record<string, string>> {
+  const { store } = cluster.of('n2');
+  for (const volume of volumes) await store.create(volume);
+  await writeFile(join(store.volumePath(VOLUME), 'row'), row);
+  const set = await store.snapshotSet(volumes);
+  for (const volume of volumes) await store.remove(volume);
+  return set;
+}
+
+beforeEach(async () => {
+  cluster = await createBackupCluster();
+  const { of, vault, deps } = cluster;
+  const { store, root: deployRoot } = of('n2');
+  await vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
+  node = await verifyingNode('n2', of('n2'), cluster);
+  reportCapabilities(['data-files']);
+  const handler = testReplicaHandler({
+    ...deps,
+    node: 'n2',
+    deployRoot,
+    store,
+    docker: { imageId: async () => undefined },
+    runCopy: node.run,
+    setVolumesOf: () => cluster.record()?.volumes ?? [],
+  });
+  deps.peer = fakePeers({
+    TestReplica: (_, { app = '' }, options) => receivedEvents(handler({ app }, { ...options, caller })),
+  });
+  const caddyfile = `http://shop.lab {\n reverse_proxy web:${node.port}\n}\n`;
+  changeRecord({ ct: { web: 'web' }, caddyfile, urls: 'http://shop.lab' });
+  release = deployDirectory(deployRoot, APP, recordSchema.parse(cluster.record()));
+  const path = `${node.folder}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
+  const files = [{ path, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false }];
+  const model = {
+    services: { web: { image: 'web', volumes: [{ type: 'volume', source: 'data', target: '/data' }] } },
+    volumes: { data: { name: VOLUME, driver: 'ours' } },
+    'x-covey-secrets': { files, secrets: {}, services: {} },
+  };
+  await mkdir(release, { recursive: true });
+  await writeFile(join(release, PINNED_FILE), JSON.stringify(model));
+  await replicate('replicated');
+});
+afterEach(() => rm(node.folder, { recursive: true, force: true }));
+
+const runTest = (until = signal) =>
+  Array.fromAsync(testFailoverHandler(cluster.deps)({ app: APP }, { signal: until, caller }));
+const schedule = (every: string) =>
+  scheduleFailoverTestHandler(cluster.deps)({ app: APP, every }, { signal, caller });
+const state = () =>
+  parseFailoverTests([...cluster.kv.entries.values()].filter(({ key }) => key === KEY)).get(APP);
+
+async function expectNothingLeft(): Promise<void> {
+  expect(node.docker.containers).toEqual([]);
+  expect(await readdir(`${cluster.of('n2').store.root}/backups`)).not.toContain('proof');
+  expect(await readdir(node.folder)).toEqual([]);
+}
+
+it('starts the newest complete set, and changes neither the app nor its replica', async () => {
+  const { store } = cluster.of('n2');
+  changeRecord({ volumes: [VOLUME, LOGS] });
+  await replicate('complete', [VOLUME, LOGS]);
+  await replicate('incomplete');
+  const observe = async () => [
+    (await store.snapshots()).map(({ name }) => name),
+    await store.list(),
+    await readFile(join(release, PINNED_FILE), 'utf8'),
+    cluster.record(),
+  ];
+  const before = await observe();
+  const acquire = vi.fn(cluster.deps.acquire);
+  cluster.deps.acquire = acquire;
+  await schedule('7d');
+  const progress = await runTest();
+  expect(state()).toMatchObject({
+    schedule: { every: 7 * 86_400_000 },
+    last: { node: 'n2', took: progress.at(-1)?.outcome?.elapsedMs },
+  });
+  expect(state()?.last?.found).toContain('responds with 200 “complete”; data last replicated');
+  expect([node.docker.secret, cluster.did, acquire.mock.calls]).toEqual(['secret value', [], []]);
+  expect(await observe()).toEqual(before);
+  await expectNothingLeft();
+});
+
+it("records a failure without the values of the app's variables, until the schedule is turned off", async () => {
+  const set = {
+    key: Buffer.alloc(32, 1).toString('base64'),
+    variables: [{ name: 'PASS', value: 'horse-battery' }],
+  };
+  const value = Buffer.from(JSON.stringify({ format: 1, ...set }));
+  await cluster.vault.set({ app: APP, name: '.variables-v1' }, value, 'alice', signal);
+  changeRecord({ settings: { variables: { version: 'v1', names: [] } } });
+  const pinned = concealValues(
+    { model: await readPinnedModel(release), files: [], declared: {} },
+    set,
+    new Set(),
+  );
+  await writeFile(join(release, PINNED_FILE), JSON.stringify(pinned));
+  node.docker.fault = 'cannot log in with horse-battery';
+  await expect(runTest()).rejects.toMatchObject({ code: 'failed' });
+  expect(state()?.last?.error).toMatch(/cannot log in with \$\{PASS\}/);
+  await expectNothingLeft();
+  expect(await schedule('off')).toMatchObject({ everyMs: 0, when: 0, error: '' });
+});
+
+it.each([
+  ['a replica', async () => changeRecord({ volumes: [VOLUME, LOGS] }), `no replica of volume ${LOGS}`],
+  ['the release', () => rm(release, { recursive: true }), 'does not have the running release'],
+])('fails if the slave lacks %s', async (_, prepare, message) => {
+  await prepare();
+  await expect(runTest()).rejects.toThrow(message);
+  expect(state()?.last?.error).toContain(message);
+  await expectNothingLeft();
+});
+
+it('yields to an app that starts on the slave, and records nothing', async () => {
+  node.docker.meanwhile = () => node.yieldTo('bank', { kind: 'adopt' });
+  await expect(runTest()).rejects.toMatchObject({
+    code: 'locked',
+    message: expect.stringContaining('because another app is starting on n2'),
+  });
+  expect(state()).toBeUndefined();
+  await expectNothingLeft();
+});
+
+it('records no failure of a release that a deploy has replaced meanwhile', async () => {
+  node.docker.fault = 'crashed';
+  node.docker.meanwhile = () => changeRecord({ deploy_id: 'next' });
+  await expect(runTest()).rejects.toThrow('crashed');
+  expect(state()).toBeUndefined();
+});
+
+it('removes the copy and records nothing if the caller disconnects', async () => {
+  const client = new AbortController();
+  node.docker.meanwhile = () => client.abort();
+  await expect(runTest(client.signal)).rejects.toMatchObject({ code: 'cancelled' });
+  await vi.waitFor(expectNothingLeft);
+  expect(state()).toBeUndefined();
+});
+
+it('rejects a second test of the same app, and records nothing for an app that was created again', async () => {
+  let second: Promise<unknown> | undefined;
+  node.docker.meanwhile = () => {
+    second = runTest().catch((thrown) => thrown);
+    changeRecord({ created_at: 5 });
+  };
+  await runTest();
+  expect(await second).toMatchObject({ code: 'locked' });
+  expect(state()).toBeUndefined();
+});
+
+it('rejects an older or a missing slave, and an interval that is too short', async () => {
+  reportCapabilities([]);
+  await expect(runTest()).rejects.toThrow('its slave n2 runs an older version');
+  changeRecord({ slave: null });
+  await expect(runTest()).rejects.toThrow('it has no slave');
+  for (const every of ['5s', '', 'weekly'])
+    await expect(schedule(every)).rejects.toMatchObject({ code: 'invalid' });
+  expect(state()).toBeUndefined();
+});
