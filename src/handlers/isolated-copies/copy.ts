@@ -28,7 +28,7 @@ export const copyResultSchema = z.object({
 export type CopyResult = z.output<typeof copyResultSchema>;
 
 /** The directories that a source fills. They are removed with the copy. */
-export interface CopyWorkspace {
+interface CopyWorkspace {
   /** A subvolume. A source creates `volumes/FULL_NAME` and `release/DIRECTORY_NAME` in it. */
   directory: string;
   /** A directory in memory, for secrets. */

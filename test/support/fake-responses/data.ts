@@ -45,7 +45,6 @@ export function addDataResponses({ responses, apps }: ReturnType<typeof fakeClus
       ? [backup(app, 1), backup(app)]
       : [...apps.slice(0, -1).map(({ name }) => backup(name)), backup('gone')],
     proofs: [],
-    failoverTests: [],
   });
   responses.Logs = async function* ({ follow }, signal) {
     yield logEvent(0, 'ready', 'db');

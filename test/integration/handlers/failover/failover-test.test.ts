@@ -121,7 +121,7 @@ it('starts the newest complete set, and changes neither the app nor its replica'
 it("records a failure without the values of the app's variables, until the schedule is turned off", async () => {
   const set = {
     key: Buffer.alloc(32, 1).toString('base64'),
-    variables: [{ name: 'PASS', value: 'horse-battery' }],
+    variables: [{ name: 'PASS', value: 'horse-battery', file: '' }],
   };
   const value = Buffer.from(JSON.stringify({ format: 1, ...set }));
   await cluster.vault.set({ app: APP, name: '.variables-v1' }, value, 'alice', signal);
