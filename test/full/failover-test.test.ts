@@ -1,7 +1,7 @@
 // `covey failover test` and `covey failover now` with Miniflux on PostgreSQL.
 import { afterAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { eventually, must, mustAll, record } from '../e2e/support.ts';
+import { eventually, must, mustAll } from '../e2e/support.ts';
 import { fetchPage } from '../e2e/up/laptop.ts';
 import { GATEWAY } from '../real-apps/client.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
@@ -9,7 +9,11 @@ import { MINIFLUX_HOST } from '../real-apps/miniflux/client.ts';
 
 const APP = 'feeds';
 const feeds = useDeployment('miniflux', APP);
-afterAll(() => lab.start('node1'));
+afterAll(async () => {
+  await lab.start('node1');
+  // The app is removed through node1.
+  await eventually(() => must('node1', 'covey', 'failover', APP), Boolean);
+});
 
 /** `files` needs a linked and a mounted data file. `gate` never becomes healthy in a copy. */
 const SIDECARS = `x-sidecar: &sidecar
@@ -98,7 +102,7 @@ it('a real failover cancels a test, and a deploy of the app does not wait for it
   await eventually(status, ({ all }) => all.includes(`covey failover now ${APP}`), 60_000, 1_000);
   await feeds.covey('failover', 'now', APP, '--yes');
   expect((await cli).all).toContain(`was cancelled, because ${APP} is starting on node2`);
-  expect((await record(APP))?.master).toBe('node2');
+  expect(JSON.parse(await feeds.covey('failover', APP, '--json')).master).toBe('node2');
   await fetchPage(GATEWAY, MINIFLUX_HOST, '/healthcheck');
   await copyIsRemoved();
 });
