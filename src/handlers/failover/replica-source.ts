@@ -1,5 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { isEarlierData } from '../../app/lifetime.ts';
 import { deployDirectory, type NamedRecord } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import { pinnedImagesOf } from '../../docker/compose/pinned.ts';
@@ -85,7 +86,7 @@ async function cloneReplicas(
   const replicas = await findNewestSnapshots(store, record.volumes, setVolumesOf(app));
   for (const volume of record.volumes) {
     const replica = replicas[volume];
-    if (replica === undefined)
+    if (replica === undefined || isEarlierData(record, { volume, at: replica.at }))
       throw new CoveyError('not-found', `${node} has no replica of volume ${volume}.`, {
         hint: `Run \`covey volumes ${app}\` to check the replication.`,
       });
