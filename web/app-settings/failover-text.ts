@@ -10,7 +10,7 @@ const SUSPENSIONS: Readonly<Record<string, string>> = {
 };
 
 export const FAILOVER_COST = t(
-  'A failover loses the writes since the last replication. The app stops while its master cannot reach a majority of the nodes.',
+  'A failover loses the writes since the last replication. The app stops while its master reaches neither its slave nor a majority of the nodes.',
 );
 
 /** Describes what happens if the app's master is lost. */

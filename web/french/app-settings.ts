@@ -35,8 +35,8 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
     'Le basculement ne peut pas être automatique tant que la réplication d’un volume est désactivée.',
   'Failover becomes automatic when the import has finished.':
     'Le basculement devient automatique à la fin de l’import.',
-  'A failover loses the writes since the last replication. The app stops while its master cannot reach a majority of the nodes.':
-    'Un basculement perd les écritures depuis la dernière réplication. L’application s’arrête tant que son maître ne peut pas joindre la majorité des nœuds.',
+  'A failover loses the writes since the last replication. The app stops while its master reaches neither its slave nor a majority of the nodes.':
+    'Un basculement perd les écritures depuis la dernière réplication. L’application s’arrête tant que son maître ne peut joindre ni son esclave ni la majorité des nœuds.',
   'If the master is lost, the app is down until you fail over.':
     'Si le maître est perdu, l’application reste indisponible jusqu’à ce que vous la basculiez.',
   'The slave starts the app {} after the master is lost.':

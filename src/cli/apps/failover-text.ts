@@ -42,7 +42,7 @@ function costLines(app: string, { intervalMs, unreplicated }: FailoverSettings):
     ...(unreplicated.length > 0
       ? [`After a failover, the app runs WITHOUT the data in ${unreplicated.join(', ')}.`]
       : []),
-    'With automatic failover, the app stops while its master cannot reach a majority of the nodes.',
+    'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.',
     `To opt out, run \`covey failover ${app} off\`.`,
   ];
 }

@@ -40,7 +40,7 @@ export function importCommand(): Command {
     .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
     .option(
       '--no-failover',
-      'fail over only on request, so that the app also runs without a majority of the nodes',
+      'fail over only on request, so that the app also runs while its master is cut off',
     )
     .option('-y, --yes', 'accept the default answer to each question, and skip the confirmation')
     .option('--plan', 'show what would be imported, without copying data or stopping the app')

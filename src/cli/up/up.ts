@@ -44,7 +44,7 @@ export function upCommand(): Command {
     .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
     .option(
       '--no-failover',
-      'fail over only on request, so that the app also runs without a majority of the nodes',
+      'fail over only on request, so that the app also runs while its master is cut off',
     )
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--force-recreate', 'replace all services, including those that are unchanged')
