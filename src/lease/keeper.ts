@@ -151,7 +151,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       ),
     );
   const mayRun = (app: string) => isHeld() || isRecent(confirmedAt(app));
-  const expiredApps = () => [...covered.keys()].filter((app) => !mayRun(app));
+  const expiredApps = () => (isHeld() ? [] : [...covered.keys()].filter((app) => !mayRun(app)));
 
   /** Adds the apps of a lease to `covered`. Returns whether that has changed anything. */
   function cover(lease: Pick<Lease, 'apps' | 'slaves'>): boolean {
