@@ -124,6 +124,8 @@ test('shows how long requests waited, with the cause and the fix', async () => {
   const { page, byRole, confirm } = await openRecording(`#/app/${APP}`);
   await byRole('button', 'Restart').click();
   await confirm(`covey restart ${APP}`);
+  // The buttons of the toast move when the operation finishes.
+  await byRole('button', 'Dismiss').wait();
   await byRole('button', 'Details').click();
   await expectTexts(page, 'dialog .alert[data-tone=warn] p').toEqual([
     'Requests waited up to 13 s',

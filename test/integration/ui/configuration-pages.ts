@@ -5,7 +5,11 @@ import { addConfigResponses } from '../../support/fake-responses/config.ts';
 import { openUi } from './browser.ts';
 
 /** Opens a page, and records the last request of each call and operation. */
-export async function openPage(hash: string, me: object = { role: 'admin' }) {
+export async function openPage(
+  hash: string,
+  me: object = { role: 'admin' },
+  prepare?: NonNullable<Parameters<typeof openUi>[0]>['prepare'],
+) {
   const sent: Record<string, object> = {};
   const step = vi.fn(async () => undefined);
   const ui = await openUi({
@@ -16,6 +20,7 @@ export async function openPage(hash: string, me: object = { role: 'admin' }) {
     prepare: (cluster) => {
       addConfigResponses(cluster);
       cluster.responses.WhoAmI = () => ({ name: 'alice', ...me });
+      prepare?.(cluster);
       for (const [method, respond] of Object.entries(cluster.responses))
         cluster.responses[method] = (request, signal) => {
           sent[method] = request;

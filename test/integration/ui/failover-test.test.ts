@@ -7,17 +7,16 @@ useBrowser();
 const app = 'shop_main.41111';
 
 test("an app's pages show its last failover test, and start and schedule one", async () => {
-  const { page, responses, navigate, shows, click, fill, submit, sent, errors } = await openPage(
-    `#/app/${app}`,
-  );
-  const { Status } = responses;
   const result = { app, everyMs: 0, when: Date.now(), node: 'node2', tookMs: 6_000, found: '', error: '' };
-  responses.Status = async (...args) => ({ ...(await Status?.(...args)), failoverTests: [result] });
-  responses.ScheduleFailoverTest = (request) => {
-    sent.ScheduleFailoverTest = request;
-    return result;
-  };
-  await page.reload();
+  const { page, navigate, shows, click, fill, submit, sent, errors } = await openPage(
+    `#/app/${app}`,
+    undefined,
+    ({ responses }) => {
+      const { Status } = responses;
+      responses.Status = async (...args) => ({ ...(await Status?.(...args)), failoverTests: [result] });
+      responses.ScheduleFailoverTest = () => result;
+    },
+  );
   await shows('Failover tested');
   await navigate(`#/app/${app}/settings`);
   await shows('on node2, up in 6');
