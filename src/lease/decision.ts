@@ -65,7 +65,7 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
     return refuse(`the peer of ${master} was stopped deliberately, so the app may still be running there`);
   if (!lease.hasChanged)
     return refuse(
-      `this node has not seen ${master} renew its lease: this node's peer started after the last renewal`,
+      `this node has not seen ${master} renew its lease: one of their peers has just started, or Consul was restored`,
     );
   if (lease.seenAfter > LEASE_UNGUARDED_AFTER_MS)
     return refuse(

@@ -64,9 +64,11 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
     // A slave that takes over writes the lease too, but that is not a sign of life from its holder.
     const isSame =
       previous?.lease.incarnation === lease.incarnation && previous.lease.counter === lease.counter;
+    // Any other change may come from a restored Consul backup, although the holder's peer is gone.
+    const isRenewal =
+      previous?.lease.incarnation === lease.incarnation && previous.lease.counter < lease.counter;
     if (previous && isSame) observations.set(node, { ...previous, lease });
-    else
-      observations.set(node, { lease, changedAt: now(), hasChanged: previous !== undefined, seenAt: now() });
+    else observations.set(node, { lease, changedAt: now(), hasChanged: isRenewal, seenAt: now() });
   };
   return {
     updateLeases: (entries) => {

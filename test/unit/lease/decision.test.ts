@@ -88,7 +88,7 @@ describe('the slave leaves the decision to an operator', () => {
     [
       'if this node has not seen a renewal since it started',
       { lease: { ...lease, hasChanged: false } },
-      "this node has not seen node1 renew its lease: this node's peer started after the last renewal",
+      'this node has not seen node1 renew its lease: one of their peers has just started, or Consul was restored',
     ],
     [
       "if the master's peer died before its node",

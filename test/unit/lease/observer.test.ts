@@ -25,10 +25,12 @@ describe('an observed lease', () => {
     expect(observer.leaseOf('node1')).toMatchObject({ silentFor: 500, hasChanged: true });
   });
 
-  it('is also renewed by a new incarnation of the peer', () => {
+  it('is also renewed by a new incarnation of the peer, from its second write on', () => {
     observer.updateLeases(entries());
     now = 3_000;
     observer.updateLeases(entries({ incarnation: 'b' }));
+    expect(observer.leaseOf('node1')).toMatchObject({ silentFor: 0, hasChanged: false });
+    observer.updateLeases(entries({ incarnation: 'b', counter: lease.counter + 1 }));
     expect(observer.leaseOf('node1')).toMatchObject({ silentFor: 0, hasChanged: true });
   });
 
@@ -71,4 +73,18 @@ it('a confirmation rules out a failover for its duration, and a failover changes
   now += LEASE_PROMISE_MS;
   expect(observer.withdraw('node1')).toBe(0);
   expect(observer.confirm('node1')).not.toBe(epoch);
+});
+
+it.each([
+  ['an earlier counter', { incarnation: 'a', counter: 2 }],
+  ['another run of the peer', { incarnation: 'earlier', counter: 900 }],
+])('a lease with %s is no renewal, because a Consul backup may have restored it', (_, restored) => {
+  const show = (lease: object) =>
+    observer.updateLeases([
+      { key: 'covey/lease/node1', value: JSON.stringify({ apps: ['a'], guarded: true, ...lease }) },
+    ]);
+  for (const counter of [7, 8]) show({ incarnation: 'a', counter });
+  expect(observer.leaseOf('node1')?.hasChanged).toBe(true);
+  show(restored);
+  expect(observer.leaseOf('node1')?.hasChanged).toBe(false);
 });
