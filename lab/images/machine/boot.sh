@@ -33,6 +33,14 @@ touch /run/lab-ready
 
 # tini sends a stop signal to the entire process group. This script only has to outlive the engine,
 # which stops its containers.
-trap : TERM INT
-wait $engine || true
+stopping=''
+trap 'stopping=true' TERM INT
+while :; do
+  wait $engine || true
+  [ -z "$stopping" ] || break
+  # The engine has exited on its own. Restart it as systemd would, once a test has removed this file.
+  while sleep 1 && [ -e /run/lab-engine-off ]; do :; done
+  [ -z "$stopping" ] || exit 0
+  start_engine --dns "$address" || true # A failed start is repeated.
+done
 wait $engine
