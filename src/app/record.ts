@@ -247,19 +247,25 @@ export function parseDeployDate(text: string): number | null {
  * @throws CoveyError `refused`, naming the lost volumes
  */
 export function assertNoVolumeLost(
-  { master, slave, volumes }: Pick<AppRecord, 'master' | 'slave' | 'volumes'>,
+  {
+    name,
+    record: { master, slave, volumes },
+  }: { name: string; record: Pick<AppRecord, 'master' | 'slave' | 'volumes'> },
   used: readonly string[],
   present: readonly string[],
 ): void {
   const lost = volumes.filter((volume) => used.includes(volume) && !present.includes(volume));
   if (lost.length === 0) return;
   const replica = slave
-    ? `stop covey-peer and covey-consul on ${master} and fail over to ${slave} with \`covey failover now APP\`, which loses the writes since the last replication, or `
+    ? `stop covey-peer and covey-consul on ${master} and fail over to ${slave} with \`covey failover now ${name}\`, which loses the writes since the last replication, or `
     : '';
+  const creations = lost.map(
+    (volume) => `docker volume create --driver anybox/buttervolume:latest --opt empty=true ${volume}`,
+  );
   const noun = lost.length === 1 ? 'volume' : 'volumes';
   throw new CoveyError('refused', `The master ${master} has lost ${noun} ${lost.join(', ')}.`, {
     hint: upperFirst(
-      `${replica}restore a snapshot on ${master} with \`covey restore APP\`. To start with an empty volume instead, run \`docker volume create --driver anybox/buttervolume:latest --opt empty=true VOLUME\` on ${master}.`,
+      `${replica}restore a snapshot on ${master} with \`covey restore ${name}\`. To start with an empty volume instead, run \`${creations.join(' && ')}\` on ${master}.`,
     ),
   });
 }

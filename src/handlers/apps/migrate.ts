@@ -94,7 +94,7 @@ async function runMigration(
   const copied = common.pairs.map((pair) => pair.source);
   const replaced = common.pairs.map((pair) => pair.target);
   assertVolumesNotShared(target, replaced, records);
-  assertNoVolumeLost(source.record, copied, from.survey.volumes);
+  assertNoVolumeLost(source, copied, from.survey.volumes);
   const plan = planMigrate({
     coordinator: deps.node,
     root: deps.deployRoot,

@@ -1,4 +1,4 @@
-import { type AppRecord, assertNoVolumeLost, parseDeployDate } from '../../app/record.ts';
+import { type AppRecord, assertNoVolumeLost, type NamedRecord, parseDeployDate } from '../../app/record.ts';
 import { assertNotImporting, isServiceStopped, stopAfterStarting } from '../../app/stopped.ts';
 import { receivesRequests } from '../../cluster/services.ts';
 import type { KnownServiceImages } from '../../engine/actions/health.ts';
@@ -33,7 +33,7 @@ export function startHandler(deps: EngineContext): StreamHandler<StartRequest, P
         const message = `${servicesAreText(existing, locked.services)} already running.`;
         return locked.finishUnchanged(createWarning('already-running', { message }));
       }
-      assertVolumesPresent(record, input.survey);
+      assertVolumesPresent(existing, input.survey);
       const isRecorded = record.importing || services.some((service) => isServiceStopped(record, service));
       const next = isRecorded ? recordAfterStart(record, request.services) : undefined;
       const plan = planStart({ ...input, services }, { next, known: knownServices(record, services) });
@@ -68,8 +68,8 @@ function servicesToStart(
 }
 
 /** A record of the original Python deployer may list volumes that never existed, so it is skipped. */
-function assertVolumesPresent(record: AppRecord, { volumes }: NodeSurvey): void {
-  if (record.commit !== undefined) assertNoVolumeLost(record, record.volumes, volumes);
+function assertVolumesPresent({ name, record }: NamedRecord, { volumes }: NodeSurvey): void {
+  if (record.commit !== undefined) assertNoVolumeLost({ name, record }, record.volumes, volumes);
 }
 
 function recordAfterStart(record: AppRecord, requested: readonly string[]): AppRecord {

@@ -78,7 +78,7 @@ export async function planRenamedRelease(
   };
   const volumes = ownedVolumes(existing);
   const survey = await surveyNode(old.master, { operation, name: from, volumes, mounted: true });
-  assertNoVolumeLost(old, volumes, survey.volumes);
+  assertNoVolumeLost({ name: from, record: old }, volumes, survey.volumes);
   assertVolumesRenamable(rename, { old, release, survey });
   checkClaimConflicts({ name: to, record }, others, [], course);
 

@@ -226,7 +226,7 @@ async function describeLostVolumes(
   const directory = deployDirectory(deployRoot, app, record);
   const config = composeSchema.parse(await compose.config(directory, project, { signal }));
   try {
-    assertNoVolumeLost(record, volumeNames(config, project), present);
+    assertNoVolumeLost({ name: app, record }, volumeNames(config, project), present);
     return undefined;
   } catch (thrown) {
     const { message, hint = '' } = asCoveyError(thrown);

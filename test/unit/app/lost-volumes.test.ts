@@ -9,20 +9,22 @@ describe('assertNoVolumeLost', () => {
     ['a missing volume is no longer used', ['db'], ['db']],
     ['a missing volume is new', ['db', 'files', 'new'], ['db', 'files']],
   ])('passes if %s', (_, used, present) => {
-    expect(() => assertNoVolumeLost(record, used, present)).not.toThrow();
+    expect(() => assertNoVolumeLost({ name: 'shop', record }, used, present)).not.toThrow();
   });
 
   it.each([
     [
       'n2',
-      /^Stop covey-peer and covey-consul on n1 and fail over to n2 .*, or restore a snapshot.* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
+      /^Stop covey-peer and covey-consul on n1 and fail over to n2 with `covey failover now shop`.*, or restore a snapshot.* `docker volume create .* --opt empty=true db` on n1\.$/,
     ],
     [
       null,
-      /^Restore a snapshot on n1 with `covey restore APP`\. .* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
+      /^Restore a snapshot on n1 with `covey restore shop`\. .* `docker volume create .* --opt empty=true db` on n1\.$/,
     ],
   ])('names the lost volume and how to recover it, with slave %s', (slave, hint) => {
-    expect(() => assertNoVolumeLost({ ...record, slave }, ['db', 'files'], ['files'])).toThrow(
+    expect(() =>
+      assertNoVolumeLost({ name: 'shop', record: { ...record, slave } }, ['db', 'files'], ['files']),
+    ).toThrow(
       expect.objectContaining({
         code: 'refused',
         message: 'The master n1 has lost volume db.',

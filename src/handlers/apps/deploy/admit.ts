@@ -97,7 +97,7 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
     assertReplicas(existing, spec.master, retainedVolumes, survey.replicas);
   } else if (existing) {
     const used = volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
-    assertNoVolumeLost(existing.record, used, (oldSurvey ?? survey).volumes);
+    assertNoVolumeLost(existing, used, (oldSurvey ?? survey).volumes);
   }
   const data = spec.data.from === 'snapshots' ? { ...spec.data, choices } : spec.data;
   return { ...deploy, claimWarnings, ofBoth, data };

@@ -19,7 +19,7 @@ export async function assertReplicaPossible(
   const volumes = volumesWithReplicas(record);
   // The current replica may then be the only copy.
   assertNoVolumeLost(
-    record,
+    { name, record },
     volumes,
     (await surveyNode(record.master, { operation, name, volumes })).volumes,
   );
