@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { type JournalEntry, newJournalEntry, readJournal } from '../../../../src/engine/journal.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
@@ -140,9 +141,35 @@ it.each([
         ],
       };
     }
-    const tracker = createOperationTracker({ list: cluster().kv.list, watch }, logger);
+    const tracker = createOperationTracker({ ...cluster().kv, watch }, logger);
     await tracker.run(signal);
     expect(tracker.of('shop')).toMatchObject(expected);
     expect(tracker.of('blog')).toBeUndefined();
   },
 );
+
+it('the tracker reads only the journal of an app whose lock has been released', async () => {
+  const { kv } = cluster();
+  const value = JSON.stringify({ node: 'n1', operation: 'deploy', requestId: 'r', since: '' });
+  const lock = (app: string, modifyIndex: number, session?: string) => ({
+    ...{ key: `lock/app/${app}`, value, modifyIndex, createIndex: 1 },
+    ...(session && { session }),
+  });
+  const [list, get] = [vi.fn(kv.list), vi.fn(kv.get)];
+  async function* watch() {
+    yield { index: 1, entries: [lock('blog', 1), lock('shop', 1)] };
+    yield { index: 2, entries: [lock('blog', 2, 'held'), lock('shop', 1)] };
+    yield { index: 3, entries: [lock('blog', 3), lock('shop', 1)] };
+    expect(tracker.of('shop')).toHaveProperty('unfinished');
+    await kv.remove(`${JOURNAL_PREFIX}shop`);
+    get.mockRejectedValueOnce(new CoveyError('unavailable', 'No leader.'));
+    // The watch has merged the acquisition and the release.
+    yield { index: 5, entries: [lock('blog', 3), lock('shop', 5)] };
+    yield { index: 6, entries: [lock('blog', 6, 'held'), lock('shop', 5)] };
+  }
+  const tracker = createOperationTracker({ list, get, watch }, logger);
+  await tracker.run(signal);
+  expect(list).toHaveBeenCalledOnce();
+  expect(get.mock.calls.map(([key]) => key.slice(JOURNAL_PREFIX.length))).toEqual(['blog', 'shop', 'shop']);
+  expect(tracker.of('shop')).toBeUndefined();
+});
