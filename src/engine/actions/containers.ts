@@ -24,7 +24,7 @@ import {
 } from './partial/replacement.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { startCreatedContainers } from './start-created.ts';
-import { startUnblockedContainers } from './start-dependents.ts';
+import { restartRelease, startUnblockedContainers } from './start-dependents.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
 import {
   preStopWarningsOf,
@@ -88,7 +88,7 @@ export const stopStep = defineNodeStep({
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
     await stopInDependencyOrder(engine, stopping, { signal });
     const release = { folder, project, underscores, services, only };
-    await startRelease(deps, release, { signal, onLine: createLineReporter(report) });
+    await restartRelease(deps, release, { signal, onLine: createLineReporter(report) });
   },
 });
 
@@ -117,12 +117,20 @@ export const startStep = defineNodeStep({
   }),
   app: 'starts',
   run: async (deps: StartDeps, action, options) => {
-    const { folder, project, only, underscores, services, created, partial } = action;
+    const { folder, project, only, underscores, services, created, partial, isFailover } = action;
     const startedAt = performance.now();
     if (partial) await startReplacements(deps, { folder, project }, partial, options);
-    else if (action.isFailover) await startForFailover(deps, { folder, project, only, underscores }, options);
-    else if (!created || only || !(await startCreatedContainers(deps, { folder, project }, options)))
-      await startAllServices(deps, { folder, project, only, underscores, services }, options);
+    else if (
+      isFailover ||
+      !created ||
+      only ||
+      !(await startCreatedContainers(deps, { folder, project }, options))
+    )
+      await startAllServices(
+        deps,
+        { folder, project, only, underscores, services },
+        { ...options, isFailover },
+      );
     const awaited = awaitedServicesOf(await readPinnedModel(folder));
     const started = awaited.filter((service) => partial?.services.includes(service) ?? true);
     return delayField('dependencies', started, performance.now() - startedAt);
@@ -138,23 +146,13 @@ export const startStep = defineNodeStep({
 async function startAllServices(
   deps: StartDeps,
   release: Parameters<typeof startRelease>[1],
-  { signal, report }: ActionOptions,
+  { signal, report, isFailover }: ActionOptions & { isFailover: boolean | undefined },
 ): Promise<void> {
   await removeDroppedServices(deps, release, signal);
   const options = { signal, onLine: createLineReporter(report) };
   const { only, ...allServices } = release;
-  if (only) await startRelease(deps, allServices, { ...options, noStart: true });
-  await startRelease(deps, release, options);
-}
-
-async function startForFailover(
-  deps: StartDeps,
-  release: Parameters<typeof startRelease>[1],
-  { signal, report }: ActionOptions,
-): Promise<void> {
-  await removeDroppedServices(deps, release, signal);
-  const options = { signal, onLine: createLineReporter(report) };
-  await startRelease(deps, { ...release, only: undefined }, { ...options, noStart: true });
+  if (only || isFailover) await startRelease(deps, allServices, { ...options, noStart: true });
+  if (!isFailover) return startRelease(deps, release, options);
   const isWaiting = ({ state }: Container) => state === 'created' || state === 'exited';
   await startUnblockedContainers(deps, release, { ...options, isWaiting, waitMs: FAILOVER_STARTUP_MS });
 }

@@ -2,13 +2,16 @@ import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { type StartCondition, startConditionsOf } from '../../docker/compose/start-conditions.ts';
 import type { Container } from '../../docker/engine.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
+import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
 import { createContainerStarter, type ExistingRelease, type StartInOrderDeps } from './start-in-order.ts';
+import { type StartReleaseDeps, startRelease } from './start-release.ts';
 
 const POLL_INTERVAL_MS = 100;
+const LOOP_CHECK_INTERVAL_MS = 1_000;
 
 /** A task that Docker has restarted this often is treated as failed. */
 const MAX_TASK_RETRIES = 3;
@@ -27,13 +30,14 @@ interface UnblockedStartOptions {
  * are met. Unlike in a deploy, no state of a dependency is an error. An unhealthy one may be a
  * database that is still recovering, so its dependents keep waiting. A task that has failed blocks
  * nothing, because it succeeded when the release was deployed.
+ * Returns false if containers are still waiting after `waitMs`.
  * Errors: those of Docker, if it cannot start a container.
  */
 export async function startUnblockedContainers(
   deps: StartInOrderDeps,
   release: ExistingRelease,
   { waitMs, isWaiting, ...options }: UnblockedStartOptions,
-): Promise<void> {
+): Promise<boolean> {
   const { engine } = deps;
   const { signal, onLine } = options;
   const model = await readPinnedModel(release.folder);
@@ -70,8 +74,9 @@ export async function startUnblockedContainers(
     } catch (thrown) {
       signal.throwIfAborted();
       const containers = await serviceContainers(engine, release, signal);
-      if (containers.some(({ id, state }) => state === 'created' && next.some((each) => each.id === id)))
-        throw thrown;
+      const isUnstarted = (now: Container) =>
+        next.some(({ id }) => id === now.id) && hasNotRunSince(next, now);
+      if (containers.some(isUnstarted)) throw thrown;
       // The containers have started, so only a `post_start` hook has failed.
       onLine?.(asCoveyError(thrown).message);
     }
@@ -81,14 +86,71 @@ export async function startUnblockedContainers(
   for (;;) {
     const containers = await serviceContainers(engine, release, signal);
     const waiting = new Set(containers.filter(isPending).map(({ service }) => service));
-    if (waiting.size === 0) return;
+    if (waiting.size === 0) return true;
     const next: Container[] = [];
     // Compose would remove the containers of a service that a start leaves out.
     for (const service of waiting)
       if (await isUnblocked(service, containers))
         next.push(...containers.filter((each) => each.service === service));
     if (next.length > 0) await startAll(next);
-    else if (performance.now() >= deadline) return;
+    else if (performance.now() >= deadline) return false;
     else await sleepOrThrow(POLL_INTERVAL_MS, signal);
+  }
+}
+
+const hasNotRunSince = (before: readonly Container[], { id, state, startedAt }: Container): boolean =>
+  state === 'created' ||
+  (state === 'exited' &&
+    before.some(
+      (each) => each.id === id && each.state === state && each.startedAt.getTime() === startedAt.getTime(),
+    ));
+
+/**
+ * Like `startRelease`, for a release that has run on this node before. As in a failover, a task that
+ * fails does not keep its dependents down.
+ */
+export async function restartRelease(
+  deps: StartReleaseDeps,
+  release: Parameters<typeof startRelease>[1],
+  options: Pick<UnblockedStartOptions, 'signal' | 'onLine'>,
+): Promise<void> {
+  const { signal, onLine } = options;
+  const tasks = [...startConditionsOf(await readPinnedModel(release.folder)).values()]
+    .flat()
+    .flatMap(({ service, condition }) => (condition === 'service_completed_successfully' ? [service] : []));
+  if (tasks.length === 0) return startRelease(deps, release, options);
+  const selected = { ...release, only: release.only ?? release.services };
+  const before = await serviceContainers(deps.engine, selected, signal);
+  const attempt = new AbortController();
+  const until = AbortSignal.any([signal, attempt.signal]);
+  // The start would wait for a task that Docker keeps restarting until its timeout.
+  const isLooping = ({ id, service, restarts }: Container) => {
+    const earlier = before.find((each) => each.id === id && each.state !== 'exited')?.restarts ?? 0;
+    return tasks.includes(service) && restarts - earlier >= MAX_TASK_RETRIES;
+  };
+  const abortIfLooping = async () => {
+    const current = await serviceContainers(deps.engine, selected, until);
+    if (current.some((each) => isLooping(each) && !hasNotRunSince(before, each))) attempt.abort();
+  };
+  // The start itself reports the errors of Docker.
+  const timer = setInterval(() => abortIfLooping().catch(() => undefined), LOOP_CHECK_INTERVAL_MS);
+  try {
+    await startRelease(deps, release, { ...options, signal: until }).finally(() => clearInterval(timer));
+  } catch (thrown) {
+    if (signal.aborted) throw thrown;
+    const isWaiting = (container: Container) => hasNotRunSince(before, container);
+    const failed = (await serviceContainers(deps.engine, selected, signal)).find(
+      (each) =>
+        tasks.includes(each.service) &&
+        !isWaiting(each) &&
+        (each.exitCode !== 0 || each.restarts >= MAX_TASK_RETRIES),
+    );
+    const error = attempt.signal.aborted
+      ? new CoveyError('failed', 'A task keeps failing, and not all services have started.')
+      : thrown;
+    if (!failed) throw error;
+    onLine?.(`Task ${failed.service} has failed. Starting the services that depend on it anyway.`);
+    const waiting = { ...options, isWaiting, waitMs: FAILOVER_STARTUP_MS };
+    if (!(await startUnblockedContainers(deps, selected, waiting))) throw error;
   }
 }

@@ -3,8 +3,7 @@ import { deployDirectory, hasUnderscores } from '../../app/record.ts';
 import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
 import { appIn, type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
-import { startRelease } from '../../engine/actions/start-release.ts';
+import { restartRelease, startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
@@ -34,7 +33,7 @@ import {
 } from './inspect.ts';
 import type { StandbyReleases } from './standby-releases.ts';
 
-type BringUpDeps = Parameters<typeof startRelease>[0];
+type BringUpDeps = Parameters<typeof restartRelease>[0];
 
 export interface ReconcileLoopDeps extends ReconcileInspectDeps, BringUpDeps {
   engine: ReconcileInspectDeps['engine'] & BringUpDeps['engine'] & Pick<Engine, 'stopContainer'>;
@@ -214,10 +213,11 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       if (decision.verdict === 'resume') {
         const isWaiting = (container: Container) => isNeverStarted(container, folder);
         const onLine = (line: string) => logger.info({ app: name }, `Dependencies are ready: ${line}`);
-        return startUnblockedContainers(deps, release, { signal, onLine, isWaiting, waitMs: 0 });
+        await startUnblockedContainers(deps, release, { signal, onLine, isWaiting, waitMs: 0 });
+        return;
       }
       logger.info({ app: name }, 'Starting the app because this node is its master');
-      await startRelease(deps, release, { signal });
+      await restartRelease(deps, release, { signal });
     }
   }
 
