@@ -13,12 +13,14 @@ export const composeSchema = z.object({
       ports: z
         .array(
           z.looseObject({
+            target: z.union([z.string(), z.number()]).nullish(),
             published: z.union([z.string(), z.number()]).nullish(),
             protocol: z.string().nullish(),
             host_ip: z.string().nullish(),
           }),
         )
         .nullish(),
+      expose: z.array(z.union([z.string(), z.number()])).nullish(),
       labels: z.record(z.string(), z.unknown()).nullish(),
       build: z.unknown().optional(),
       depends_on: z.record(z.string(), z.unknown()).nullish(),

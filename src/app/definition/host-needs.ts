@@ -45,6 +45,11 @@ export const hostNeedsSchema = z.object({
   paths: z.array(z.object({ path: z.string(), isCreated: z.boolean().optional() })).optional(),
   /** The IP addresses on which it publishes ports. */
   addresses: z.array(z.string()).optional(),
+  /**
+   * The ports that its services on the host network declare. They may not listen on all of them, so
+   * only the check of the slave uses these, and no operation is refused.
+   */
+  hostNetworkPorts: z.array(port).optional(),
 });
 export type HostNeeds = z.output<typeof hostNeedsSchema>;
 
@@ -105,8 +110,10 @@ export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwo
         containersUsedBy(service).includes(name) ? [user] : [],
       ),
     }));
+  const hostNetworkPorts = running.flatMap(([name, service]) => hostNetworkPortsOf(name, service));
   return {
     ...(containers.length > 0 && { containers }),
+    ...(hostNetworkPorts.length > 0 && { hostNetworkPorts }),
     ports: portsOf(config),
     networks: networks
       .filter(({ external, driver }) => !external && (driver ?? 'bridge') === 'bridge')
@@ -211,5 +218,23 @@ function portsOf({ services }: ComposeConfig): PublishedPort[] {
       ];
     });
     return Array.from({ length: serviceReplicas(definition) }, () => declared).flat();
+  });
+}
+
+/** Returns the single ports in `expose` and the targets in `ports`, if the service is on the host network. */
+function hostNetworkPortsOf(
+  service: string,
+  { network_mode: mode, ports, expose }: ComposeService,
+): PublishedPort[] {
+  if (mode !== 'host') return [];
+  const declared = [
+    ...(ports ?? []).map(({ target, protocol }) => `${target}/${protocol ?? 'tcp'}`),
+    ...(expose ?? []).map((each) => (String(each).includes('/') ? String(each) : `${each}/tcp`)),
+  ];
+  return [...new Set(declared)].flatMap((text) => {
+    const [, number, protocol = ''] = /^(\d+)\/(\w+)$/.exec(text) ?? [];
+    const found = { service, from: Number(number), to: Number(number), protocol, address: '' };
+    // HAProxy has its ports on the master too, so the service runs without them.
+    return number === undefined || isProxyPort(found) ? [] : [found];
   });
 }

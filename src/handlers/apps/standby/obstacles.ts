@@ -58,7 +58,11 @@ export async function findStandbyObstacles(
         cure: `Give both apps the same master and slave, and make sure that ${provider} can fail over automatically.`,
       });
   }
-  const ownNeeds = { ...needs, external: needs.external.filter((each) => providersOf(each).length === 0) };
+  const ownNeeds = {
+    ...needs,
+    ports: [...needs.ports, ...(needs.hostNetworkPorts ?? [])],
+    external: needs.external.filter((each) => providersOf(each).length === 0),
+  };
   return [
     ...obstacles,
     ...(await findHostObstacles(reading, { name, project: projectOf(name) }, ownNeeds, signal)),

@@ -100,12 +100,15 @@ const withVolume = (volume: object): TestApp => ({
   web: { volumes: [{ type: 'volume', source: 'v', target: '/x' }] },
   model: { volumes: { v: volume } },
 });
+const onHost = (web: object): TestApp => ({ web: { network_mode: 'host', networks: {}, ...web } });
 const READ_ONLY = { read_only: true };
 
 it.each<[string, TestApp, string]>([
   ['an external network', joining('backend'), 'external network backend does not exist'],
   ['an external volume', withVolume({ external: true }), 'external volume v does not exist'],
   ['a port', { web: { ports: [{ published: '81' }] } }, 'already used by container squatter'],
+  ['a port that it exposes on the host network', onHost({ expose: ['81/tcp'] }), 'port 81 of service web'],
+  ['a port that it lists on the host network', onHost({ ports: [{ target: 81 }] }), 'port 81 of service web'],
   ['an address', { web: { ports: [{ published: '82', host_ip: '127.0.9.9' }] } }, 'published on 127.0.9.9'],
   [
     'a subnet',
@@ -126,6 +129,8 @@ it.each<[string, TestApp, string]>([
 
 it.each<[string, TestApp]>([
   ['the socket of Docker', mounting('/var/run/docker.sock', {})],
+  ['a port that is exposed on its own network', { web: { expose: ['81'] } }],
+  ['a UDP port whose TCP port is in use', onHost({ expose: ['81/udp'] })],
   ['the time zone', mounting('/etc/timezone', READ_ONLY)],
   ['a path of an app without settings', { ...mounting('/opt/conf', READ_ONLY), record: { settings: null } }],
   ['an app without automatic failover', { ...joining('backend'), record: { protection_goal: null } }],
