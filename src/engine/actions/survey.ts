@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { hostNeedsSchema, outsideResourceSchema } from '../../app/definition/host-needs.ts';
+import { type HostNeeds, hostNeedsSchema, outsideResourceSchema } from '../../app/definition/host-needs.ts';
 import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
 import { normalizeMountPath } from '../../app/settings/data/mount-paths.ts';
 import { type Container, isCompletedTask, writableAnonymousVolumes } from '../../docker/containers.ts';
@@ -143,6 +143,8 @@ export const surveyResult = z.object({
   standbyObstacle: standbyObstacleSchema.optional(),
   /** The same for a node that is only proposed as the slave. It does not become a warning. */
   proposalObstacle: standbyObstacleSchema.optional(),
+  /** The needs of the running release, if requested and if it is here. Older peers do not report this. */
+  releaseNeeds: hostNeedsSchema.optional(),
   /** Volume -> the paths of the subvolumes inside it, if it has any. */
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),
   /** Messages about leftovers that block the volumes. */
@@ -160,6 +162,7 @@ export type NodeSurvey = z.output<typeof surveyResult>;
 interface SurveyDeps extends VolumeDeps {
   host: HostProbe;
   checkStandby: CheckStandby;
+  releaseNeedsOf(app: string, signal: AbortSignal): Promise<HostNeeds | undefined>;
   balance: Pick<BalanceControl, 'isServing'>;
   cutover: CutoverTimes;
   deployRoot: string;
@@ -191,6 +194,8 @@ export const surveyStep = defineNodeStep({
     required: z.array(outsideResourceSchema).optional(),
     /** Also report why this node, as the app's slave, would refuse a failover. */
     standby: standbyQuerySchema.optional(),
+    /** Also report what the running release needs from a node. */
+    releaseNeeds: z.boolean().optional(),
     /** The app's source and owner, if this is its first deploy. */
     first: z.object({ repo: z.string(), branch: z.string(), owner: z.string().optional() }).optional(),
     /** Also report the mounts of the app's containers. */
@@ -267,6 +272,7 @@ export const surveyStep = defineNodeStep({
       ...(action.required && { missing: await findMissingResources(engine, action.required, signal) }),
       ...(obstacle &&
         (action.standby?.proposed ? { proposalObstacle: obstacle } : { standbyObstacle: obstacle })),
+      ...(action.releaseNeeds && { releaseNeeds: await deps.releaseNeedsOf(name, signal) }),
       troubles: blocked.map(problemText),
       warningDetails: blocked,
       subvolumes: Object.fromEntries(

@@ -1,3 +1,4 @@
+import { recordOf } from '../../cluster/view.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
 import type { HostProbe } from '../../engine/actions/host-ready.ts';
 import { cleanupSteps, registrationSteps, surveySteps } from '../../engine/actions/table.ts';
@@ -75,6 +76,11 @@ export function appsFeature(
         setVolumesOf: (app) => failoverSetVolumesIn(watched.view.get(), app),
         host,
         checkStandby: standby.check,
+        releaseNeedsOf: async (name, signal) => {
+          const view = watched.view.get();
+          const record = view && recordOf(view, name);
+          return record && readNeeds({ name, record }, signal);
+        },
       }),
       registrationSteps.bind({ registration, internalCertificates }),
       cleanupSteps.bind({ engine: docker, store, registration, deployRoot, isShared }),

@@ -12,7 +12,7 @@ import { assertNoPendingRename } from '../../../engine/operations/pending-rename
 import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/ownership.ts';
-import { withSlaveCheck } from '../standby/slave-check.ts';
+import { withSlaveCheck, withSlaveWarning } from '../standby/slave-check.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { recordUpdateFor } from './commit.ts';
@@ -93,7 +93,10 @@ export async function deployRelease(
 
     const planned = await planRelease(deps, placed);
     const guarded = await guardReleaseWrites(deps, planned.plan, { ...placed, input: planned.input });
-    const checked = withSlaveCheck(guarded, { name: app, record: placed.record }, placed.live);
+    const next = { name: app, record: placed.record, needs: placed.release.host };
+    let checked = withSlaveCheck(guarded, next, placed.live);
+    if (dryRun && next.needs && placed.live.includes(next.record.slave ?? ''))
+      checked = await withSlaveWarning(operation, checked, next, signal);
     plan = tenantView ? redactWarnings(checked, tenantView) : checked;
     update = recordUpdateFor(placed, planned);
   } catch (error) {

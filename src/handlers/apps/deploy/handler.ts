@@ -1,3 +1,4 @@
+import { withoutUrlCredentials } from '../../../access/repositories.ts';
 import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity, nameInAddress } from '../../../app/identity.ts';
 import { describePreview } from '../../../app/preview.ts';
@@ -24,6 +25,7 @@ import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
 import { previewProtection } from '../../site-protection/deploys.ts';
@@ -62,7 +64,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
           ...placement,
           declinesSlave,
           goal: existing && goalAfterSlaveChoice(existing.record, request),
-          commit: request.sameCommit ? runningCommit(app, existing) : '',
+          commit: request.sameCommit ? runningCommit(app, existing, request) : '',
         };
       };
       // This check is repeated under the lock. Running it here as well keeps a rejected failover
@@ -169,7 +171,11 @@ async function validateRequest(
  * Returns the commit that the app runs.
  * @throws CoveyError `not-found` for a new app, `refused` if the record names no commit
  */
-function runningCommit(app: string, existing: ExistingRecord | undefined): string {
+function runningCommit(
+  app: string,
+  existing: ExistingRecord | undefined,
+  { repo, branch, master, fromReplica }: DeployRequest__Output,
+): string {
   if (existing === undefined)
     throw new CoveyError('not-found', `There is no app ${app}, so it has no running commit.`, {
       hint: 'Deploy the app without `--same-commit`.',
@@ -179,7 +185,9 @@ function runningCommit(app: string, existing: ExistingRecord | undefined): strin
     'refused',
     `The running commit of ${app} is unknown, because another program wrote its record.`,
     {
-      hint: 'Deploy the app once without `--same-commit`, which records the commit.',
+      hint: fromReplica
+        ? `To fail over with the newest commit of its branch, run \`covey deploy ${shellQuote(withoutUrlCredentials(repo))} ${shellQuote(branch)} --master ${master} --from-replica\`.`
+        : 'Deploy the app once without `--same-commit`, which records the commit.',
     },
   );
 }

@@ -25,7 +25,7 @@ import { warningProgress } from '../../../lib/warnings.ts';
 import { assertMasterAlive, liveMember } from '../../operations/placement.ts';
 import { replicaSeparationWarnings } from '../../placement/replica-warnings.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
-import { checkProposedSlave } from '../standby/slave-check.ts';
+import { checkProposedSlave, withSlaveWarning } from '../standby/slave-check.ts';
 import { assertReplicaPossible, copyReplica } from './copy.ts';
 
 export interface ReplicaChange {
@@ -149,11 +149,13 @@ async function attemptChange(deps: EngineContext, request: ReplicaRequest, chang
     const refusal = request.refusesDataRisks && dataRiskError(commit, existing);
     if (refusal) throw refusal;
     if (steps.length > 0) await assertReplicaPossible(runner, existing, change.slave);
-    emitPlan(emit, { ...commit, steps: [...steps, ...commit.steps] });
+    const plan = { ...commit, steps: [...steps, ...commit.steps] };
+    const next = { name: app, record: planned.record };
+    emitPlan(emit, dryRun && steps.length > 0 ? await withSlaveWarning(runner, plan, next, signal) : plan);
     if (dryRun) return undefined;
     const sentBytes = await copyReplica(runner, { name: app, to: change.slave, steps });
     if (steps.length > 0 && automaticFailoverOf(planned.record)) {
-      const obstacle = await checkProposedSlave(runner, change.slave, { name: app, record: planned.record });
+      const obstacle = await checkProposedSlave(runner, change.slave, next);
       if (obstacle) emit(warningProgress(app, standbyWarning(change.slave, obstacle)));
     }
     // A restore replaces the data without changing the record.

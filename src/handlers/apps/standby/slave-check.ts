@@ -2,9 +2,11 @@ import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import type { NamedRecord } from '../../../app/record.ts';
-import { type StandbyObstacle, surveyResult } from '../../../engine/actions/survey.ts';
+import { type StandbyObstacle, standbyWarning, surveyResult } from '../../../engine/actions/survey.ts';
 import type { BackgroundRunner } from '../../../engine/operations/background-preparation.ts';
 import type { Plan } from '../../../engine/plan.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
+import { singleLine } from '../../../lib/output-block.ts';
 
 const TITLE = 'check that the app could fail over to this node';
 
@@ -23,6 +25,39 @@ export async function checkProposedSlave(
   const proposed = { record: JSON.stringify({ ...record, slave }), ...(needs && { needs }) };
   const result = await runner.prepare(slave, TITLE, { ...surveyOf(name), standby: { proposed } });
   return surveyResult.parse(result).proposalObstacle;
+}
+
+/**
+ * Adds a warning to the plan of a dry run if the record's slave would refuse a failover.
+ * @param needs can be omitted for the running release, which the master then describes
+ */
+export async function withSlaveWarning(
+  runner: Pick<BackgroundRunner, 'prepare'>,
+  plan: Plan,
+  { name, record, needs }: NamedRecord & { needs?: HostNeeds | undefined },
+  signal: AbortSignal,
+): Promise<Plan> {
+  const { master, slave } = record;
+  if (slave === null || !automaticFailoverOf(record)) return plan;
+  const readFromMaster = async () => {
+    const action = { ...surveyOf(name), releaseNeeds: true };
+    return surveyResult.parse(await runner.prepare(master, 'read the needs of the release', action))
+      .releaseNeeds;
+  };
+  let obstacle: StandbyObstacle | undefined;
+  try {
+    obstacle = await checkProposedSlave(runner, slave, {
+      name,
+      record,
+      needs: needs ?? (await readFromMaster()),
+    });
+  } catch (thrown) {
+    signal.throwIfAborted();
+    // The operation itself does not need this check, so its plan must not fail either.
+    const cause = singleLine(`the check of the slave ${slave} failed: ${asCoveyError(thrown).message}`);
+    obstacle = { cause, fix: `Run \`covey doctor ${slave}\`.` };
+  }
+  return obstacle ? { ...plan, warnings: [...plan.warnings, standbyWarning(slave, obstacle)] } : plan;
 }
 
 /**

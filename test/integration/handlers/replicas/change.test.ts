@@ -17,6 +17,14 @@ const FLAGS = { master: '', slave: '', requestId: '', wait: false, planOnly: fal
 const deploy = ({ deps, source }: TestCluster, request: object) =>
   Array.fromAsync(deployHandler(deps)({ ...FLAGS, ...source, sameCommit: true, ...request } as never, call));
 
+test('a failover of an app whose commit is unknown names a command that works without the master', async () => {
+  const cluster = await createCluster({ commit: undefined, protection_goal: undefined });
+  cluster.state.down = ['n1'];
+  await expect(deploy(cluster, { master: 'n2', fromReplica: true })).rejects.toMatchObject({
+    hint: expect.stringMatching(/`covey deploy \S+ covey-up --master n2 --from-replica`/),
+  });
+});
+
 describe('a deploy that changes only the slave', () => {
   test('copies the app once for a repeated request, and keeps the release', async () => {
     const cluster = await createCluster();
@@ -37,6 +45,15 @@ describe('a deploy that changes only the slave', () => {
       'acknowledge@n1',
     ]);
     expect([cluster.steps, (await cluster.record())?.slave]).toEqual([[], 'n2']);
+  });
+
+  test('warns in a dry run if the new slave would refuse a failover', async () => {
+    const cluster = await createCluster();
+    cluster.state.blocked = ['n3'];
+    const warningsFor = async (slave: string) =>
+      (await deploy(cluster, { slave, planOnly: true })).at(-1)?.plan?.warningDetails;
+    expect(await warningsFor('n3')).toMatchObject([{ reason: 'failover-blocked', node: 'n3' }]);
+    expect(await warningsFor('n4')).toEqual([]);
   });
 
   test('lets the old slave take over during the copy, and then fails', async () => {

@@ -53,6 +53,7 @@ export async function createCluster(fields: object = {}) {
         containers: [],
         holds: false,
         creates: false,
+        ...(action.releaseNeeds && { releaseNeeds: { ports: [], networks: [], external: [] } }),
         ...(action.standby &&
           state.blocked.includes(node) && {
             proposalObstacle: { cause: 'a port is in use', fix: 'Free it.' },
@@ -101,6 +102,7 @@ export async function createCluster(fields: object = {}) {
       nodes: () => state.names.map((name) => ({ name, reachable: isUp(name), load })),
       view: () => view,
       lease: () => undefined,
+      operation: () => undefined,
       isConsulReachable: () => true,
       consulHasLeader: () => state.hasLeader,
     },

@@ -58,6 +58,7 @@ async function runDeploy(
       containers: [],
       holds: false,
       creates: false,
+      proposalObstacle: { cause: 'a port is in use', fix: 'Free it.' },
       replicas: { 'street-data': { snapshot: SNAPSHOT, at: 1 } },
     },
   };
@@ -147,6 +148,16 @@ it.each(['n1', 'n2'])(
     expect(done).toEqual([`fetch@${master}`, `inspect@${master}`, `survey@${master}`]);
   },
 );
+
+it.each([
+  ['warns', { replica: true, failover: true }, ['n2']],
+  ['does not warn', undefined, []],
+])('a plan %s about a slave that would refuse a failover, with the goal %j', async (_, goal, nodes) => {
+  const bakery = { master: 'n1', slave: 'n2', volumes: ['street-data'], protection_goal: goal };
+  const { plans, error } = await runDeploy({ bakery }, {});
+  const blocked = plans[0]?.warningDetails?.filter(({ reason }) => reason === 'failover-blocked');
+  expect([error, blocked?.map(({ node }) => node)]).toEqual([undefined, nodes]);
+});
 
 describe('another app claims the same volume during the build', () => {
   const { name } = identify(repoOf('butcher'), 'master');
