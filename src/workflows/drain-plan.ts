@@ -45,7 +45,7 @@ interface DrainSpec {
 
 type AppSummary = Pick<App, 'name' | 'repo' | 'branch' | 'master' | 'slave' | 'error' | 'quorum' | 'even'> &
   Partial<Pick<App, 'size' | 'owner' | 'allowedNodes' | 'uses' | 'provides'>> &
-  Pick<AppNeeds, 'companions'> &
+  Pick<AppNeeds, 'companions' | 'blockedSlaves'> &
   MultiNodeApp;
 /** The nodes that run services of a multi-node app. */
 interface MultiNodeApp {
@@ -196,12 +196,19 @@ export function appsWithServicesOn(node: string, apps: readonly MultiNodeApp[]):
   return found.map(({ name }) => name).toSorted();
 }
 
-const needsOf = ({ size, owner = '', allowedNodes = [], companions = [] }: AppSummary): AppNeeds => ({
+const needsOf = ({
+  size,
+  owner = '',
+  allowedNodes = [],
+  companions = [],
+  blockedSlaves = [],
+}: AppSummary): AppNeeds => ({
   memoryBytes: size?.memoryBytes ?? 0,
   dataBytes: size?.dataBytes ?? 0,
   owner,
   allowedNodes,
   companions,
+  blockedSlaves,
 });
 
 /** The slave already stores the app's data. */
@@ -250,7 +257,8 @@ function slaveAfterMove(app: AppSummary, master: string, candidates: readonly No
   const zone = zoneOf(master);
   if (zone === undefined || zone !== zoneOf(app.master)) return app.master;
   const { node } = chooseSlave(master, candidates, needsOf(app));
-  return node !== undefined && (zoneOf(node) ?? zone) !== zone ? node : app.master;
+  if (node === undefined || app.blockedSlaves?.includes(node)) return app.master;
+  return (zoneOf(node) ?? zone) === zone ? app.master : node;
 }
 
 /** An app loses its replica only if no third node is up, and never because of capacity or a cordon. */

@@ -11,7 +11,8 @@ import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning, readProgressWarning } from '../lib/warnings.ts';
 import { type ClusterCalls, isUnknownCall } from './calls.ts';
-import { type DrainMove, planDrain } from './drain-plan.ts';
+import type { DrainMove } from './drain-plan.ts';
+import { planDrainWithReadySlaves } from './drain-slaves.ts';
 import { planWarningFields, warningAsProgress } from './warnings.ts';
 import { withdrawTraffic } from './withdraw-traffic.ts';
 
@@ -143,7 +144,7 @@ export async function planDrainOperation(
     unreadable,
     unplaced,
     warnings: separations,
-  } = planDrain({ node, ...options }, { apps, nodes });
+  } = await planDrainWithReadySlaves({ call }, { node, ...options }, { apps, nodes }, signal);
   const notDrained = (subject: string, apps: readonly string[], reason: string) =>
     apps.length === 0
       ? []

@@ -1,14 +1,15 @@
 import { Command } from 'commander';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
+import type { ClusterCalls } from '../../workflows/calls.ts';
 import { type DrainEvent, prepareDrain, runDrain } from '../../workflows/drain.ts';
 import {
   appsWithServicesOn,
   assertQuorumSurvives,
   type DrainMove,
   type DrainPlan,
-  planDrain,
 } from '../../workflows/drain-plan.ts';
+import { planDrainWithReadySlaves } from '../../workflows/drain-slaves.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
 import { YES_HELP } from '../options.ts';
@@ -92,7 +93,12 @@ export function drain(): Command {
           else print(`${node} can be restarted: each service has enough members without it.`);
           return;
         }
-        const plan = planDrain({ node, to, replicas }, { apps, nodes });
+        const plan = await planDrainWithReadySlaves(
+          callsOf(session),
+          { node, to, replicas },
+          { apps, nodes },
+          signal,
+        );
         const report = createReport(node, plan);
         if (!json) print(planText(report));
         else if (planOnly || !yes) printJson(report);
@@ -124,14 +130,14 @@ export function drain(): Command {
     });
 }
 
-async function prepare(
-  node: string,
-  waits: boolean,
-  { connection, signal, json }: CliSession,
-): Promise<void> {
-  const call = <Reply>(name: string, request: object, until: AbortSignal) =>
-    connection.call(clusterMethodNamed<Reply>(name), request, { signal: until });
-  for await (const event of prepareDrain({ call }, { node, waits }, signal)) {
+const callsOf = ({ connection }: CliSession): Pick<ClusterCalls, 'call'> => ({
+  call: <Reply>(name: string, request: object, signal: AbortSignal) =>
+    connection.call(clusterMethodNamed<Reply>(name), request, { signal }),
+});
+
+async function prepare(node: string, waits: boolean, session: CliSession): Promise<void> {
+  const { signal, json } = session;
+  for await (const event of prepareDrain(callsOf(session), { node, waits }, signal)) {
     if ('warning' in event) printAdvice(`warning: ${sanitizeLine(problemText(event.warning))}`);
     else if (!json) print(sanitizeLine(event.message));
   }

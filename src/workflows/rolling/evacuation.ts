@@ -10,7 +10,8 @@ import { readProgressWarning, readWarnings } from '../../lib/warnings.ts';
 import { dependsOn, providersFirst, sharingGroups } from '../../placement/sharing.ts';
 import type { ClusterCalls } from '../calls.ts';
 import { runDrain } from '../drain.ts';
-import { assertQuorumSurvives, type DrainMove, planDrain } from '../drain-plan.ts';
+import { assertQuorumSurvives, type DrainMove } from '../drain-plan.ts';
+import { planDrainWithReadySlaves } from '../drain-slaves.ts';
 
 export interface Evacuation {
   moves: DrainMove[];
@@ -34,7 +35,12 @@ export async function planEvacuation(
   const own = running.filter(({ master, even }) => master === node && !even);
   const hasTarget = nodes.some(({ name, state, witness }) => name !== node && state === 'alive' && !witness);
   const drain = hasTarget
-    ? planDrain({ node, to: '', replicas: false }, { apps: running, nodes })
+    ? await planDrainWithReadySlaves(
+        calls,
+        { node, to: '', replicas: false },
+        { apps: running, nodes },
+        signal,
+      )
     : undefined;
   const evacuation: Evacuation = { moves: [], staying: [] };
   for (const app of providersFirst(own)) {

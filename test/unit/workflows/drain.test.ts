@@ -2,9 +2,11 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { createWarning } from '../../../src/lib/warnings.ts';
 import { fromServiceError } from '../../../src/rpc/status.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../../../src/workflows/drain.ts';
+import { planWarningFields } from '../../../src/workflows/warnings.ts';
 import { nodeLoad } from '../../support/node-load.ts';
 
 const { signal } = new AbortController();
@@ -139,4 +141,25 @@ test('a drain moves the apps through an older peer that has no cordons', async (
   const { drain, requests } = clusterWithFailing('Cordon', fromServiceError(unimplemented, 'n1'));
   await drain();
   expect(requests).toHaveLength(2);
+});
+
+test.each([
+  ['avoids a slave that would refuse the failover', ['n3'], 'n4'],
+  ['keeps the replica if every node would refuse the failover', ['n3', 'n4'], 'n3'],
+  ['is planned although a slave cannot be checked', undefined, 'n3'],
+])('a drain %s', async (_, blocked, slave) => {
+  const base = { branch: 'main', error: '', balanced: [], quorum: [] };
+  const apps = [{ ...base, name: 'mail', repo: 'https://h/mail', master: 'n2', slave: 'n1' }];
+  const nodes = ['n1', 'n2', 'n3', 'n4'].map((name) => ({ name, state: 'alive', load: nodeLoad() }));
+  async function call<Reply>(method: string, request: object): Promise<Reply> {
+    if (method !== 'Plan') return { apps, nodes } as Reply;
+    if (!blocked) throw new CoveyError('locked', 'mail is locked.');
+    const { slave: node } = Object(request).deploy;
+    const warnings = blocked.includes(node)
+      ? [createWarning('failover-blocked', { node, message: 'No.' })]
+      : [];
+    return { plan: planWarningFields(warnings) } as Reply;
+  }
+  const { moves } = await planDrainOperation({ call }, { node: 'n1', replicas: true }, signal);
+  expect(moves.map(({ to }) => to)).toEqual([{ master: 'n2', slave }]);
 });
