@@ -30,23 +30,23 @@ export function reportedPeers(gossip: PeerReports, members: readonly Member[]): 
     });
 }
 
-/** Returns the names of the reachable nodes that have reported a version without this capability. */
-export function reachableNodesWithout(
-  capability: string,
-  gossip: PeerReports & Pick<NodeGossip, 'members'>,
-): string[] {
-  return reportedPeers(gossip, gossip.members() ?? [])
-    .filter(({ peer, isDown }) => peer && !isDown && !peer.capabilities?.includes(capability))
-    .map(({ member }) => member.name);
-}
+/** Like `reportedPeers`, for the members that gossip has cached. */
+export const cachedPeers = (gossip: PeerReports & Pick<NodeGossip, 'members'>): ReportedPeer[] =>
+  reportedPeers(gossip, gossip.members() ?? []);
 
-/** Like `reachableNodesWithout`, but includes the nodes that are unreachable now. */
+/**
+ * Returns the names of the nodes that have reported a version without this capability.
+ * @param onlyReachable omits the nodes that are down
+ */
 export function nodesWithout(
   capability: string,
-  gossip: PeerReports & Pick<NodeGossip, 'members'>,
+  nodes: readonly ReportedPeer[],
+  { onlyReachable = false } = {},
 ): string[] {
-  return reportedPeers(gossip, gossip.members() ?? [])
-    .filter(({ peer }) => peer && !peer.capabilities?.includes(capability))
+  return nodes
+    .filter(
+      ({ peer, isDown }) => peer && !(onlyReachable && isDown) && !peer.capabilities?.includes(capability),
+    )
     .map(({ member }) => member.name);
 }
 
@@ -67,12 +67,11 @@ export function assertSupportedByAllNodes(
   nodes: readonly ReportedPeer[],
   records: AppRecords,
 ): void {
-  const namesOf = (some: readonly ReportedPeer[]) => some.map(({ member }) => member.name).join(', ');
-  const older = nodes.filter(({ peer }) => peer && !peer.capabilities?.includes(APP_SETTINGS_CAPABILITY));
+  const older = nodesWithout(APP_SETTINGS_CAPABILITY, nodes);
   if (older.length > 0)
     throw new CoveyError(
       'refused',
-      `${subject} needs a newer version of covey on ${namesOf(older)}, because every node must support ${feature}.`,
+      `${subject} needs a newer version of covey on ${older.join(', ')}, because every node must support ${feature}.`,
       { hint: `Finish the upgrade of the cluster. ${meanwhile}` },
     );
   // Reports are lost if all other peers restart while a node is down. An app with settings, a
@@ -84,7 +83,7 @@ export function assertSupportedByAllNodes(
   if (unknown.length > 0)
     throw new CoveyError(
       'refused',
-      `The version of covey on ${namesOf(unknown)} is unknown, and every node must support ${feature}.`,
+      `The version of covey on ${unknown.map(({ member }) => member.name).join(', ')} is unknown, and every node must support ${feature}.`,
       {
         hint: 'If a node has just started, try again. Otherwise start it, or remove it from the cluster. Run `covey nodes` to list the nodes.',
       },

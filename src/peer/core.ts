@@ -3,7 +3,7 @@ import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
-import { nodesWithout, reachableNodesWithout } from '../cluster/node-support.ts';
+import { cachedPeers, nodesWithout } from '../cluster/node-support.ts';
 import type { ClusterView, ViewSources } from '../cluster/view.ts';
 import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
@@ -86,7 +86,8 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     confirm: createConfirmationRequest({
       node,
       nodes: knownNodes,
-      olderNodes: () => (started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, started.gossip) : []),
+      olderNodes: () =>
+        started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(started.gossip)) : [],
       connect,
     }),
     engine: docker,
@@ -144,7 +145,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     logger,
     signal,
     tls,
-    olderNodes: () => reachableNodesWithout(PROXY_TLS_CAPABILITY, gossip),
+    olderNodes: () => nodesWithout(PROXY_TLS_CAPABILITY, cachedPeers(gossip), { onlyReachable: true }),
     onContainers: (containers) => {
       watched.containers.set(containers);
       watched.apps.set();

@@ -1,5 +1,5 @@
 import type { NamedRecord } from '../../app/record.ts';
-import { reportedPeers } from '../../cluster/node-support.ts';
+import { nodesWithout, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { EngineContext } from '../../engine/context.ts';
@@ -47,9 +47,8 @@ async function findTestingNode(deps: TestFailoverDeps, { name, record }: NamedRe
   const members = await deps.members();
   if (!liveMemberNames(members).includes(slave))
     throw refusal(`its slave ${slave} is not alive`, `Start ${slave}, or check its network connection.`);
-  const { peer } = reportedPeers(deps.gossip, members).find(({ member }) => member.name === slave) ?? {};
   // Failover tests came in the same version as data files.
-  if (peer && !peer.capabilities?.includes(DATA_FILES_CAPABILITY))
+  if (nodesWithout(DATA_FILES_CAPABILITY, reportedPeers(deps.gossip, members)).includes(slave))
     throw refusal(`its slave ${slave} runs an older version of covey`, 'Finish the upgrade of the cluster.');
   return slave;
 }

@@ -3,8 +3,8 @@ import { isAppStopped } from '../../app/stopped.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import { formatDuration, HOUR_MS, MINUTE_MS } from '../../lib/durations.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { createCopyScheduler } from '../isolated-copies/copy-schedule.ts';
 import type { JobKind } from '../job.ts';
 import { type FailoverTestStates, failoverTestOf } from './test-state.ts';
 
@@ -28,20 +28,12 @@ export function failoverTestJobs(deps: {
   states: () => FailoverTestStates;
   test: (app: string, signal: AbortSignal) => Promise<void>;
 }): JobKind {
-  /** When the tests that were started here passed. This bridges the delay until Consul reports them. */
-  const passedAt = new Map<string, number>();
-
-  async function run(app: string, key: string, signal: AbortSignal): Promise<'done' | 'soon'> {
-    try {
-      await deps.test(app, signal);
-    } catch (thrown) {
-      if (asCoveyError(thrown).code === 'locked') return 'soon';
-      throw thrown;
-    }
-    passedAt.set(key, Date.now());
-    return 'done';
-  }
-
+  const jobOf = createCopyScheduler({
+    run: deps.test,
+    retry: RETRY_MS,
+    delayAfterFailureMs: DELAY_AFTER_FAILURE_MS,
+    retriesErrors: true,
+  });
   return {
     failure: 'The scheduled failover test failed',
     concurrency: 1,
@@ -51,12 +43,8 @@ export function failoverTestJobs(deps: {
         const { schedule, last } = failoverTestOf(deps.states(), existing);
         if (!schedule || record.master !== deps.node || !record.slave || !isDueOnSchedule(existing))
           return [];
-        const key = `${app}@${record.created_at ?? 0}`;
-        const at = Math.max(last?.when ?? 0, passedAt.get(key) ?? 0);
-        const wait = last?.error ? Math.min(schedule.every, DELAY_AFTER_FAILURE_MS) : schedule.every;
-        // A clock that was set back must not postpone the test.
-        const due = at === 0 ? 0 : Math.min(at, Date.now()) + wait;
-        return { key, subject: { app }, due, retry: RETRY_MS, run: (signal) => run(app, key, signal) };
+        const times = { every: schedule.every, lastAt: last?.when ?? 0, hasFailed: Boolean(last?.error) };
+        return jobOf(app, `${app}@${record.created_at ?? 0}`, times);
       }),
   };
 }

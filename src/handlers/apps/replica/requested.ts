@@ -1,6 +1,6 @@
 import { goalAfterSlaveChoice } from '../../../app/protection-goal.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
+import { nodesWithout, type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../generated/covey/v1/DeployRequest.ts';
 import { APP_SETTINGS_CAPABILITY } from '../../../observed/facts.ts';
@@ -27,8 +27,6 @@ export function involvesOlderPeer(
   members: readonly Member[],
   { master, slave }: ReplicaChange,
 ): boolean {
-  return reportedPeers(gossip, members).some(
-    ({ member, peer }) =>
-      [master, slave].includes(member.name) && peer && !peer.capabilities?.includes(APP_SETTINGS_CAPABILITY),
-  );
+  const older = nodesWithout(APP_SETTINGS_CAPABILITY, reportedPeers(gossip, members));
+  return older.includes(master) || older.includes(slave);
 }

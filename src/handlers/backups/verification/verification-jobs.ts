@@ -1,5 +1,5 @@
 import { recordedAppsIn } from '../../../cluster/view.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { createCopyScheduler } from '../../isolated-copies/copy-schedule.ts';
 import type { JobKind } from '../../job.ts';
 import { appJobKey, type BackupState } from '../backup-state.ts';
 
@@ -22,23 +22,12 @@ export function verificationJobs(deps: {
   retry?: typeof RETRY_MS;
 }): JobKind {
   const { node, backupState, verify, retry = RETRY_MS } = deps;
-  /**
-   * When the verifications started here finished. This bridges the delay until Consul reports them.
-   */
-  const finishedAt = new Map<string, number>();
-
-  async function verifyApp(app: string, key: string, signal: AbortSignal): Promise<'done' | 'soon'> {
-    try {
-      await verify(app, signal);
-    } catch (thrown) {
-      if (asCoveyError(thrown).code === 'locked') return 'soon';
-      finishedAt.set(key, Date.now());
-      throw thrown;
-    }
-    finishedAt.set(key, Date.now());
-    return 'done';
-  }
-
+  const jobOf = createCopyScheduler({
+    run: verify,
+    retry,
+    delayAfterFailureMs: DELAY_AFTER_FAILURE_MS,
+    retriesErrors: false,
+  });
   return {
     failure: 'Cannot verify the newest backup',
     concurrency: 1,
@@ -48,13 +37,9 @@ export function verificationJobs(deps: {
       return recordedAppsIn(view)
         .filter(({ name, record }) => record.master === node && last?.get(name)?.good)
         .map(({ name: app, record }) => {
-          const key = appJobKey(app, record);
           const { good, failed } = verifications?.get(app) ?? {};
-          const at = Math.max(good?.when ?? 0, failed?.when ?? 0, finishedAt.get(key) ?? 0);
-          const wait = failed ? Math.min(every, DELAY_AFTER_FAILURE_MS) : every;
-          // A clock that was set back must not postpone the verification.
-          const due = Math.min(at, Date.now()) + wait;
-          return { key, subject: { app }, due, retry, run: (signal) => verifyApp(app, key, signal) };
+          const lastAt = Math.max(good?.when ?? 0, failed?.when ?? 0);
+          return jobOf(app, appJobKey(app, record), { every, lastAt, hasFailed: Boolean(failed) });
         });
     },
   };
