@@ -4,12 +4,13 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { currentReportOf } from '../../cluster/node-reports.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
-import { findApp, loadRecords } from '../../cluster/records.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { CopyOptions, CopyResult, RunCopy } from '../isolated-copies/copy.ts';
 import { streamCopyEvents } from '../isolated-copies/copy-progress.ts';
+import { loadAppOwner } from '../tenants/ownership.ts';
 import { type ReplicaSourceDeps, replicaSource } from './replica-source.ts';
 import { type FailoverTestState, updateFailoverTest } from './test-state.ts';
 
@@ -40,12 +41,13 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
     await updateFailoverTest(kv, current, (state) => ({ ...state, last }), signal);
   }
 
-  async function runAndRecord(existing: NamedRecord, options: CopyOptions): Promise<CopyResult> {
+  async function runAndRecord(existing: ExistingRecord, options: CopyOptions): Promise<CopyResult> {
     const { signal } = options;
     let result: CopyResult;
     try {
       assertFreeMemory(deps, existing.name);
-      result = await deps.runCopy(replicaSource(deps, existing), options);
+      const tenant = await loadAppOwner(deps, existing, undefined, signal);
+      result = await deps.runCopy({ ...replicaSource(deps, existing), tenant }, options);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       // A test that was cancelled or has yielded shows nothing about the replica.

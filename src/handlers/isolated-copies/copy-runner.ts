@@ -1,6 +1,5 @@
-import { mkdir, statfs } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { formatSize } from '../../access/sizes.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
@@ -14,15 +13,14 @@ import { type RegainImage, startRelease } from '../../engine/actions/start-relea
 import type { Action } from '../../engine/plan.ts';
 import { abortError } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume } from '../../volumes/btrfs.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
-import type { VolumeStore } from '../../volumes/store.ts';
 import type { NodeSecretFiles, WriteSecret } from '../secrets/secret-files.ts';
 import type { CopyContents, CopyOptions, CopyResult, CopySource, RunCopy } from './copy.ts';
+import { assertSpaceForCopy, type CopyLimitDeps, watchCopyLimits } from './copy-limits.ts';
 import { type PrepareCopyDeps, prepareCopy } from './prepare-copy.ts';
 import { formatProbedPage, waitForPage } from './probes.ts';
 
@@ -36,9 +34,6 @@ export interface CopyRunner {
   /** Sweeps now and after each failed copy, until the signal aborts. */
   keepSwept(signal: AbortSignal): Promise<void>;
 }
-
-/** The fraction of the volume store that stays free for the apps. */
-const RESERVED_FRACTION = 0.1;
 
 /**
  * The minimum time that the copy gets to become healthy. A database first replays its log, as after
@@ -55,14 +50,11 @@ const DOCKER_SETTLE_MS = 5_000;
 /** The steps with which a failover, a move or a deploy brings an app up on a node. */
 const APP_STARTING_STEPS: readonly Action['kind'][] = ['adopt', 'start', 'beside'];
 
-interface CopyRunnerDeps extends PrepareCopyDeps {
-  node: string;
+interface CopyRunnerDeps extends PrepareCopyDeps, CopyLimitDeps {
   compose: Compose;
   regainImage: RegainImage;
   health: HealthTimes;
-  store: Pick<VolumeStore, 'root'>;
   secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
-  logger: Pick<Logger, 'warn'>;
 }
 
 export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
@@ -88,18 +80,6 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     for (const name of await engine.imageNames(retainedImageRepository(COPY_PROJECT), { signal }))
       await engine.untagImage(name, { signal });
     if (await isSubvolume(workDir)) await deleteSubvolume(workDir, { signal });
-  }
-
-  async function assertFreeSpace({ term }: CopySource, needed: number): Promise<void> {
-    const { bavail, blocks, bsize } = await statfs(store.root);
-    if (bavail * bsize - needed >= RESERVED_FRACTION * blocks * bsize) return;
-    const free = formatSize(bavail * bsize);
-    throw new CoveyError(
-      'refused',
-      `${node} does not have enough space for a ${term}${needed > 0 ? ` of ${formatSize(needed)}` : ''}: ` +
-        `${free} are free, and 10% of the disk is reserved for apps.`,
-      { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
-    );
   }
 
   /** Describes the responses of the copy's site upstreams. */
@@ -139,7 +119,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     await mkdir(dirname(workDir), { recursive: true, mode: 0o700 });
     await createSubvolume(workDir, { signal });
     const contents = await source.load(
-      { directory: workDir, memory, assertFreeSpace: (bytes) => assertFreeSpace(source, bytes) },
+      { directory: workDir, memory, assertFreeSpace: (bytes) => assertSpaceForCopy(deps, source, bytes) },
       signal,
     );
     report('load', contents.summary);
@@ -178,13 +158,18 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
   }
 
   async function runExclusively(source: CopySource, options: CopyOptions): Promise<CopyResult> {
-    const { signal, report } = options;
+    const { report } = options;
+    const running = new AbortController();
+    const signal = AbortSignal.any([options.signal, running.signal]);
     let result: CopyResult;
     try {
       await removeCopy(signal);
+      void watchCopyLimits(deps, source, join(workDir, 'volumes'), signal).then((error) =>
+        running.abort(error),
+      );
       const startedAt = performance.now();
       const checked = await secrets.withTempDirectory(COPY_PROJECT, (memory, put) =>
-        startAndCheck(source, options, { memory, put }),
+        startAndCheck(source, { signal, report }, { memory, put }),
       );
       result = { node, took: Math.round(performance.now() - startedAt), ...checked };
     } catch (thrown) {
@@ -196,6 +181,8 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
         ),
       );
       throw error;
+    } finally {
+      running.abort();
     }
     report('clear', '');
     await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS));

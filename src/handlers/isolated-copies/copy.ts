@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Tenant } from '../../access/people.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
@@ -61,6 +62,8 @@ export interface CopySource {
   hints: { release: string; variables: string; secret(name: string): string; response: string };
   /** If true, the copy is cancelled as soon as an operation starts an app on this node. */
   yieldsToApps?: boolean;
+  /** The tenant whose disk limit applies to the copy. Its time is limited too. */
+  tenant?: Tenant | undefined;
   load(workspace: CopyWorkspace, signal: AbortSignal): Promise<CopyContents>;
   /** Returns the warning for a host path that is empty in the copy. */
   missingPathWarning(path: string): Problem;
@@ -71,7 +74,8 @@ export interface CopySource {
 /**
  * Loads an app into a copy that is isolated from the network, waits until the copy responds, and
  * removes it. The copies of a node run one at a time.
- * Errors: those of the source; `refused` if the node has too little free space, `not-found` if an
- * image is unavailable, `locked` if the copy has yielded to an app, `failed` if it does not become ready.
+ * Errors: those of the source; `refused` if the node has too little free space or the copy exceeds a
+ * limit, `not-found` if an image is unavailable, `locked` if the copy has yielded to an app, `failed`
+ * if it does not become ready.
  */
 export type RunCopy = (source: CopySource, options: CopyOptions) => Promise<CopyResult>;

@@ -1,6 +1,8 @@
+import { rmSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { NO_LIMITS } from '../../../../src/access/people.ts';
 import { deployDirectory, recordSchema } from '../../../../src/app/record.ts';
 import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import { readPinnedModel } from '../../../../src/docker/compose/release-files.ts';
@@ -198,4 +200,18 @@ it('rejects an older or a missing slave, and an interval that is too short', asy
   for (const every of ['5s', '', 'weekly'])
     await expect(schedule(every)).rejects.toMatchObject({ code: 'invalid' });
   expect(state()).toBeUndefined();
+});
+
+it("stops the copy of a tenant's app that exceeds the tenant's disk limit", async () => {
+  const limits = { ...NO_LIMITS, disk: 1_000_000 };
+  cluster.kv.write('covey/users/agency', JSON.stringify({ role: 'tenant', limits }));
+  changeRecord({ owner: 'agency' });
+  await cluster.vault.set({ app: APP, owner: 'agency', name: 'key' }, Buffer.from('x'), 'alice', signal);
+  node.docker.writtenBytes = 2_000_000;
+  // Without its data, the site responds with 500, so the test keeps waiting.
+  node.docker.meanwhile = () =>
+    rmSync(join(cluster.of('n2').store.root, 'backups/proof/volumes', VOLUME, 'row'));
+  await expect(runTest(AbortSignal.timeout(8_000))).rejects.toMatchObject({ code: 'refused' });
+  expect(state()?.last?.error).toContain('the disk limit of agency');
+  await expectNothingLeft();
 });

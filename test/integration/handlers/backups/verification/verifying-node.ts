@@ -55,6 +55,8 @@ export async function verifyingNode(
     fault: '',
     /** The value of the secret that the copy received. */
     secret: '',
+    /** The size of the writable layers of the copy's containers. */
+    writtenBytes: 0,
     /** Called after the copy has started. */
     meanwhile: () => {},
   };
@@ -67,6 +69,7 @@ export async function verifyingNode(
       copy.text = undefined;
       docker.containers = [];
     },
+    writtenBytes: async () => docker.writtenBytes,
     imageNames: async () => [],
     imageId: async () => undefined,
     logs: async () => docker.fault,
