@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { FailoverTest__Output as FailoverTest } from '../../src/generated/covey/v1/FailoverTest.ts';
+import { formatInterval } from '../../src/lib/durations.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { appTitleOf, formatRelativeTime, formatTimeSpan } from '../format.ts';
@@ -36,7 +37,8 @@ export const FailoverTestDialog = ({ app, onClose }: AppDialogProps) => (
 );
 
 export function FailoverTestScheduleDialog({ app, onClose }: AppDialogProps) {
-  const [every, setEvery] = useState('7d');
+  const current = useFailoverTest(app.name)?.everyMs;
+  const [every, setEvery] = useState(current ? formatInterval(current) : '7d');
   const isValid = /^(off|[1-9]\d{0,5}[smhd])$/i.test(every);
   const hint = t('Such as 7d, or off.');
   const save = async () => {

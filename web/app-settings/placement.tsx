@@ -84,11 +84,13 @@ export function PlacementCard({ app }: { app: App }) {
           <p>{test.error}</p>
         </Alert>
       )}
-      {canAct && app.slave && (
+      {canAct && (app.slave || test) && (
         <div class="row">
-          <Button isSmall onClick={() => open(FailoverTestDialog, { app })}>
-            {t('Test the failover')}
-          </Button>
+          {app.slave && (
+            <Button isSmall onClick={() => open(FailoverTestDialog, { app })}>
+              {t('Test the failover')}
+            </Button>
+          )}
           <Button isSmall onClick={() => open(FailoverTestScheduleDialog, { app })}>
             {t('Schedule failover tests')}
           </Button>

@@ -56,7 +56,7 @@ function KeyFigures({ app, details }: AppTabProps) {
   const test = useFailoverTest(app.name);
   const tested = test?.error
     ? t('The last failover test failed')
-    : test?.when && t('Failover tested {}', formatRelativeTime(test.when));
+    : test?.node === app.slave && test.when && t('Failover tested {}', formatRelativeTime(test.when));
   const hasData = app.volumes.length > 0;
   const volumes = [
     formatCount(app.volumes.length, 'volume'),

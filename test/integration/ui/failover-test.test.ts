@@ -7,7 +7,15 @@ useBrowser();
 const app = 'shop_main.41111';
 
 test("an app's pages show its last failover test, and start and schedule one", async () => {
-  const result = { app, everyMs: 0, when: Date.now(), node: 'node2', tookMs: 6_000, found: '', error: '' };
+  const result = {
+    app,
+    everyMs: 43_200_000,
+    when: Date.now(),
+    node: 'node2',
+    tookMs: 6_000,
+    found: '',
+    error: '',
+  };
   const { page, navigate, shows, click, fill, submit, sent, errors } = await openPage(
     `#/app/${app}`,
     undefined,
@@ -22,6 +30,7 @@ test("an app's pages show its last failover test, and start and schedule one", a
   await shows('on node2, up in 6');
   result.error = 'Container <b>web</b> exited.';
   await click('Schedule failover tests');
+  await shows('--every 12h');
   await fill('Time between two tests', '1d');
   await submit('Save');
   await shows('Container <b>web</b> exited.');
