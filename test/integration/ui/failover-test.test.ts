@@ -30,7 +30,8 @@ test("an app's pages show its last failover test, and start and schedule one", a
   await shows('on node2, up in 6');
   result.error = 'Container <b>web</b> exited.';
   await click('Schedule failover tests');
-  await shows('--every 12h');
+  await page.waitForSelector('dialog[open] input');
+  expect(await page.evaluate("document.querySelector('dialog[open] input').value")).toBe('12h');
   await fill('Time between two tests', '1d');
   await submit('Save');
   await shows('Container <b>web</b> exited.');
