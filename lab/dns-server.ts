@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { ensureNetwork } from './containers.ts';
-import { docker } from './docker.ts';
+import { containerStatus, ensureNetwork } from './containers.ts';
+import { docker, inspect } from './docker.ts';
 import { ensureImages } from './host/images.ts';
 import { capture, until } from './run.ts';
 import { images, label, names } from './settings.ts';
@@ -32,21 +32,26 @@ export interface DnsServer {
  * Starts a server with an empty zone on the lab's network, replacing any previous one. With
  * `loopbackPort`, it listens on the host's loopback address instead and needs no lab. With
  * `hostAddress` too, it listens on that address of the host, such as a Docker network's gateway.
+ * With `reuse`, a previous server is resumed instead, with its records and its key.
  */
 export async function startDnsServer({
   zone = 'covey.test',
   loopbackPort,
   hostAddress = '127.0.0.1',
+  reuse = false,
 }: {
   zone?: string;
   loopbackPort?: number;
   hostAddress?: string;
+  reuse?: boolean;
 } = {}): Promise<DnsServer> {
   await ensureImages(() => undefined, undefined, images.dns);
   const container = loopbackPort ? `covey-test-dns-${loopbackPort}` : names.dns;
   const address = loopbackPort ? hostAddress : `${await ensureNetwork()}.4`;
   const port = loopbackPort ?? 53;
-  const secret = randomBytes(32).toString('base64');
+  const previousEnv = reuse ? await inspect('container', container, '{{.Config.Env}}') : undefined;
+  const previousSecret = previousEnv?.match(/secret: (\S+)/)?.[1];
+  const secret = previousSecret ?? randomBytes(32).toString('base64');
   const network = loopbackPort
     ? ['--network', 'host']
     : ['--network', names.network, '--ip', address, '--label', `${label}=dns`];
@@ -75,8 +80,10 @@ export async function startDnsServer({
     );
   };
   const remove = control('rm', '--force');
-  await remove();
-  await docker(['create', '--name', container, ...network, ...files, images.dns]);
+  if (previousSecret === undefined) {
+    await remove();
+    await docker(['create', '--name', container, ...network, ...files, images.dns]);
+  } else if ((await containerStatus(container)) === 'paused') await docker(['unpause', container]);
   await start();
   return {
     zone,

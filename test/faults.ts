@@ -3,7 +3,7 @@
 // happened to the writes that the apps acknowledged.
 // `--of databases`, `--of postgres` or `--of mariadb` instead makes a clustered database lose its
 // leader once per round. `--strikes WORDS` selects the faults whose name contains WORDS.
-// `--of nodes` loses nodes and the DNS provider in a new lab of five nodes, and does not resume.
+// `--of nodes` breaks and loses nodes, Consul agents and the DNS provider in a lab of five nodes.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -36,6 +36,7 @@ const files = TESTS.get(of);
 if (files === undefined) throw new Error(`--of: expected ${[...TESTS.keys()].join(' or ')}, got ${of}`);
 const env = {
   ...process.env,
+  COVEY_FAULTS_OF: of,
   COVEY_SEED: values.seed,
   COVEY_ROUNDS: values.rounds,
   COVEY_APPS: values.apps,

@@ -9,9 +9,12 @@ const entriesSchema = z.array(
  * Returns the Consul keys under a prefix, by the rest of their name, with the value and the locking
  * session of each.
  */
-export async function keysBelow(prefix: string): Promise<Map<string, { text: string; session?: string }>> {
+export async function keysBelow(
+  prefix: string,
+  node = 'node3',
+): Promise<Map<string, { text: string; session?: string }>> {
   const path = `kv/${prefix}?recurse`;
-  const output = await must('node3', 'consul-api', path, '-w', '\n%{http_code}');
+  const output = await must(node, 'consul-api', path, '-w', '\n%{http_code}');
   const end = output.lastIndexOf('\n');
   const status = output.slice(end + 1);
   if (status === '404') return new Map(); // No key has this prefix.
@@ -28,7 +31,7 @@ export async function keysBelow(prefix: string): Promise<Map<string, { text: str
 }
 
 /** Returns the records of all apps, by name. */
-export async function records(): Promise<Map<string, Record<string, unknown>>> {
-  const all = await keysBelow('app/');
+export async function records(node?: string): Promise<Map<string, Record<string, unknown>>> {
+  const all = await keysBelow('app/', node);
   return new Map([...all].map(([name, { text }]) => [name, JSON.parse(text) as Record<string, unknown>]));
 }

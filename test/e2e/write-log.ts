@@ -50,10 +50,10 @@ x-covey:
 }
 
 /**
- * Returns the `command` of a service that runs the test app and logs to `/writes/NAME` meanwhile.
+ * Returns the `command` of a service that runs `program` and logs to `/writes/NAME` meanwhile.
  * The time comes from /proc, because the image's Perl has no Time::HiRes.
  */
-export const loggingCommand = (name: string): string => `    command:
+export const loggingCommand = (name: string, program = 'perl /srv/server.pl'): string => `    command:
       - sh
       - -c
       - |
@@ -66,7 +66,7 @@ export const loggingCommand = (name: string): string => `    command:
             close $$file;
             select undef, undef, undef, 0.2;
           }' &
-        exec perl /srv/server.pl`;
+        exec ${program}`;
 
 /** A period in which a node's container was writing, in Unix milliseconds. */
 export interface WritePeriod {
@@ -75,9 +75,9 @@ export interface WritePeriod {
   to: number;
 }
 
-/** Deletes the write logs on all nodes. */
-export async function clearWriteLogs(): Promise<void> {
-  for (const node of NODES)
+/** Deletes the write logs on these nodes. */
+export async function clearWriteLogs(nodes: readonly string[] = NODES): Promise<void> {
+  for (const node of nodes)
     await must(node, 'sh', '-c', 'mkdir -p "$1" && rm -f "$1"/*', 'sh', WRITE_LOG_DIR);
 }
 

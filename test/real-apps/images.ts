@@ -47,7 +47,12 @@ export function buildAppImages(app: RealApp): Promise<string[]> {
   return Promise.all(IMAGES_OF_APP[app].map(ensureImage));
 }
 
+/** Provides an image on every node. */
+export async function loadImage(name: ImageName): Promise<void> {
+  await copyImageToMachines(await ensureImage(name));
+}
+
 /** Provides the images of an app on every node. */
 export async function loadAppImages(app: RealApp): Promise<void> {
-  await Promise.all((await buildAppImages(app)).map((tag) => copyImageToMachines(tag)));
+  await Promise.all(IMAGES_OF_APP[app].map(loadImage));
 }

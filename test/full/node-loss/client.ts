@@ -1,5 +1,5 @@
 import { Resolver } from 'node:dns/promises';
-import { requestSite } from '../../../lab/http-client.ts';
+import { requestSite, type SiteRequest } from '../../../lab/http-client.ts';
 import { hasCode } from '../../../src/lib/files.ts';
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -7,6 +7,8 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** A finished request. Times are in Unix milliseconds. */
 export interface Write {
   row: string;
+  /** The position among the client's requests. */
+  number: number;
   sentAt: number;
   endedAt: number;
   isAcknowledged: boolean;
@@ -14,17 +16,21 @@ export interface Write {
   outcome: number | string;
 }
 
+/** Returns the request that adds a row to a notes app. */
+export const noteRequest = (row: string): Partial<SiteRequest> => ({ path: '/notes', form: { text: row } });
+
 export type Client = ReturnType<typeof startClient>;
 
 /**
  * Starts a client that writes one row per interval over HTTPS. It caches the site's addresses for
  * their TTL and uses them in turn. It never repeats a request.
  * @param options.triesNextAddress connects to the next address if one refuses, as browsers and curl do
+ * @param options.requestFor returns the request that adds a row, to which the app responds with 201
  */
 export function startClient(
   { host, ca, dnsServer }: { host: string; ca: string; dnsServer: string },
   intervalMs: number,
-  { triesNextAddress = false, timeoutMs = REQUEST_TIMEOUT_MS, prefix = 'row' } = {},
+  { triesNextAddress = false, timeoutMs = REQUEST_TIMEOUT_MS, prefix = 'row', requestFor = noteRequest } = {},
 ) {
   const resolver = new Resolver({ timeout: 1_000, tries: 1 });
   resolver.setServers([dnsServer]);
@@ -55,7 +61,7 @@ export function startClient(
     const row = `${prefix}${number}`;
     const sentAt = Date.now();
     const addresses = await resolve();
-    const request = { host, ca, path: '/notes', form: { text: row }, within: timeoutMs };
+    const request = { host, ca, ...requestFor(row), within: timeoutMs };
     let outcome: Write['outcome'] = 'no address';
     for (const offset of addresses.keys()) {
       const via = addresses[(number + offset) % addresses.length] ?? '';
@@ -63,7 +69,7 @@ export function startClient(
       outcome = result instanceof Error ? `${via}: ${result.message}` : result.status;
       if (!triesNextAddress || !hasCode(result, 'ECONNREFUSED')) break;
     }
-    writes.push({ row, sentAt, endedAt: Date.now(), outcome, isAcknowledged: outcome === 201 });
+    writes.push({ row, number, sentAt, endedAt: Date.now(), outcome, isAcknowledged: outcome === 201 });
   }
 
   const timer = setInterval(() => {
@@ -86,6 +92,20 @@ export function startClient(
       const lastFailure = Math.max(since, ...failed.map(({ sentAt }) => sentAt));
       const later = writes.filter(({ sentAt }) => sentAt > lastFailure);
       return Math.min(...later.map(({ endedAt }) => endedAt)) - since;
+    },
+    /** Returns the longest time without an acknowledged write between `since` and now. */
+    longestGapMs(since: number): number {
+      const acknowledged = writes.filter(({ isAcknowledged, endedAt }) => isAcknowledged && endedAt > since);
+      const times = [...acknowledged.map(({ endedAt }) => endedAt), Date.now()];
+      return Math.max(...times.map((time, index) => time - (times[index - 1] ?? since)));
+    },
+    /** Returns whether `count` requests in a row, all sent after `since`, were acknowledged. */
+    hasStreak(since: number, count: number): boolean {
+      const numbers = writes
+        .filter(({ isAcknowledged, sentAt }) => isAcknowledged && sentAt >= since)
+        .map(({ number }) => number)
+        .sort((a, b) => a - b);
+      return numbers.some((number, index) => numbers[index + count - 1] === number + count - 1);
     },
     async stop(): Promise<void> {
       clearInterval(timer);

@@ -5,14 +5,19 @@ import { startDnsServer } from '../../../lab/dns-server.ts';
 import * as lab from '../../../lab/lab.ts';
 import { limited } from '../../../lab/run.ts';
 import type { StatusReply__Output as StatusReply } from '../../../src/generated/covey/v1/StatusReply.ts';
-import { missingRows, rowsInSnapshots } from '../../e2e/fleet.ts';
+import { records } from '../../e2e/consul-keys.ts';
+import { missingRows } from '../../e2e/fleet.ts';
 import { covey, eventually, must, NODES, requestVia, rootCertificate, runOn } from '../../e2e/support.ts';
-import { createLaptop, fetchPage } from '../../e2e/up/laptop.ts';
+import { createLaptop } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
-import { loggingCommand, overlaps, WRITE_LOG_DIR, writePeriodsByFile } from '../../e2e/write-log.ts';
+import { clearWriteLogs, overlaps, WRITE_LOG_DIR, writePeriodsByFile } from '../../e2e/write-log.ts';
+import { loadImage } from '../../real-apps/images.ts';
+import { HOST_PATH, type LabApp } from './apps.ts';
 import { type Client, startClient, type Write } from './client.ts';
+import { repairMachine } from './machine-faults.ts';
+import { rowsInNoSnapshot } from './snapshot-rows.ts';
 
-const FIVE_NODES = ['node1', 'node2', 'node3', 'node4', 'node5'];
+export const FIVE_NODES = ['node1', 'node2', 'node3', 'node4', 'node5'];
 export const TTL_SECONDS = 5;
 const ZONE = 'covey.test';
 /** A record in the same zone that covey does not own. */
@@ -22,59 +27,87 @@ export const LAB_OPTIONS = { log: (line: string) => process.stderr.write(`lab: $
 
 const hostOf = (app: string) => `${app}.${ZONE}`;
 
-const compose = (app: string) => `services:
-  web:
-    build: .
-    restart: unless-stopped
-    ports: ["80:8000"]
-${loggingCommand(app)}
-    volumes: ["data:/data", "${WRITE_LOG_DIR}:/writes"]
-volumes:
-  data:
-`;
-
 /** Replaces the lab with new machines. Other test files expect three. */
 export async function recreateLab(nodes: number = NODES.length) {
   await lab.down(LAB_OPTIONS);
   return await lab.up(nodes, LAB_OPTIONS);
 }
 
-async function deployApps(names: readonly string[]): Promise<void> {
+/** Deploys the apps that do not exist yet, and starts those that an interrupted run left stopped. */
+async function ensureApps(apps: readonly LabApp[]): Promise<void> {
+  for (const node of FIVE_NODES) await must(node, 'mkdir', '-p', WRITE_LOG_DIR, HOST_PATH);
+  for (const image of new Set(apps.flatMap(({ images }) => images))) await loadImage(image);
+  const existing = await eventually(records, () => true);
   const laptop = await createLaptop();
-  const deployApp = async (name: string) => {
-    await laptop.write(name, { 'compose.yaml': compose(name), release: 'one\n' }, NOTES_TEMPLATE);
+  const ensureApp = async ({ name, files, upstream }: LabApp) => {
+    await laptop.write(name, files, NOTES_TEMPLATE);
     const writeLog = ['--host-path', WRITE_LOG_DIR, '--share', WRITE_LOG_DIR];
-    await laptop.covey(name, 'up', '--domain', hostOf(name), ...writeLog, '--yes');
-    await fetchPage('node1', hostOf(name), '/release');
+    if (!existing.has(name))
+      await laptop.covey(name, 'up', '--domain', `${hostOf(name)}=${upstream}`, ...writeLog, '--yes');
+    else if (existing.get(name)?.stopped) await laptop.covey(name, 'start', name, '--wait');
   };
   await limited(
-    2,
-    names.map((name) => () => deployApp(name)),
+    3,
+    apps.map((app) => () => ensureApp(app)),
   ).finally(laptop.remove);
+}
+
+/** Undoes the faults of an interrupted run, and loads the working tree's sources into the lab. */
+export async function resumeLab(): Promise<void> {
+  await Promise.all(FIVE_NODES.map(repairMachine));
+  await lab.up(FIVE_NODES.length, LAB_OPTIONS);
 }
 
 export type Cluster = Awaited<ReturnType<typeof startCluster>>;
 
-export async function startCluster(appCount: number) {
-  const machines = await recreateLab(FIVE_NODES.length);
-  const dns = await startDnsServer({ zone: ZONE });
+/** Sets up DNS and the apps in a running lab of five nodes. Reuses those of an earlier run. */
+export async function startCluster(apps: readonly LabApp[]) {
+  const machines = await Promise.all(
+    FIVE_NODES.map(async (name) => ({ name, address: await lab.address(name) })),
+  );
+  const dns = await startDnsServer({ zone: ZONE, reuse: true });
   await dns.update(`update add ${FOREIGN.name}. 60 A ${FOREIGN.address}`);
   const provider = ['--provider', 'rfc2136', '--server', dns.server];
   const set = ['covey', 'dns', 'set', ZONE, ...provider, '--name', `*.${ZONE}`, '--ttl', `${TTL_SECONDS}`];
   const configured = await runOn('node1', set, { input: dns.credentialsText });
   expect(configured.exitCode, configured.stderr).toBe(0);
-  for (const node of FIVE_NODES) await must(node, 'mkdir', '-p', WRITE_LOG_DIR);
-  const apps = Array.from({ length: appCount }, (_, index) => `app${index + 1}`);
-  await deployApps(apps);
+  await ensureApps(apps);
   const ca = await rootCertificate('node1');
   const clients = new Map<string, Client>();
-  /** The nodes that are off or partitioned, each with the function that brings it back. */
+  /** The rows that an earlier check has found in snapshots. */
+  const savedWrites = new Set<Write>();
+  /** The nodes that are off, partitioned or broken, each with the function that brings it back. */
   const lost = new Map<string, (node: string) => Promise<void>>();
   const liveNodes = () => FIVE_NODES.filter((node) => !lost.has(node));
   const anyNode = () => liveNodes()[0] as string;
 
   // `covey status` exits with an error status if it reports a problem.
   const status = async () => JSON.parse((await covey(anyNode(), 'status', '--json')).stdout) as StatusReply;
+
+  /** Returns the master of each app. This costs far less than `status`. */
+  async function masters(): Promise<Map<string, string>> {
+    const all = await eventually(
+      () => records(anyNode()),
+      () => true,
+    );
+    return new Map(apps.map(({ name }) => [name, String(all.get(name)?.master)]));
+  }
+
+  /** Returns the rows of a running app, one per line. Throws if it does not respond with them. */
+  async function readRows(name: string, within?: number): Promise<string> {
+    const { api } = apps.find((app) => app.name === name) as LabApp;
+    const page = await requestVia(anyNode(), { host: hostOf(name), ca, within, ...api.list });
+    if (page.status !== 200) throw new Error(`${name} responded with ${page.status} through ${anyNode()}.`);
+    return api.parse(page.body);
+  }
+
+  const waitForRows = (app: string) =>
+    eventually(
+      () => readRows(app),
+      () => true,
+      120_000,
+      1_000,
+    );
 
   /** Waits until DNS has exactly the addresses of these nodes. */
   async function waitForDns(nodes = liveNodes()): Promise<void> {
@@ -99,42 +132,69 @@ export async function startCluster(appCount: number) {
     );
   }
 
-  /** Waits until all nodes are in DNS, status has no problem, and every app would fail over. */
-  async function waitUntilHealthy(): Promise<void> {
-    await waitForDns(FIVE_NODES);
-    await eventually(
-      status,
-      ({ problems, risks }) =>
-        problems.length === 0 &&
-        risks.filter(({ failover }) => failover === 'automatic').length === apps.length,
-      SETTLE_TIMEOUT_MS,
-      3_000,
-    );
+  /** A crashing worker is intended, and long freezes result from five nodes on one host. */
+  const isExpected = ({ app, reason, subject }: StatusReply['details'][number]) =>
+    reason === 'freeze-long' ||
+    (['container-failing', 'service-down'].includes(reason) &&
+      apps.some(
+        ({ name, crashingService }) => name === app && crashingService && subject.includes(crashingService),
+      ));
+
+  /** Returns the unexpected problems, and the apps that would not fail over. */
+  async function obstacles(): Promise<string[]> {
+    const { details, risks } = await status();
+    const problems = details.filter((each) => each.severity === 'error' && !isExpected(each));
+    return [
+      ...problems.map(({ reason, message }) => `${reason}: ${message}`),
+      ...apps.flatMap(({ name }) => {
+        const risk = risks.find(({ app }) => app === name);
+        return risk?.failover === 'automatic' ? [] : [`${name} would not fail over: ${risk?.reason}`];
+      }),
+    ];
   }
 
-  /** Returns the acknowledged writes that the running app does not have. */
+  /** Waits until all nodes are in DNS, status has no problem, and every app responds and would fail over. */
+  async function waitUntilHealthy(): Promise<void> {
+    await waitForDns(FIVE_NODES);
+    await eventually(obstacles, (all) => all.length === 0, SETTLE_TIMEOUT_MS, 2_000);
+    await Promise.all(apps.map(({ name }) => waitForRows(name)));
+  }
+
+  /** Returns the acknowledged writes that the running app does not have, except those checked before. */
   async function missingWrites(app: string): Promise<Write[]> {
-    const writes = (clients.get(app) as Client).acknowledged();
-    const { body } = await eventually(
-      () => requestVia(anyNode(), { host: hostOf(app), path: '/notes', ca }),
-      (page) => page.status === 200,
-    );
-    const missing = new Set(missingRows(rowsOf(writes), body));
+    const writes = (clients.get(app) as Client).acknowledged().filter((write) => !savedWrites.has(write));
+    const missing = new Set(missingRows(rowsOf(writes), await waitForRows(app)));
     return writes.filter(({ row }) => missing.has(row));
   }
 
   return {
+    apps,
     dns,
     clients,
     liveNodes,
     status,
+    masters,
+    readRows,
     waitForDns,
     waitForReplicas,
     waitUntilHealthy,
     missingWrites,
     startClients(intervalMs: number): void {
-      for (const app of apps)
-        clients.set(app, startClient({ host: hostOf(app), ca, dnsServer: dns.server }, intervalMs));
+      // The apps may have the rows of an earlier run.
+      const prefix = `${Date.now().toString(36)}-`;
+      for (const { name, api } of apps) {
+        const site = { host: hostOf(name), ca, dnsServer: dns.server };
+        clients.set(name, startClient(site, intervalMs, { prefix, requestFor: api.add }));
+      }
+    },
+    /** Waits until every client has written through each address in DNS without a failure. */
+    async waitForClients(): Promise<void> {
+      const since = Date.now();
+      const failing = async () =>
+        [...clients]
+          .filter(([, client]) => !client.hasStreak(since, FIVE_NODES.length))
+          .map(([app, client]) => ({ app, lastFailure: client.failed().at(-1) }));
+      await eventually(failing, (all) => all.length === 0, 90_000);
     },
     stopClients: () => Promise.all([...clients.values()].map((client) => client.stop())),
     async switchOff(node: string): Promise<void> {
@@ -145,7 +205,12 @@ export async function startCluster(appCount: number) {
       lost.set(node, lab.heal);
       await lab.partition(node);
     },
-    /** Boots or reconnects all lost nodes. */
+    /** Injects a fault of `machine-faults.ts`, and sends no more commands to the node. */
+    async breakNode(node: string, fault: (node: string) => Promise<unknown>): Promise<void> {
+      lost.set(node, repairMachine);
+      await fault(node);
+    },
+    /** Boots, reconnects or repairs all lost nodes. */
     async restoreNodes(): Promise<void> {
       await Promise.all([...lost].map(([node, restore]) => restore(node)));
       lost.clear();
@@ -164,34 +229,33 @@ export async function startCluster(appCount: number) {
     },
     /**
      * Checks that no app ever ran on two nodes, that every acknowledged row is in its app or in a
-     * snapshot, and that DNS was never empty. All nodes must be running.
-     * @returns the number of rows that are only in snapshots
+     * snapshot, and that DNS was never empty. All nodes must be running. Clears the write logs.
+     * @returns the number of rows since the last call that are only in snapshots
      */
     async expectInvariants(): Promise<number> {
       const logs = await Promise.all(FIVE_NODES.map(writePeriodsByFile));
-      let onlyInSnapshots = 0;
-      for (const [app, client] of clients) {
-        const periods = logs.flatMap((files) => files.get(app) ?? []);
-        expect(periods, `write log of ${app}`).not.toEqual([]);
-        expect(overlaps(periods), `two writers of ${app}`).toEqual([]);
-        expect(client.emptyResponses(), `empty DNS responses for ${app}`).toBe(0);
-        const rows = rowsOf(await missingWrites(app));
-        onlyInSnapshots += rows.length;
-        if (rows.length === 0) continue;
+      await clearWriteLogs(FIVE_NODES);
+      const savedBefore = savedWrites.size;
+      for (const app of apps) {
+        const { name, writeLogs } = app;
+        const periodsIn = (file: string) => logs.flatMap((files) => files.get(file) ?? []);
+        for (const file of writeLogs) expect(periodsIn(file), `write log ${file}`).not.toEqual([]);
+        expect(overlaps(writeLogs.flatMap(periodsIn)), `two writers of ${name}`).toEqual([]);
+        expect(clients.get(name)?.emptyResponses(), `empty DNS responses for ${name}`).toBe(0);
+      }
+      const checkRows = async (app: LabApp) => {
+        const missing = await missingWrites(app.name);
         await eventually(
-          async () => ({ app, lostRows: missingRows(rows, await rowsInSnapshots(app, FIVE_NODES)) }),
+          async () => ({ app: app.name, lostRows: await rowsInNoSnapshot(app, rowsOf(missing), FIVE_NODES) }),
           ({ lostRows }) => lostRows.length === 0,
+          60_000,
+          2_000,
         );
-      }
+        for (const write of missing) savedWrites.add(write);
+      };
+      await Promise.all(apps.map(checkRows));
       expect(await dns.query(FOREIGN.name)).toEqual([FOREIGN.address]);
-      return onlyInSnapshots;
-    },
-    /** Prints the end of each peer's log, because the machines are removed after the test. */
-    async printLogs(): Promise<void> {
-      for (const node of FIVE_NODES) {
-        const { stdout, stderr } = await runOn(node, ['docker', 'logs', '--tail', '300', 'covey-peer']);
-        process.stdout.write(`== ${node}\n${stdout}${stderr}`);
-      }
+      return savedWrites.size - savedBefore;
     },
   };
 }

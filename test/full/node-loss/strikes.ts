@@ -3,32 +3,27 @@ import { expect } from 'vitest';
 import { arm } from '../../e2e/fault-injection.ts';
 import { eventually, must } from '../../e2e/support.ts';
 import type { Cluster } from './cluster.ts';
-
-/** Injects a fault into a healthy cluster. The caller brings the lost nodes back. */
-type NodeStrike = (cluster: Cluster, random: () => number) => Promise<void>;
-
-const pick = (nodes: readonly string[], random: () => number) =>
-  nodes[Math.floor(random() * nodes.length)] as string;
+import { type NodeStrike, pick, readPromise } from './promise.ts';
 
 /** Returns the master of a random app, because a node without apps would test little. */
 async function pickMaster(cluster: Cluster, random: () => number): Promise<string> {
-  const masters = (await cluster.status()).risks.map(({ master }) => master);
-  return pick(masters, random);
-}
-
-async function waitForRecovery(cluster: Cluster): Promise<void> {
-  await cluster.waitForDns();
-  await cluster.waitForReplicas();
+  const masters = await cluster.masters();
+  return pick([...masters.values()], random);
 }
 
 const waitForFailover = (cluster: Cluster, node: string) =>
-  eventually(cluster.status, ({ risks }) => risks.every(({ master }) => master !== node), 120_000, 3_000);
+  eventually(cluster.masters, (masters) => ![...masters.values()].includes(node), 120_000, 1_000);
 
+/** The strikes that switch nodes off, disconnect them, or interrupt DNS. */
 export const NODE_STRIKES: Record<string, NodeStrike> = {
   'two nodes are switched off one after the other': async (cluster, random) => {
     for (let losses = 0; losses < 2; losses++) {
-      await cluster.switchOff(await pickMaster(cluster, random));
-      await waitForRecovery(cluster);
+      const node = await pickMaster(cluster, random);
+      const promise = await readPromise(cluster);
+      await cluster.switchOff(node);
+      await promise.expectFailover(node);
+      await cluster.waitForDns();
+      if (losses === 0) await cluster.waitForReplicas();
     }
   },
 
@@ -41,15 +36,18 @@ export const NODE_STRIKES: Record<string, NodeStrike> = {
   },
 
   'a node is cut off': async (cluster, random) => {
-    await cluster.partition(await pickMaster(cluster, random));
-    await pause(random() * 26_000); // The random duration may or may not be long enough for a failover.
+    const node = await pickMaster(cluster, random);
+    const promise = await readPromise(cluster);
+    await cluster.partition(node);
+    await promise.expectFailover(node);
   },
 
   'a node flaps': async (cluster, random) => {
     const node = await pickMaster(cluster, random);
-    for (let flaps = 0; flaps < 3; flaps++) {
+    // The last absence may end before, during or after a failover.
+    for (const longestMs of [12_000, 12_000, 26_000]) {
       await cluster.partition(node);
-      await pause(3_000 + random() * 9_000); // The time for which the node is gone.
+      await pause(3_000 + random() * (longestMs - 3_000)); // The time for which the node is gone.
       await cluster.restoreNodes();
       await pause(random() * 5_000); // The time for which the node is back.
     }

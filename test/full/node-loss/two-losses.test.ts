@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../e2e/support.ts';
-import { type Cluster, recreateLab, startCluster, TTL_SECONDS } from './cluster.ts';
+import { builtNotesApps } from './apps.ts';
+import { type Cluster, FIVE_NODES, recreateLab, startCluster, TTL_SECONDS } from './cluster.ts';
+import { readLogs } from './machine-faults.ts';
 
 const MAX_OUTAGE_MS = (20 + TTL_SECONDS) * 1_000;
 const MAX_REBUILD_MS = 120_000;
@@ -9,7 +11,8 @@ let cluster: Cluster;
 const failedOver: { app: string; node: string }[] = [];
 
 beforeAll(async () => {
-  cluster = await startCluster(10);
+  await recreateLab(FIVE_NODES.length);
+  cluster = await startCluster(builtNotesApps(10));
   await cluster.waitUntilHealthy();
   cluster.startClients(1_000);
   // Write for longer than the replication interval, so that the replicas contain rows.
@@ -18,7 +21,12 @@ beforeAll(async () => {
     (rows) => rows > 35,
   );
 }, 1_200_000);
-beforeEach(({ onTestFailed }) => onTestFailed(cluster.printLogs));
+beforeEach(({ onTestFailed }) =>
+  onTestFailed(async () => {
+    for (const [name, text] of await readLogs(FIVE_NODES))
+      process.stdout.write(`== ${name}\n${text.split('\n').slice(-300).join('\n')}`);
+  }),
+);
 afterAll(async () => {
   await cluster?.stopClients();
   await recreateLab();
