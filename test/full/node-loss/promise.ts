@@ -14,9 +14,15 @@ const RECOVERY_TIMEOUT_MS = 120_000;
 /** A slave takes over from a machine that still responds after 30 s without a renewal. */
 const FAILOVER_WINDOW_MS = 40_000;
 
-/** Reads which apps would fail over. Call it just before a fault. */
-export async function readPromise(cluster: Cluster) {
-  const promised = (await cluster.status()).risks.filter(({ failover }) => failover === 'automatic');
+/** Reads which apps would fail over, once all apps of `node` would. Call it just before a fault of that node. */
+export async function readPromise(cluster: Cluster, node: string) {
+  const risks = await eventually(
+    async () => (await cluster.status()).risks,
+    (all) => all.every(({ master, failover }) => master !== node || failover === 'automatic'),
+    30_000,
+    1_000,
+  );
+  const promised = risks.filter(({ failover }) => failover === 'automatic');
 
   /** Waits until the apps respond from other nodes than `lostNode`. Returns when each first did. */
   async function waitUntilServed(lostNode?: string): Promise<Map<string, number>> {
@@ -38,10 +44,8 @@ export async function readPromise(cluster: Cluster) {
   }
 
   return {
-    apps: promised.map(({ app }) => app),
-
     /** Expects the node's apps to serve from other nodes, and all others to serve too, while the fault lasts. */
-    async expectFailover(node: string, { faultAt = Date.now(), limitMs = RECOVERY_TIMEOUT_MS } = {}) {
+    async expectFailover({ faultAt = Date.now(), limitMs = RECOVERY_TIMEOUT_MS } = {}) {
       expect(
         promised.map(({ master }) => master),
         'masters of the apps with automatic failover',

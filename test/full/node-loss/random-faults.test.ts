@@ -51,7 +51,7 @@ const secondsSince = (time: number) => Math.round((Date.now() - time) / 1_000);
 
 let tally: z.infer<typeof tallySchema>;
 let cluster: Cluster | undefined;
-let isComplete = false;
+let hasPassed = false;
 
 const saveTally = () => writeFile(TALLY_FILE, JSON.stringify(tally));
 
@@ -87,7 +87,12 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.stopClients();
-  if (isComplete) return void (await recreateLab());
+  if (hasPassed) {
+    if (IS_RESUMABLE && CHOSEN.length < STRIKES.length)
+      print('The lab keeps five nodes for the other strikes.\n');
+    else await recreateLab();
+    return;
+  }
   const files = await collectEvidence();
   // This also deletes the state directory.
   if (!IS_RESUMABLE) await recreateLab();
@@ -154,5 +159,5 @@ it(`five nodes recover from ${ROUNDS} rounds of faults without a command (seed $
   print(`seed ${SEED}: ${JSON.stringify(tally)}\n`);
   // With fewer rows, the test would be meaningless.
   expect(tally.rows).toBeGreaterThan(ROUNDS);
-  isComplete = true;
+  hasPassed = true;
 });

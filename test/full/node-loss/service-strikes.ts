@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { eventually, must, runOn } from '../../e2e/support.ts';
+import { eventually, must } from '../../e2e/support.ts';
 import { createLaptop } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { APP, HOST_PATH } from './apps.ts';
@@ -24,29 +24,23 @@ const pickMaster = (cluster: Cluster, random: () => number) =>
 const riskOf = async (cluster: Cluster, name: string) =>
   (await cluster.status()).risks.find(({ app }) => app === name);
 
-const waitUntilAutomatic = (cluster: Cluster, app: string) =>
-  eventually(
-    () => riskOf(cluster, app),
-    (risk) => risk?.failover === 'automatic',
-    30_000,
-    1_000,
-  );
-
 async function expectEveryRow(cluster: Cluster, apps: readonly string[]): Promise<void> {
   for (const app of apps) expect(await cluster.missingWrites(app), `rows that ${app} has lost`).toEqual([]);
 }
 
 /** Returns the start time of each app container, except those that crash on purpose. */
-async function containerStarts(): Promise<string[]> {
+async function containerStarts({ apps }: Cluster): Promise<string[]> {
   const script = `docker inspect --format '{{.Name}} {{.State.StartedAt}}' $(docker ps --quiet)`;
   const outputs = await Promise.all(FIVE_NODES.map((node) => must(node, 'sh', '-c', script)));
   const lines = outputs.flatMap((output) => output.trim().split('\n'));
-  return lines.filter((line) => !line.startsWith('/covey-') && !line.includes('-worker-')).sort();
+  return lines
+    .filter((line) => apps.some(({ name }) => line.startsWith(`/${name}-`)) && !line.includes('-worker-'))
+    .sort();
 }
 
 /** Expects that no request fails and no app restarts, both without these agents and when they return. */
 async function killAgents(cluster: Cluster, nodes: readonly string[]): Promise<void> {
-  const before = await containerStarts();
+  const before = await containerStarts(cluster);
   const since = Date.now();
   const failures = () =>
     [...cluster.clients].flatMap(([app, client]) =>
@@ -63,7 +57,7 @@ async function killAgents(cluster: Cluster, nodes: readonly string[]): Promise<v
   await cluster.waitUntilHealthy();
   await cluster.waitForClients();
   expect(failures(), 'failed requests').toEqual([]);
-  expect(await containerStarts()).toEqual(before);
+  expect(await containerStarts(cluster)).toEqual(before);
 }
 
 /** Returns a strike that breaks a master until its apps serve from their slaves. */
@@ -71,9 +65,9 @@ const breaksMaster =
   (fault: (node: string, random: () => number) => Promise<unknown>): NodeStrike =>
   async (cluster, random) => {
     const node = await pickMaster(cluster, random);
-    const promise = await readPromise(cluster);
+    const promise = await readPromise(cluster, node);
     await cluster.breakNode(node, () => fault(node, random));
-    await promise.expectFailover(node, { limitMs: BROKEN_MACHINE_LIMIT_MS });
+    await promise.expectFailover({ limitMs: BROKEN_MACHINE_LIMIT_MS });
   };
 
 /** Like `breaksMaster`, for a fault in which the peer hands the apps over with all their data. */
@@ -89,7 +83,7 @@ const disturbsMaster =
   (fault: (node: string, random: () => number) => Promise<unknown>): NodeStrike =>
   async (cluster, random) => {
     const node = await pickMaster(cluster, random);
-    const promise = await readPromise(cluster);
+    const promise = await readPromise(cluster, node);
     process.stdout.write(`${node}; `);
     const faultAt = Date.now();
     await fault(node, random);
@@ -119,19 +113,19 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
 
   'the peer dies and its node is cut off': async (cluster, random) => {
     const node = await pickMaster(cluster, random);
-    const promise = await readPromise(cluster);
+    const promise = await readPromise(cluster, node);
     await cluster.breakNode(node, faults.killPeer);
     const faultAt = Date.now();
     await pause(1_000 + random() * 3_000); // The slave cannot tell such a short gap from a power cut.
     await lab.partition(node);
-    await promise.expectFailover(node, { faultAt, limitMs: BROKEN_MACHINE_LIMIT_MS });
+    await promise.expectFailover({ faultAt, limitMs: BROKEN_MACHINE_LIMIT_MS });
   },
 
   'the peer is killed during a freeze': async (cluster) => {
     const node = await masterOf(cluster, APP.twoVolumes);
-    const promise = await readPromise(cluster);
+    const promise = await readPromise(cluster, node);
     await cluster.breakNode(node, () => faults.killPeerDuringFreeze(node, `${APP.twoVolumes}-web-1`));
-    await promise.expectFailover(node, { limitMs: BROKEN_MACHINE_LIMIT_MS });
+    await promise.expectFailover({ limitMs: BROKEN_MACHINE_LIMIT_MS });
   },
 
   'the peer is restarted': disturbsMaster((node) => must(node, 'docker', 'restart', 'covey-peer')),
@@ -153,14 +147,14 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
     const deploying = laptop.attempt(APP.built, ['up', '--name', APP.built, '--yes', '--wait']);
     try {
       const isBuilding = 'until pgrep -fx "sleep 101"; do sleep 0.5; done';
-      const first = await Promise.race([runOn(node, ['timeout', '60', 'sh', '-c', isBuilding]), deploying]);
-      if ('all' in first) throw new Error(`covey up exited before the build:\n${first.all}`);
-      expect(first.exitCode, `exit status of the wait for the build on ${node}`).toBe(0);
-      const promise = await readPromise(cluster);
-      expect(promise.apps).toContain(APP.built);
+      const earlyExit = deploying.then(({ all }) => {
+        throw new Error(`covey up exited before the build:\n${all}`);
+      });
+      await Promise.race([must(node, 'timeout', '60', 'sh', '-c', isBuilding), earlyExit]);
+      const promise = await readPromise(cluster, node);
       await cluster.switchOff(node);
       deploying.kill('SIGKILL');
-      await promise.expectFailover(node);
+      await promise.expectFailover();
     } finally {
       deploying.kill('SIGKILL');
       await laptop.remove();
@@ -172,8 +166,7 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
     const node = await masterOf(cluster, app);
     const other = FIVE_NODES.find((each) => each !== node) as string;
     await must(other, 'covey', 'stop', app, '--wait');
-    await waitUntilAutomatic(cluster, app);
-    const promise = await readPromise(cluster);
+    const promise = await readPromise(cluster, node);
     await cluster.switchOff(node);
     const faultAt = Date.now();
     await eventually(
@@ -183,7 +176,7 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
       1_000,
     );
     await must(other, 'covey', 'start', app, '--wait');
-    await promise.expectFailover(node, { faultAt });
+    await promise.expectFailover({ faultAt });
     await expectEveryRow(cluster, [app]);
   },
 

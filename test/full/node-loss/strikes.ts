@@ -19,9 +19,9 @@ export const NODE_STRIKES: Record<string, NodeStrike> = {
   'two nodes are switched off one after the other': async (cluster, random) => {
     for (let losses = 0; losses < 2; losses++) {
       const node = await pickMaster(cluster, random);
-      const promise = await readPromise(cluster);
+      const promise = await readPromise(cluster, node);
       await cluster.switchOff(node);
-      await promise.expectFailover(node);
+      await promise.expectFailover();
       await cluster.waitForDns();
       if (losses === 0) await cluster.waitForReplicas();
     }
@@ -37,9 +37,9 @@ export const NODE_STRIKES: Record<string, NodeStrike> = {
 
   'a node is cut off': async (cluster, random) => {
     const node = await pickMaster(cluster, random);
-    const promise = await readPromise(cluster);
+    const promise = await readPromise(cluster, node);
     await cluster.partition(node);
-    await promise.expectFailover(node);
+    await promise.expectFailover();
   },
 
   'a node flaps': async (cluster, random) => {
