@@ -1,4 +1,4 @@
-/** The options of the rsync client on the master, which receives the files of an import. */
+/** The options of the rsync client that receives the files of an import, or an app's last state. */
 export const RSYNC_RECEIVER_OPTIONS = [
   '--recursive',
   '--links',
@@ -28,6 +28,18 @@ export const RSYNC_SENDER_ARGUMENTS = [
   '--numeric-ids',
   '--inplace',
 ] as const;
+
+/** rsync starts this instead of ssh. It ends when the caller closes the stream, as ssh would. */
+const RELAY_COMMAND = `sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3' sh`;
+
+/** Moves the caller's stream to the descriptors 3 and 4, and rsync's own output to standard error. */
+const REDIRECT_SCRIPT = 'exec "$@" 3<&0 4>&1 1>&2 < /dev/null';
+
+/** Returns the command of a receiving client whose standard input and output lead to the sender. */
+export function relayedRsyncClient(options: readonly string[], target: string): [string, ...string[]] {
+  const rsync = ['rsync', ...options, '--blocking-io', `--rsh=${RELAY_COMMAND}`, 'old-host:/source/', target];
+  return ['sh', '-c', REDIRECT_SCRIPT, 'sh', ...rsync];
+}
 
 const PARTIAL_TRANSFER_STATUS = 23;
 const VANISHED_FILES_STATUS = 24;

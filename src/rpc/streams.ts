@@ -17,6 +17,9 @@ import { secureContextOf, type TlsMaterial } from './tls.ts';
 
 /** The ALPN names of the protocols that share a peer's port with gRPC. */
 export const volumeProtocol = 'covey-volume/1';
+
+/** The ALPN name for the files of live volumes, which a master sends if it cannot send snapshots. */
+export const filesProtocol = 'covey-files/1';
 export const imageProtocol = 'covey-image/1';
 export const releaseProtocol = 'covey-release/1';
 

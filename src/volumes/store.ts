@@ -83,6 +83,14 @@ export interface VolumeStore {
    * them exists. Errors: `not-found`.
    */
   snapshotSet(volumes: readonly string[], options?: SnapshotSetOptions): Promise<Record<string, string>>;
+  /**
+   * Like `snapshotSet`, from other subvolumes than the live ones.
+   * @param sources the path of the subvolume for each volume
+   */
+  snapshotSetFrom(
+    sources: ReadonlyMap<string, string>,
+    options?: SnapshotSetOptions,
+  ): Promise<Record<string, string>>;
   /** Copies snapshots of different volumes into a new set. Otherwise the same as `snapshotSet`. */
   promoteSet(snapshots: readonly string[], options?: BtrfsOptions): Promise<Record<string, string>>;
   /**
@@ -140,6 +148,8 @@ export interface VolumeStore {
 
 interface SnapshotSetOptions extends BtrfsOptions {
   isForReplication?: boolean | undefined;
+  /** The set gets a later date than this, in microseconds. */
+  after?: number | undefined;
   /** Runs the creation of the snapshots, for example while the volumes' writers are frozen. */
   around?: ((snapshot: () => Promise<void>) => Promise<void>) | undefined;
 }
@@ -169,9 +179,13 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
   const snapshotPath = (snapshot: string) => path.join(snapshotsDir, assertSnapshotName(snapshot).name);
 
   /** Acquires the locks in a fixed order, so that two callers cannot wait for each other. */
-  function allLocked<T>(volumes: readonly string[], work: () => Promise<T>): Promise<T> {
+  function allLocked<T>(
+    volumes: readonly string[],
+    work: () => Promise<T>,
+    signal?: AbortSignal,
+  ): Promise<T> {
     const [first, ...others] = [...new Set(volumes)].sort();
-    return first === undefined ? work() : locked(first, () => allLocked(others, work));
+    return first === undefined ? work() : locked(first, () => allLocked(others, work, signal), signal);
   }
 
   async function existingVolumePath(volume: string): Promise<string> {
@@ -186,14 +200,14 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
   /** @param sources the path to snapshot for each volume */
   async function snapshotPathsAsSet(
     sources: ReadonlyMap<string, string>,
-    { signal, isForReplication = false, around = (snapshot) => snapshot() }: SnapshotSetOptions,
+    { signal, isForReplication = false, after = 0, around = (snapshot) => snapshot() }: SnapshotSetOptions,
   ): Promise<Record<string, string>> {
     const own = (await Promise.all([...sources.keys()].map(snapshotList.namesOf))).flat();
     // The old master may still have a diverged snapshot as a plain one.
     const preceding = [undefined, DIVERGED_LABEL].flatMap((label) => precedingSnapshotsOf(own, label));
     const members: Record<string, string> = {};
     await around(async () => {
-      const stamp = setStampFrom(nextSnapshotStamp(preceding), isForReplication);
+      const stamp = setStampFrom(nextSnapshotStamp([...preceding, { at: after }]), isForReplication);
       // Concurrent snapshots share a transaction, which is faster than one for each.
       const outcomes = await Promise.allSettled(
         [...sources].map(([volume, source]) => {
@@ -310,11 +324,18 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     },
 
     snapshotSet: (volumes, options = {}) =>
-      allLocked(volumes, async () => {
-        const sources = new Map<string, string>();
-        for (const volume of volumes) sources.set(volume, await existingVolumePath(volume));
-        return snapshotPathsAsSet(sources, options);
-      }),
+      allLocked(
+        volumes,
+        async () => {
+          const sources = new Map<string, string>();
+          for (const volume of volumes) sources.set(volume, await existingVolumePath(volume));
+          return snapshotPathsAsSet(sources, options);
+        },
+        options.signal,
+      ),
+
+    snapshotSetFrom: (sources, options = {}) =>
+      allLocked([...sources.keys()], () => snapshotPathsAsSet(sources, options), options.signal),
 
     async promoteSet(names, options = {}) {
       const parsed = names.map(assertSnapshotName);

@@ -8,6 +8,10 @@ import { runCommand } from '../../src/lib/command.ts';
 export interface BtrfsMount {
   /** The mount point. */
   path: string;
+  /** Makes all writes to the disk fail. The next commit or fsync turns the file system read-only. */
+  failWrites(): Promise<void>;
+  /** Ends `failWrites`, and mounts the file system again. */
+  repair(): Promise<void>;
   /** Unmounts the file system and deletes its image file. */
   dispose(): Promise<void>;
 }
@@ -24,6 +28,14 @@ export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
   await runCommand('mount', ['-o', 'loop', image, mount]);
   return {
     path: mount,
+    async failWrites() {
+      await runCommand('chattr', ['+i', image]);
+    },
+    async repair() {
+      await runCommand('chattr', ['-i', image]);
+      await runCommand('umount', [mount]);
+      await runCommand('mount', ['-o', 'loop', image, mount]);
+    },
     async dispose() {
       await runCommand('umount', [mount]);
       await rm(directory, { recursive: true });

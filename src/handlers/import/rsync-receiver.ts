@@ -2,7 +2,12 @@ import type { ImportDataInput__Output as ImportDataInput } from '../../generated
 import { lastLines } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
-import { escapeWildcards, hasRsyncSucceeded, RSYNC_RECEIVER_OPTIONS } from '../../lib/rsync.ts';
+import {
+  escapeWildcards,
+  hasRsyncSucceeded,
+  RSYNC_RECEIVER_OPTIONS,
+  relayedRsyncClient,
+} from '../../lib/rsync.ts';
 import { type RequestReader, readDataMessages, unexpectedMessageError } from './request-stream.ts';
 import { runInVolumeSandbox, SANDBOX_VOLUME_PATH, type SandboxExit } from './sandbox.ts';
 import { storeFullError } from './volume-space.ts';
@@ -30,12 +35,6 @@ while (my $name = <STDIN>) {
   ($status[3] > 1 ? unlink $path : utime time, 86413, $path) or die "$path: $!\\n";
 }`;
 
-/** rsync starts this instead of ssh. It ends when the caller closes the stream, as ssh would. */
-const RELAY_COMMAND = `sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3' sh`;
-
-/** Moves the caller's stream to the descriptors 3 and 4, and rsync's own output to standard error. */
-const REDIRECT_SCRIPT = 'exec "$@" 3<&0 4>&1 1>&2 < /dev/null';
-
 /** Other attributes belong to the old host's security modules or file system, and need SYS_ADMIN. */
 const XATTR_FILTERS = ['+xr user.*', '+xr security.capability', '-xr *'];
 
@@ -50,23 +49,22 @@ export async function* receiveWithRsync(
   signal: AbortSignal,
 ): AsyncGenerator<Buffer, number> {
   const { sparse } = yield* invalidateChangedFiles(target, requests, signal);
-  const rsync = [
-    'rsync',
+  const options = [
     ...RSYNC_RECEIVER_OPTIONS,
     ...(sparse ? ['--sparse'] : []),
     ...XATTR_FILTERS.map((rule) => `--filter=${rule}`),
     ...target.exclude.map((directory) => `--exclude=/${escapeWildcards(directory)}/*`),
     '--stats',
     '--no-human-readable',
-    '--blocking-io',
-    `--rsh=${RELAY_COMMAND}`,
-    'old-host:/source/',
-    `${SANDBOX_VOLUME_PATH}/`,
   ];
-  const exit = yield* runInVolumeSandbox(target.path, ['sh', '-c', REDIRECT_SCRIPT, 'sh', ...rsync], {
-    input: (finished) => readDataMessages(requests, finished),
-    signal,
-  });
+  const exit = yield* runInVolumeSandbox(
+    target.path,
+    relayedRsyncClient(options, `${SANDBOX_VOLUME_PATH}/`),
+    {
+      input: (finished) => readDataMessages(requests, finished),
+      signal,
+    },
+  );
   if (!hasRsyncSucceeded(exit, target.final)) throw receiveError(target, exit);
   return Number(/^Number of regular files transferred: (\d+)/m.exec(exit.errors)?.[1] ?? 0);
 }

@@ -21,6 +21,7 @@ import { createVolumeReplicator } from './jobs/replicate-volume.ts';
 import { replicationJobs } from './jobs/replication-jobs.ts';
 import { setReplicationJobs } from './jobs/set-replication-jobs.ts';
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
+import { createLastStateSender, type SendLastState } from './last-state/last-state.ts';
 import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
 import { VOLUME_ACCESS_RULES } from './rules.ts';
@@ -47,6 +48,7 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
     checkClock: VolumesFeature['checkClock'];
   };
   purger: Pick<Purger, 'sweep'>;
+  sendLastState: SendLastState;
   /** Set when the replication state of a volume changes. */
   replicationChanges: Watched<void>;
 }
@@ -113,6 +115,7 @@ export async function volumesFeature({
         checkClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
     },
     purger,
+    sendLastState: createLastStateSender({ gate, store, sets, replicas, transfers, logger }),
     replicationChanges,
     rules: VOLUME_ACCESS_RULES,
     handlers: {

@@ -104,10 +104,35 @@ const release = z.object({
   unpacks,
 });
 
+/**
+ * The protocol for the files of live volumes. S is the sender and R is the receiver:
+ *   S files     the volumes, and a date that the new snapshots must follow
+ *   For each volume:
+ *     R compare the date of the snapshot that R updates, or null if it has none
+ *     S (data)  the paths of the files that have changed since, followed by `end`
+ *     R, S      rsync's protocol as data. R starts. Each side sends `end` if its rsync succeeded.
+ *   S settled   the data may be used
+ *   R published the new snapshot set, by volume
+ * Dates are in microseconds.
+ */
+const files = [
+  z.object({
+    kind: z.literal('files'),
+    version: z.literal(1),
+    app: name,
+    operation: name,
+    volumes: z.array(z.object({ volume: name, copyOnWrite: z.boolean() })).min(1),
+    after: z.int().nonnegative(),
+  }),
+  z.object({ kind: z.literal('compare'), since: z.int().nullable(), unpacks }),
+  z.object({ kind: z.literal('published'), snapshots: z.record(name, snapshot) }),
+] as const;
+
 const message = z.discriminatedUnion('kind', [
   hello,
   ...images,
   release,
+  ...files,
   z.object({
     kind: z.literal('answer'),
     have: z.boolean(),

@@ -26,7 +26,7 @@ export interface VolumeReceiverDeps {
    * error. It is called before any data is received, and again just before the snapshot is
    * published, because the sender may have lost the app in between.
    */
-  admit: (request: Mandate & { volume: string; snapshot: string; from: string }) => Promise<void>;
+  admit: (request: Mandate & { volume: string; snapshot?: string; from: string }) => Promise<void>;
   log: { info(fields: object, message: string): void; warn(fields: object, message: string): void };
   times?: Partial<LinkTimeouts> | undefined;
 }

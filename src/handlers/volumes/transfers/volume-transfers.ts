@@ -4,22 +4,27 @@ import { MEGABYTE } from '../../../lib/bytes.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { RawProtocol } from '../../../rpc/listener.ts';
 import { addressOf } from '../../../rpc/peer-client.ts';
-import { acceptStreams, openPeerStream, volumeProtocol } from '../../../rpc/streams.ts';
+import { acceptStreams, filesProtocol, openPeerStream, volumeProtocol } from '../../../rpc/streams.ts';
 import type { TlsMaterial } from '../../../rpc/tls.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { createVolumeGuard, type VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { handOff } from '../../../volumes/transfer/handoff.ts';
+import { createTransferLink } from '../../../volumes/transfer/link.ts';
 import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/pins.ts';
 import { createTransferPriority } from '../../../volumes/transfer/priority.ts';
 import type { TransferProgress } from '../../../volumes/transfer/progress.ts';
 import { createRateLimiter, type RateLimiter } from '../../../volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver, type VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
+import { createLiveFilesReceiver } from '../last-state/receive-files.ts';
+import { type LiveFilesRequest, sendLiveFiles } from '../last-state/send-files.ts';
 
 /** Sends volumes to other nodes and receives volumes from them. */
 export interface VolumeTransfers {
   handOff: SendVolumeToNode;
+  /** See `sendLiveFiles`. It fails if the other node is older than version 0.4.0. */
+  sendFiles(to: string, request: LiveFilesRequest, signal: AbortSignal): Promise<Record<string, string>>;
   /** Returns whether another node is known to have the snapshot too. */
   isShared(snapshot: string, node: string): boolean;
   /** Returns whether a running or future transfer needs the snapshot. */
@@ -55,13 +60,12 @@ export async function startVolumeTransfers(deps: {
     admit,
   });
   const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
+  const receiveFiles = createLiveFilesReceiver({ store, guard, admit, logger });
+  const filesAcceptor = acceptStreams({ name: filesProtocol, handle: receiveFiles, logger });
 
-  const open = async (name: string, signal: AbortSignal | undefined) => {
+  const open = async (name: string, signal: AbortSignal | undefined, protocol: string = volumeProtocol) => {
     const host = await addressOf(name, address);
-    return openPeerStream(
-      { host, port: config.listen.port, name },
-      { tls, protocol: volumeProtocol, signal },
-    );
+    return openPeerStream({ host, port: config.listen.port, name }, { tls, protocol, signal });
   };
 
   const common = { store, pins, log: logger, open };
@@ -90,13 +94,19 @@ export async function startVolumeTransfers(deps: {
         withLock(`${volume} on its way to ${to}`, () => priority.foreground(send), signal);
       return guard.transfer(volume, background ? send : sendInTurn);
     },
+    sendFiles: async (to, request, signal) => {
+      const link = createTransferLink(await open(to, signal, filesProtocol), { other: to, signal, pace });
+      return priority.foreground(() => sendLiveFiles(link, store, request));
+    },
     isShared: (snapshot, node) => pins.common(assertSnapshotName(snapshot).volume, node).includes(snapshot),
     isPinned: pins.isPinned,
     pins,
     guard,
     pace,
-    protocols: { [volumeProtocol]: acceptor.protocol },
-    close: acceptor.close,
+    protocols: { [volumeProtocol]: acceptor.protocol, [filesProtocol]: filesAcceptor.protocol },
+    close: async () => {
+      await Promise.all([acceptor.close(), filesAcceptor.close()]);
+    },
   };
 }
 

@@ -47,10 +47,10 @@ interface Slave {
  * Starts a node that only receives replicas. It listens on a free port, or on the port of a slave
  * that has stopped.
  */
-export async function startSlave(root: string, port = 0): Promise<Slave> {
-  const { store, transfers } = await openVolumes('node2', root, 1);
+export async function startSlave(root: string, port = 0, node: 'node1' | 'node2' = 'node2'): Promise<Slave> {
+  const { store, transfers } = await openVolumes(node, root, 1);
   const server = await startServer(
-    tls.node2,
+    tls[node],
     {},
     {
       config: { listen: { host: '127.0.0.1', port }, insecure: false },
@@ -69,7 +69,7 @@ export async function startSlave(root: string, port = 0): Promise<Slave> {
  * Opens a node's volume store and starts its transfers, as the peer does. `port` is the other
  * node's port.
  */
-async function openVolumes(node: 'node1' | 'node2', root: string, port: number) {
+export async function openVolumes(node: 'node1' | 'node2', root: string, port: number) {
   await mkdir(root, { recursive: true });
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
   cleanup.add(() => rm(state, { recursive: true, force: true }));
@@ -89,9 +89,11 @@ async function openVolumes(node: 'node1' | 'node2', root: string, port: number) 
 }
 
 /** Sets up a master with the volume `db`, its slave, and the app's record in Consul. */
-export async function setUpReplication() {
+export async function setUpReplication(masterDisk?: BtrfsMount) {
   const name = `shop${++count}`;
-  const [masterRoot = '', slaveRoot = ''] = disks.map((disk) => path.join(disk.path, name));
+  const [masterRoot = '', slaveRoot = ''] = disks.map((disk, index) =>
+    path.join(((index === 0 && masterDisk) || disk).path, name),
+  );
   const slave = await startSlave(slaveRoot);
   const { store, transfers, state } = await openVolumes('node1', masterRoot, slave.port);
   await store.create('db');

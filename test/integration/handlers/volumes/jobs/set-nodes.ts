@@ -5,6 +5,7 @@ import { setReplicationJobs } from '../../../../../src/handlers/volumes/jobs/set
 import { createReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { createSnapshotSets } from '../../../../../src/handlers/volumes/sets/snapshot-sets.ts';
 import { openReplicationStates } from '../../../../../src/volumes/replicas.ts';
+import type { BtrfsMount } from '../../../../support/btrfs.ts';
 import { logger } from '../../../peer/support.ts';
 import { setUpReplication } from './replication-nodes.ts';
 
@@ -17,8 +18,8 @@ const ACTIONS = {
 };
 
 /** Like `setUpReplication`, for a stopped app with settings. Its third volume was never created. */
-export async function setUpSetReplication() {
-  const nodes = await setUpReplication();
+export async function setUpSetReplication(masterDisk?: BtrfsMount) {
+  const nodes = await setUpReplication(masterDisk);
   const { name, store, transfers, state, kv } = nodes;
   await store.create('files');
   const placement = { master: 'node1', slave: 'node2', volumes: [...SET_VOLUMES, 'unused'] };
@@ -38,15 +39,16 @@ export async function setUpSetReplication() {
   const replicas = await openReplicationStates(state, logger);
   /** The errors with which the transfers of volumes fail. */
   const faults = new Map<string, Error>();
+  const gate = createReplicationGate({
+    node: 'node1',
+    kv,
+    fences: { passCount: () => 0 },
+    lease: { covers: () => false, forbids: () => false },
+    consulHasLeader: () => true,
+  });
   const kind = setReplicationJobs({
     node: 'node1',
-    gate: createReplicationGate({
-      node: 'node1',
-      kv,
-      fences: { passCount: () => 0 },
-      lease: { covers: () => false, forbids: () => false },
-      consulHasLeader: () => true,
-    }),
+    gate,
     store,
     sets,
     replicas,
@@ -65,5 +67,5 @@ export async function setUpSetReplication() {
     const entry = { ...operation, steps, begun: ['s'], results: {}, committed };
     return kv.put(`${JOURNAL_PREFIX}${name}`, JSON.stringify(entry));
   }
-  return { ...nodes, sets, replicas, faults, round, putJournal };
+  return { ...nodes, record, gate, sets, replicas, faults, round, putJournal };
 }
