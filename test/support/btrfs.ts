@@ -3,6 +3,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { aptInstall } from '../../lab/host/apt.ts';
 import { runCommand } from '../../src/lib/command.ts';
+import { sleep } from '../../src/lib/sleep.ts';
+
+const MOUNT_ATTEMPTS = 100;
+const MOUNT_RETRY_MS = 200;
+const MOUNT_FAILURE_STATUS = 32;
 
 /** A temporary BTRFS file system for one test file. */
 export interface BtrfsMount {
@@ -26,17 +31,25 @@ export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
   await runCommand('truncate', ['-s', size, image]);
   await runCommand('mkfs.btrfs', ['-q', image]);
   await runCommand('mount', ['-o', 'loop', image, mount]);
+  let isFailing = false;
   return {
     path: mount,
     async failWrites() {
+      isFailing = true;
       await runCommand('chattr', ['+i', image]);
     },
     async repair() {
       await runCommand('chattr', ['-i', image]);
       await runCommand('umount', [mount]);
-      await runCommand('mount', ['-o', 'loop', image, mount]);
+      // Another test's mount namespace may keep the failed file system alive for a moment.
+      for (let attempt = 1; ; attempt++) {
+        const accept = attempt < MOUNT_ATTEMPTS ? [0, MOUNT_FAILURE_STATUS] : [0];
+        if ((await runCommand('mount', ['-o', 'loop', image, mount], { accept })).exitCode === 0) return;
+        await sleep(MOUNT_RETRY_MS);
+      }
     },
     async dispose() {
+      if (isFailing) await runCommand('chattr', ['-i', image]);
       await runCommand('umount', [mount]);
       await rm(directory, { recursive: true });
     },

@@ -6,7 +6,7 @@ import { root } from '../../../docs/generate/root.ts';
 import type { Feature } from '../../../src/handlers/feature.ts';
 import { assembleFeatures } from '../../../src/peer/assemble.ts';
 import { createFeatures } from '../../../src/peer/peer.ts';
-import { imageProtocol, releaseProtocol, volumeProtocol } from '../../../src/rpc/streams.ts';
+import { filesProtocol, imageProtocol, releaseProtocol, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { ACCESS_RULES } from '../../support/access-rules.ts';
 import { APP_KEY_PREFIXES } from '../../support/context.ts';
 import { fakeCore } from '../../support/fake-core.ts';
@@ -114,5 +114,5 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'firewall',
   ]);
   expect(features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? [])).toEqual(APP_KEY_PREFIXES);
-  expect(Object.keys(protocols)).toEqual([volumeProtocol, imageProtocol, releaseProtocol]);
+  expect(Object.keys(protocols)).toEqual([volumeProtocol, filesProtocol, imageProtocol, releaseProtocol]);
 });

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createLastStateSender } from '../../../../../src/handlers/volumes/last-state/last-state.ts';
 import { runCommand } from '../../../../../src/lib/command.ts';
+import { volumeProtocol } from '../../../../../src/rpc/streams.ts';
 import { createSubvolume, syncFilesystem } from '../../../../../src/volumes/btrfs.ts';
 import { newestCompleteSet } from '../../../../../src/volumes/sets.ts';
 import { usesCopyOnWrite } from '../../../../../src/volumes/transfer/copy-on-write.ts';
@@ -27,10 +28,7 @@ const describeTree = (directory: string) =>
 
 async function setUp() {
   const disk = await makeBtrfs('1G');
-  cleanup.add(async () => {
-    await disk.repair();
-    await disk.dispose();
-  });
+  cleanup.add(disk.dispose);
   const scratch = path.join(disk.path, 'scratch');
   await createSubvolume(scratch);
   const nodes = await setUpSetReplication(disk);
@@ -147,6 +145,8 @@ describe('the last state of an app on a read-only store', () => {
     await nodes.turnReadOnly();
     await send();
     await nodes.expectReplicated();
+    await expect(round()).rejects.toThrow();
+    await nodes.expectReplicated();
 
     await disk.repair();
     await put({ ...record, master: 'node2', slave: 'node1' });
@@ -162,6 +162,27 @@ describe('the last state of an app on a read-only store', () => {
     expect(bytes).toBeLessThan(MB);
     expect((await repaired.store.newest('db'))?.name).toBe(snapshot);
     expect(await readFile(path.join(repaired.store.snapshotPath(snapshot), 'row'), 'utf8')).toBe('last');
+  });
+
+  it('arrives for an app without settings, after a restart of the peer', async () => {
+    const nodes = await setUp();
+    const { name, record, store, slave, write, row } = nodes;
+    await nodes.round();
+    await write('last');
+    await nodes.turnReadOnly();
+    const restarted = await openVolumes('node1', store.root, slave.port);
+    const send = createLastStateSender({ ...nodes, ...restarted, logger });
+    await send({ name, record: { ...record, settings: undefined } }, AbortSignal.timeout(20_000));
+    expect(await row(slave.store)).toBe('last');
+  });
+
+  it('fails if the slave does not serve the protocol', async () => {
+    const { slave, round, send, turnReadOnly, expectRejected } = await setUp();
+    await round();
+    await turnReadOnly();
+    await slave.stop();
+    await startSlave(slave.store.root, slave.port, 'node2', [volumeProtocol]);
+    await expectRejected(send, 'node2');
   });
 
   it('is not used at all if one volume is unreadable', async () => {

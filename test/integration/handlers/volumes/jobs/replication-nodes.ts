@@ -46,15 +46,23 @@ interface Slave {
 /**
  * Starts a node that only receives replicas. It listens on a free port, or on the port of a slave
  * that has stopped.
+ * @param served limits the protocols to those of an older version
  */
-export async function startSlave(root: string, port = 0, node: 'node1' | 'node2' = 'node2'): Promise<Slave> {
+export async function startSlave(
+  root: string,
+  port = 0,
+  node: 'node1' | 'node2' = 'node2',
+  served?: readonly string[],
+): Promise<Slave> {
   const { store, transfers } = await openVolumes(node, root, 1);
   const server = await startServer(
     tls[node],
     {},
     {
       config: { listen: { host: '127.0.0.1', port }, insecure: false },
-      protocols: transfers.protocols,
+      protocols: Object.fromEntries(
+        Object.entries(transfers.protocols).filter(([name]) => served?.includes(name) ?? true),
+      ),
     },
   );
   const stop = async () => {
