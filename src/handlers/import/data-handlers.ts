@@ -7,13 +7,14 @@ import { recordAppCall } from '../../engine/operations/call-history.ts';
 import type { ImportDataInput__Output as ImportDataInput } from '../../generated/covey/v1/ImportDataInput.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { createFreeSpaceCheck, repeatCheck } from '../../volumes/free-space.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { loadAppOwner } from '../tenants/ownership.ts';
 import type { AcquireImportLock } from './import-locks.ts';
 import { createRequestReader, type RequestReader, unexpectedMessageError } from './request-stream.ts';
 import { receiveWithRsync } from './rsync-receiver.ts';
-import { assertWithinDiskQuota, createFreeSpaceCheck, repeatCheck } from './volume-space.ts';
+import { assertWithinDiskQuota, storeFullError } from './volume-space.ts';
 
 const isRelativePath = (path: string) =>
   !/[\0\n\r]/.test(path) && path.split('/').every((name) => !['', '.', '..'].includes(name));
@@ -103,7 +104,7 @@ async function* receiveVolume(
   const stop = new AbortController();
   const signal = AbortSignal.any([lockedSignal, stop.signal]);
   const checkQuota = async () => owner && (await assertWithinDiskQuota(owner, ownerVolumes, signal));
-  for (const check of [createFreeSpaceCheck(start.volume, path), checkQuota])
+  for (const check of [createFreeSpaceCheck(path, storeFullError(start.volume)), checkQuota])
     repeatCheck(check, signal).catch((thrown: unknown) => stop.abort(thrown));
   const idle = setTimeout(() => stop.abort(idleError(start)), IDLE_TIMEOUT_MS);
   const next: typeof requests.next = (until) => requests.next(until).finally(() => idle.refresh());

@@ -7,6 +7,7 @@ import { hasCode } from '../../../lib/files.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { RSYNC_RECEIVER_OPTIONS, relayedRsyncClient } from '../../../lib/rsync.ts';
 import { createSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
+import { createFreeSpaceCheck, repeatCheck } from '../../../volumes/free-space.ts';
 import { assertVolumeName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { supportsZstd } from '../../../volumes/transfer/compression.ts';
@@ -15,7 +16,6 @@ import type { VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { createTransferLink, type TransferLink } from '../../../volumes/transfer/link.ts';
 import type { VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
 import { openSnapshotStaging } from '../../../volumes/transfer/staging.ts';
-import { createFreeSpaceCheck, repeatCheck } from '../../import/volume-space.ts';
 import { exchangeWithRsync } from './rsync-exchange.ts';
 
 interface LiveFilesReceiverDeps extends Pick<VolumeReceiverDeps, 'admit'> {
@@ -127,8 +127,11 @@ async function isFileWithoutLinks(file: Buffer): Promise<boolean> {
 
 async function receiveFiles(link: TransferLink, volume: string, clone: string): Promise<void> {
   const options = [...RSYNC_RECEIVER_OPTIONS, '--devices', '--sparse', '--modify-window=-1'];
+  const full = new CoveyError('refused', `Cannot receive volume ${volume}: the volume store is full.`, {
+    hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.',
+  });
   const stop = new AbortController();
-  const checking = repeatCheck(createFreeSpaceCheck(volume, clone), stop.signal).catch((thrown: unknown) =>
+  const checking = repeatCheck(createFreeSpaceCheck(clone, full), stop.signal).catch((thrown: unknown) =>
     stop.abort(asCoveyError(thrown)),
   );
   try {

@@ -1,0 +1,33 @@
+import { statfs } from 'node:fs/promises';
+import { GIB } from '../lib/bytes.ts';
+import { sleep } from '../lib/sleep.ts';
+
+/** A copy of files leaves this much of the store free, because a full store would stop the other apps. */
+const RESERVE = { fraction: 0.05, maxBytes: GIB };
+
+const CHECK_INTERVAL_MS = 500;
+
+/** A slow check is repeated less often, so that it uses a small share of the disk's time. */
+const PAUSE_FACTOR = 5;
+
+/** Returns a check that fails if the store is almost full and has less free space than at first. */
+export function createFreeSpaceCheck(path: string, fullError: Error): () => Promise<void> {
+  let initialBytes: number | undefined;
+  return async () => {
+    const { bavail, blocks, bsize } = await statfs(path);
+    const freeBytes = bavail * bsize;
+    initialBytes ??= freeBytes;
+    const reserve = Math.min(RESERVE.maxBytes, RESERVE.fraction * blocks * bsize);
+    // A round that deletes files must be able to run on a full store.
+    if (freeBytes < reserve && freeBytes < initialBytes) throw fullError;
+  };
+}
+
+/** Repeats a check until the signal aborts. Rejects with the check's first error. */
+export async function repeatCheck(check: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    const startedAt = performance.now();
+    await check();
+    await sleep(Math.max(CHECK_INTERVAL_MS, PAUSE_FACTOR * (performance.now() - startedAt)), signal);
+  }
+}
