@@ -1,5 +1,5 @@
 import type { Tenant } from '../../access/people.ts';
-import { formatGib, GIB } from '../../lib/bytes.ts';
+import { formatGib } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { diskUsageOf } from '../tenants/disk-quota.ts';
 

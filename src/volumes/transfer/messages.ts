@@ -124,7 +124,7 @@ const files = [
     volumes: z.array(z.object({ volume: name, copyOnWrite: z.boolean() })).min(1),
     after: z.int().nonnegative(),
   }),
-  z.object({ kind: z.literal('compare'), since: z.int().nullable(), unpacks }),
+  z.object({ kind: z.literal('compare'), since: z.int().nullable() }),
   z.object({ kind: z.literal('published'), snapshots: z.record(name, snapshot) }),
 ] as const;
 

@@ -10,7 +10,6 @@ import { createSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
 import { createFreeSpaceCheck, repeatCheck } from '../../../volumes/free-space.ts';
 import { assertVolumeName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import { supportsZstd } from '../../../volumes/transfer/compression.ts';
 import { disableCopyOnWrite } from '../../../volumes/transfer/copy-on-write.ts';
 import type { VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { createTransferLink, type TransferLink } from '../../../volumes/transfer/link.ts';
@@ -95,7 +94,7 @@ async function receiveChangedPaths(link: TransferLink, since: number | null): Pr
       done();
     },
   });
-  link.send({ kind: 'compare', since, unpacks: supportsZstd });
+  link.send({ kind: 'compare', since });
   await link.receive('end', collector);
   return list.split('\0').slice(0, -1);
 }

@@ -7,7 +7,6 @@ import type { TransferLink } from '../../../volumes/transfer/link.ts';
 interface ExchangeOptions {
   /** Starts the command only when data arrives, because the other side cannot receive any before. */
   waitsForOther?: boolean;
-  canCompress?: boolean;
   signal?: AbortSignal;
 }
 
@@ -18,7 +17,7 @@ interface ExchangeOptions {
 export async function exchangeWithRsync(
   link: TransferLink,
   [file, ...args]: readonly [string, ...string[]],
-  { waitsForOther = false, canCompress = false, signal: outer = link.signal }: ExchangeOptions,
+  { waitsForOther = false, signal: outer = link.signal }: ExchangeOptions,
 ): Promise<void> {
   const input = new PassThrough();
   const received = link.receive('end', input).then(() => void input.end());
@@ -37,7 +36,8 @@ export async function exchangeWithRsync(
     const onBytes = (count: number) => {
       bytes += count;
     };
-    await link.sendAll(child.stdout, onBytes, canCompress);
+    // Compression waits for a full chunk, which never comes while rsync waits for a response.
+    await link.sendAll(child.stdout, onBytes, false);
     assertCommandSucceeded(await child, { file, label: 'rsync', signal });
     link.send({ kind: 'end', bytes });
   }

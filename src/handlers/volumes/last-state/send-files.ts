@@ -55,12 +55,12 @@ export async function sendLiveFiles(
 }
 
 async function sendVolumeFiles(link: TransferLink, directory: string): Promise<void> {
-  const { since, unpacks: canCompress = false } = await link.receive('compare');
+  const { since } = await link.receive('compare');
   const changed = since === null ? Buffer.alloc(0) : await listChangedFiles(directory, since, link.signal);
-  await link.sendAll(Readable.from(chunksOf(changed)), () => undefined, canCompress);
+  await link.sendAll(Readable.from(chunksOf(changed)), () => undefined);
   link.send({ kind: 'end', bytes: changed.length });
   const sender = ['rsync', ...RSYNC_SENDER_ARGUMENTS, '--devices', '.', `${directory}/`] as const;
-  await exchangeWithRsync(link, sender, { waitsForOther: true, canCompress });
+  await exchangeWithRsync(link, sender, { waitsForOther: true });
 }
 
 /** rsync alone would miss a file that has changed but still has its size and its mtime. */
