@@ -27,6 +27,9 @@ address=$(ip -4 -o address show dev eth0 | awk '{ sub("/.*", "", $4); print $4; 
 dnsmasq --keep-in-foreground --no-resolv --no-hosts --cache-size=0 --listen-address="$address" --bind-interfaces \
   --server=127.0.0.11 &
 
+# As with systemd, the watchdog starts before Docker. At the first boot, install.sh starts it.
+[ ! -x /usr/local/sbin/covey-watchdog ] || setsid --fork /usr/local/sbin/covey-watchdog >> /var/log/covey-watchdog.log 2>&1
+
 start_engine --dns "$address"
 /opt/covey/node/install.sh
 touch /run/lab-ready
