@@ -4,15 +4,24 @@ import type { Kv } from '../consul/kv.ts';
 import type { Engine } from '../docker/engine.ts';
 import type { RequestConfirmation } from '../lease/confirmations.ts';
 import type { RestartApp } from '../lease/enforcer.ts';
-import { createLeaseKeeper, type LeaseKeeper, openLeaseFile } from '../lease/keeper.ts';
+import { openLeaseFile } from '../lease/file.ts';
+import { createLeaseKeeper, type LeaseKeeper } from '../lease/keeper.ts';
 import { createLeaseObserver, type LeaseObserver } from '../lease/observer.ts';
 import { createAppStopper } from '../lease/stopping.ts';
+import { type HostWatchdog, openWatchdog } from '../lease/watchdog.ts';
 import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from './view.ts';
 
+/**
+ * After this many runs in a row that crashed within this time, the peer renews the lease only once it has
+ * run for that long. A peer that keeps crashing therefore loses its apps to their slaves.
+ */
+const CRASH_LOOP = { runs: 2, withinMs: 10_000 };
+
 export interface NodeLease {
   keeper: LeaseKeeper;
+  watchdog: HostWatchdog;
   /** Observes the leases of the other nodes, using the clock `time`. */
   signs: LeaseObserver;
   time: Clock;
@@ -26,7 +35,7 @@ export interface NodeLease {
  * Starts the lease keeper immediately, because apps may have to stop even if Consul is unreachable.
  */
 export async function startLease(deps: {
-  config: Pick<Config, 'node' | 'state'>;
+  config: Pick<Config, 'node' | 'state' | 'run'>;
   kv: Pick<Kv, 'get' | 'transaction'>;
   confirm: RequestConfirmation;
   engine: Engine;
@@ -34,19 +43,31 @@ export async function startLease(deps: {
 }): Promise<NodeLease> {
   const { config, kv, confirm, engine, logger } = deps;
   const { node } = config;
+  const watchdog = openWatchdog(config.run, sinceBootClock, logger);
+  const file = await openLeaseFile(config.state, logger);
+  const shortRuns = watchdog.shortRuns();
+  watchdog.setShortRuns(shortRuns + 1);
+  setTimeout(() => watchdog.setShortRuns(0), CRASH_LOOP.withinMs).unref();
+  const isWatched = watchdog.appliedAt() !== undefined && Boolean(file.value()?.watched?.length);
+  const delayMs = isWatched && shortRuns >= CRASH_LOOP.runs ? CRASH_LOOP.withinMs : 0;
+  if (delayMs > 0)
+    logger.warn(`Not renewing the failover lease for ${delayMs / 1000} s, because the peer keeps crashing`);
   const keeper = createLeaseKeeper({
+    watchdog,
+    delayMs,
     node,
     kv,
     confirm,
     stop: createAppStopper(engine, logger),
     time: sinceBootClock,
     logger,
-    file: await openLeaseFile(config.state, logger),
+    file,
     boot: await bootId(),
   });
   const running = keeper.run();
   return {
     keeper,
+    watchdog,
     signs: createLeaseObserver(whileAwakeClock.now),
     time: whileAwakeClock,
     follow: (view, start) => {
@@ -63,7 +84,9 @@ export async function startLease(deps: {
       keeper.trackApps(own, start, (app) => recordOf(view(), app)?.slave ?? undefined);
     },
     close: async () => {
-      await keeper.close();
+      watchdog.setShortRuns(0);
+      // When Docker restarts after a crash, it stops all containers, and it may crash again.
+      await keeper.close({ isFailure: watchdog.dockerState() === 'crashed' });
       await running;
     },
   };

@@ -15,6 +15,7 @@ export const STATUS_REASONS = {
   'consul-no-leader': error('consul'),
   'record-conflict': error('records'),
   'node-down': error('node'),
+  'node-broken': error('node'),
   'peer-unreachable': error('node'),
   'master-unreachable': error('node'),
   'slave-unreachable': error('node'),

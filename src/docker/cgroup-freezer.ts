@@ -37,6 +37,9 @@ export async function findFreezerCgroups(
   return found;
 }
 
+export const containerIdOf = ({ directory }: FreezerCgroup): string =>
+  path.basename(directory, '.scope').replace(/^docker-/, '');
+
 async function childCgroupsOf(directory: string): Promise<string[]> {
   const entries = (await ifExists(readdir(directory, { withFileTypes: true }))) ?? [];
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => path.join(directory, name));

@@ -87,6 +87,8 @@ export interface Engine
   removeVolume(name: string, options?: DockerCallOptions): Promise<void>;
   /** Returns whether a path exists on the host. The peer's container sees only a few directories. */
   hasHostPath(path: string, options?: DockerCallOptions): Promise<boolean>;
+  /** Resolves if Docker responds. */
+  ping(options?: DockerCallOptions): Promise<void>;
   /** Returns the engine's version and the newest API version that it supports. */
   version(options?: DockerCallOptions): Promise<{ version: string; api: string }>;
   /** Returns the default logging driver: `json-file`, unless the operator has set another one. */
@@ -213,6 +215,12 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
         throw thrown;
       }
     },
+
+    ping: (options) =>
+      call('respond', options, async (abortSignal) => {
+        // The library's types have no options here, but it accepts them.
+        await (docker as unknown as { ping(o: object): Promise<unknown> }).ping({ abortSignal });
+      }),
 
     version: (options) =>
       call('report its version', options, async (abortSignal) => {

@@ -5,7 +5,13 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep, sleepOrThrow } from '../lib/sleep.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../lib/state-file.ts';
-import { type FreezerCgroup, findFreezerCgroups, requestFreeze, thawCgroup } from './cgroup-freezer.ts';
+import {
+  containerIdOf,
+  type FreezerCgroup,
+  findFreezerCgroups,
+  requestFreeze,
+  thawCgroup,
+} from './cgroup-freezer.ts';
 import type { Container, Engine } from './engine.ts';
 import { holdExecStarts } from './exec-gate.ts';
 
@@ -40,6 +46,8 @@ interface FreezerDeps {
   engine: Pick<Engine, 'container' | 'isCriticalHealthCheckDue'>;
   stateDir: string;
   logger: Pick<Logger, 'error' | 'warn'>;
+  /** Returns whether the host's watchdog keeps a container frozen, because the lease has expired. */
+  isFenced?: (containerId: string) => boolean;
   /** The mount point of the host's cgroups. */
   cgroups?: string;
   /** The longest freeze, in milliseconds. Tests override it. */
@@ -63,7 +71,8 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
   });
 
   async function thaw(targets: readonly FreezerCgroup[]): Promise<void> {
-    const outcomes = await Promise.allSettled(targets.map(thawCgroup));
+    const allowed = targets.filter((cgroup) => !deps.isFenced?.(containerIdOf(cgroup)));
+    const outcomes = await Promise.allSettled(allowed.map(thawCgroup));
     const failure = outcomes.find((outcome) => outcome.status === 'rejected');
     if (failure) {
       const message = `Cannot thaw a container after a snapshot: ${asCoveyError(failure.reason).message}`;
@@ -150,7 +159,8 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
         sleep(limitMs, until).then(() => false),
       ]);
       const late = `The snapshots took longer than the freeze limit of ${formatDuration(limitMs)}.`;
-      return { working, problem: isInTime ? null : late };
+      // A stalled peer has missed its timer, and the watchdog may have thawed the containers.
+      return { working, problem: isInTime && performance.now() - startedAt <= limitMs ? null : late };
     } finally {
       clearTimeout(timer);
       limit.abort();

@@ -1,5 +1,10 @@
 import { formatDuration } from '../lib/durations.ts';
-import { FAILOVER_HEAD_START_MS, LEASE_OVERDUE_AFTER_MS, LEASE_UNGUARDED_AFTER_MS } from './timing.ts';
+import {
+  BROKEN_MASTER_DELAY_MS,
+  FAILOVER_HEAD_START_MS,
+  LEASE_OVERDUE_AFTER_MS,
+  LEASE_UNGUARDED_AFTER_MS,
+} from './timing.ts';
 
 /** The facts from which a slave decides on an automatic failover. Durations are in milliseconds. */
 export interface FailoverSituation {
@@ -17,6 +22,10 @@ export interface FailoverSituation {
     | {
         covers: boolean;
         guarded: boolean;
+        /** The watchdog on the master stops the app even if the peer does not. */
+        watched?: boolean;
+        /** The master has stopped the app for the slave to take over. */
+        released?: boolean;
         /**
          * The time since this node saw the last renewal, or since it first saw the lease if there
          * was none.
@@ -51,12 +60,16 @@ export type FailoverDecision = { verdict: 'take over' } | { verdict: 'wait' | 'r
  * lease has gone unrenewed for the full delay, and confirms that with Consul's leader.
  */
 export function decideFailover(situation: FailoverSituation): FailoverDecision {
-  const { master, after, state, lease, reachedBy, unfinishedOn } = situation;
+  const { master, state, lease, reachedBy, unfinishedOn } = situation;
+  const delay = failoverDelayMs(situation);
+  const isDue = lease !== undefined && lease.silentFor >= delay - FAILOVER_HEAD_START_MS;
+  // The app has stopped, or soon will have, even though its master responds.
+  const isStopped = lease?.released || (lease?.watched && lease.guarded && isDue);
   if (!situation.isConsulReachable) return wait('Consul is unreachable');
   if (state === undefined) return wait(`${master} is not a Consul member`);
-  if (state === 'alive') return wait(`${master} is alive`);
+  if (state === 'alive' && !isStopped) return wait(`${master} is alive`);
   if (state === 'left') return refuse(`${master} was removed from the cluster deliberately`);
-  if (reachedBy.length > 0)
+  if (reachedBy.length > 0 && !isStopped)
     return wait(`${reachedBy.join(', ')} can still reach ${master}, although Consul reports it as failed`);
   if (lease === undefined)
     return refuse(`${master} has no lease, so it might not stop the app when it is cut off`);
@@ -67,7 +80,7 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
     return refuse(
       `this node has not seen ${master} renew its lease: one of their peers has just started, or Consul was restored`,
     );
-  if (lease.seenAfter > LEASE_UNGUARDED_AFTER_MS)
+  if (lease.seenAfter > LEASE_UNGUARDED_AFTER_MS && !lease.watched && !lease.released)
     return refuse(
       `${master} was still alive ${formatDuration(lease.seenAfter)} after its last lease renewal, ` +
         'so only its peer may have failed and the app may still be running there',
@@ -81,18 +94,29 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
   const problems = replicaProblems(situation);
   if (problems.length > 0) return refuse(problems.join('; '));
   if (situation.missesStop) return refuse('the app is stopped, and its replica is from before the stop');
-  if (lease.silentFor < after - FAILOVER_HEAD_START_MS)
+  if (!isDue)
     return wait(
-      `${master} has been unreachable for ${formatDuration(lease.silentFor)} of the required ${formatDuration(after)}`,
+      `${master} has been unreachable for ${formatDuration(lease.silentFor)} of the required ${formatDuration(delay)}`,
     );
   return { verdict: 'take over' };
+}
+
+/** Whether the master's machine has shown a sign of life since it should have stopped the app. */
+export const doesMasterRespond = ({ state, reachedBy, lease }: FailoverSituation): boolean =>
+  state === 'alive' || reachedBy.length > 0 || (lease?.seenAfter ?? 0) > LEASE_UNGUARDED_AFTER_MS;
+
+/** Returns the time from the master's last renewal until the slave may start the app. */
+export function failoverDelayMs(situation: FailoverSituation): number {
+  const { after, lease } = situation;
+  if (lease?.released) return 0;
+  return doesMasterRespond(situation) ? Math.max(after, BROKEN_MASTER_DELAY_MS) : after;
 }
 
 /** Returns why the slave would not take over if the master were lost, apart from waiting times. */
 export function failoverObstacle(situation: FailoverSituation): string | undefined {
   const { state, after, lease } = situation;
   if (state !== 'alive') return reasonOf(decideFailover(situation));
-  if (lease?.covers && lease.guarded && isAbandoned(lease))
+  if (lease?.covers && lease.guarded && !lease.watched && isAbandoned(lease))
     return `${situation.master} is alive, but does not renew its lease`;
   const expiredLease = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor: after };
   return reasonOf(

@@ -36,7 +36,7 @@ export function createLeaseEnforcer(stop: StopApps, logger: Pick<Logger, 'error'
     for (const app of ran)
       logger.error(
         { app },
-        'Stopped the app because the lease was not renewed in time, so its slave may take over',
+        'Stopped the app because this node has no lease for it, so its slave may take over',
       );
     return ran.length === 0 && failed.length === 0;
   }
@@ -52,13 +52,15 @@ export function createLeaseEnforcer(stop: StopApps, logger: Pick<Logger, 'error'
   }
 
   return {
+    /** Records that the watchdog has stopped an app, at a time in Unix milliseconds. */
+    noteStopped: (app: string, at: number): void => void stoppedAt.set(app, stoppedAt.get(app) ?? at),
     /**
      * Stops the apps, `ageMs` after the last renewal. Resolves to true only if none of them was
      * running.
      */
     stopAll: (apps: readonly string[], ageMs: number): Promise<boolean> => {
       const pass = stopOnce(apps, ageMs);
-      stopping = pass;
+      stopping = Promise.all([stopping, pass]).then(() => undefined);
       return pass;
     },
     /**

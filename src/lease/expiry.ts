@@ -1,7 +1,7 @@
 import type { Clock } from '../lib/clock.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { ObservedLease } from './observer.ts';
-import { LEASE_PROMISE_MS } from './timing.ts';
+import { LEASE_PROMISE_MS, TIMER_SLACK_MS } from './timing.ts';
 import { slaveInLease } from './value.ts';
 
 interface LeaseExpiryDeps {
@@ -11,9 +11,6 @@ interface LeaseExpiryDeps {
   withdraw(slave: string): Promise<number>;
   time: Clock;
 }
-
-/** A timer can fire slightly early. */
-const TIMER_SLACK_MS = 50;
 
 /**
  * Waits until a master has stopped an app with automatic failover, for lack of both a renewal in Consul

@@ -1,56 +1,33 @@
 import { randomUUID } from 'node:crypto';
-import { join } from 'node:path';
-import { z } from 'zod';
+import { projectOf } from '../app/identity.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
-import { logFailedWrite, logStateLoss, openStateFile, type StateFile } from '../lib/state-file.ts';
-import { confirmationsSchema, createLeaseConfirmations, type RequestConfirmation } from './confirmations.ts';
+import { logFailedWrite } from '../lib/state-file.ts';
+import { createLeaseConfirmations, type RequestConfirmation } from './confirmations.ts';
 import { createLeaseEnforcer, type RestartApp } from './enforcer.ts';
+import type { LeaseFile } from './file.ts';
+import { createHandovers, type Handovers } from './handovers.ts';
 import type { StopApps } from './stopping.ts';
 import {
+  HANDOVER_KILL_AFTER_MS,
   LEASE_CHECK_INTERVAL_MS,
   LEASE_CONFIRM_AFTER_MS,
   LEASE_CONFIRM_INTERVAL_MS,
+  LEASE_PROMISE_MS,
   LEASE_RENEW_INTERVAL_MS,
   LEASE_RENEW_RETRY_MS,
   LEASE_RENEW_TIMEOUT_MS,
   LEASE_STARTUP_GRACE_MS,
   LEASE_STOP_AFTER_MS,
+  WATCHDOG_FREEZE_AFTER_MS,
+  WATCHDOG_KILL_AFTER_MS,
+  WATCHDOG_SLACK_MS,
 } from './timing.ts';
 import { formatLease, type Lease, leaseKey, parseLease, slaveInLease } from './value.ts';
-
-/** The lease state that a peer needs after a restart, when Consul may be unreachable. */
-const storedLeaseSchema = z.object({
-  /** The machine's boot ID. `renewedAt` is meaningful only within that boot. */
-  boot: z.string(),
-  /**
-   * When the last accepted renewal was sent, on the clock since boot, or null if there was none.
-   */
-  renewedAt: z.number().nullable(),
-  incarnation: z.string(),
-  /** The earlier incarnations in the same boot, latest first. Version 0.1.0 does not store them. */
-  earlier: z.array(z.string()).optional(),
-  apps: z.array(z.string()),
-  /** For each app, the slaves that a lease in Consul may name. */
-  slaves: z.record(z.string(), z.array(z.string())).optional(),
-  confirmations: confirmationsSchema.optional(),
-  guarded: z.boolean(),
-});
-
-export type StoredLease = z.output<typeof storedLeaseSchema>;
-
-export type LeaseFile = StateFile<StoredLease | null>;
-
-export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseFile> {
-  return openStateFile(join(directory, 'lease.json'), {
-    schema: storedLeaseSchema.nullable(),
-    empty: null,
-    loss: logStateLoss(logger, 'apps with automatic failover are stopped unless Consul responds'),
-  });
-}
+import type { AppDeadline, Watchdog } from './watchdog.ts';
 
 const MAX_EARLIER_INCARNATIONS = 100;
 
@@ -63,6 +40,10 @@ export interface LeaseKeeperDeps {
   stop: StopApps;
   /** If absent, no slave confirms the lease. */
   confirm?: RequestConfirmation;
+  /** If absent, only this peer stops the apps. */
+  watchdog?: Watchdog;
+  /** How long the keeper leaves the lease and the apps to the watchdog before it starts. */
+  delayMs?: number;
   file: LeaseFile;
   /** The current boot ID. See `bootId`. */
   boot: string;
@@ -93,17 +74,25 @@ export interface LeaseKeeper {
    * master is not known yet.
    */
   forbids(app: string): boolean;
+  handovers: Pick<Handovers, 'apps' | 'release' | 'end'> & {
+    /**
+     * Begins the app's handover, and tries once to stop it. Returns who has confirmed that none of its
+     * processes runs, or undefined if the call must be repeated.
+     */
+    stop(app: string): Promise<'docker' | 'watchdog' | undefined>;
+  };
   /** Maintains the lease until `close` is called. Never throws. */
   run(): Promise<void>;
   /**
    * Records in the lease that the peer is stopping while its apps keep running. If that fails, it
    * stops the apps whose slaves do not confirm the lease.
+   * @param options.isFailure lets the lease expire instead, as after a crash
    */
-  close(): Promise<void>;
+  close(options?: { isFailure: boolean }): Promise<void>;
 }
 
 export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
-  const { node, kv, file, boot, time, logger } = deps;
+  const { node, kv, file, boot, time, logger, watchdog, delayMs = 0 } = deps;
   const key = leaseKey(node);
   const incarnation = randomUUID();
   const closing = new AbortController();
@@ -124,7 +113,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   );
   let renewedAt = (isSameBoot ? previous?.renewedAt : null) ?? Number.NEGATIVE_INFINITY;
   /** Until this time, a starting peer tries to renew the lease before it stops any app. */
-  let graceUntil = isSameBoot ? time.now() + LEASE_STARTUP_GRACE_MS : Number.NEGATIVE_INFINITY;
+  let graceUntil = isSameBoot ? time.now() + delayMs + LEASE_STARTUP_GRACE_MS : Number.NEGATIVE_INFINITY;
   /**
    * The previous incarnation's state is missing, and the lease has not been read from Consul yet.
    */
@@ -132,6 +121,11 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   /** The lease's modifyIndex in Consul, or undefined if it must be read first. */
   let index: number | undefined;
   let counter = 0;
+  /** False once Consul has recorded that this peer stops while its apps keep running. */
+  let isGuarded = true;
+  /** The incarnation whose lease this peer has replaced. */
+  let follows: string | undefined;
+  const handovers = createHandovers(previous?.handovers ?? []);
   const enforcer = createLeaseEnforcer(deps.stop, logger);
   const { confirm } = deps;
   const confirmations =
@@ -150,8 +144,22 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         (slave) => confirmations?.timeOf(slave) ?? Number.NEGATIVE_INFINITY,
       ),
     );
-  const mayRun = (app: string) => isHeld() || isRecent(confirmedAt(app));
+  const validAt = (app: string) => Math.max(renewedAt, confirmedAt(app));
+  const isHandedOver = (app: string) => handovers.begunAt(app) !== undefined;
+  const mayRun = (app: string) => !isHandedOver(app) && isRecent(validAt(app));
   const expiredApps = () => (isHeld() ? [] : [...covered.keys()].filter((app) => !mayRun(app)));
+  const watchedApps = () => [...new Set([...(isGuarded ? covered.keys() : []), ...handovers.apps()])];
+
+  /** The watchdog kills an app at once if this peer is stopping it, because it will not be thawed. */
+  function deadlineOf(app: string): AppDeadline {
+    const freezeAt = Math.min(
+      validAt(app) + WATCHDOG_FREEZE_AFTER_MS,
+      (handovers.begunAt(app) ?? Number.POSITIVE_INFINITY) + HANDOVER_KILL_AFTER_MS,
+    );
+    const isStopping = isHandedOver(app) || (!mayRun(app) && time.now() >= graceUntil);
+    return { app, freezeAt, killAt: isStopping ? freezeAt : validAt(app) + WATCHDOG_KILL_AFTER_MS };
+  }
+  const updateWatchdog = () => watchdog?.setDeadlines(watchedApps().map(deadlineOf));
 
   /** Adds the apps of a lease to `covered`. Returns whether that has changed anything. */
   function cover(lease: Pick<Lease, 'apps' | 'slaves'>): boolean {
@@ -177,6 +185,8 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         apps: [...covered.keys()].toSorted(),
         slaves: Object.fromEntries(covered),
         confirmations: confirmations?.stored(),
+        handovers: handovers.apps(),
+        watched: watchedApps().map(projectOf),
         renewedAt: Number.isFinite(renewedAt) ? renewedAt : null,
       }),
     );
@@ -184,14 +194,35 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   /** Resolves to true only if none of the apps was running. */
   async function stopApps(apps: readonly string[]): Promise<boolean> {
     if (apps.length === 0) return true;
-    const validAt = Math.max(renewedAt, Math.min(...apps.map(confirmedAt)));
-    return await enforcer.stopAll(apps, time.now() - validAt);
+    updateWatchdog();
+    return await enforcer.stopAll(apps, time.now() - Math.min(...apps.map(validAt)));
+  }
+
+  async function stopForHandover(app: string): Promise<'docker' | 'watchdog' | undefined> {
+    const isNew = !isHandedOver(app);
+    handovers.begin(app, time.now());
+    if (isNew) await persist(true);
+    if (await stopApps([app])) return 'docker';
+    return (watchdog?.appliedAt() ?? 0) > Math.max(0, deadlineOf(app).freezeAt) + WATCHDOG_SLACK_MS
+      ? 'watchdog'
+      : undefined;
   }
 
   async function enforceLoop(): Promise<void> {
     while (!signal.aborted) {
+      const killed = watchdog?.takeKilled([...covered.keys()]) ?? [];
+      for (const { app, at } of killed) enforcer.noteStopped(app, Date.now() - (time.now() - at));
+      // This makes sure that Docker has noticed, and that the apps are started again.
+      await stopApps(killed.map(({ app }) => app));
       if (time.now() >= graceUntil) await stopApps(expiredApps());
+      const sleptAt = time.now();
       await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
+      // An overloaded peer has had no chance to renew the lease, and the watchdog has covered for it.
+      if (time.now() - sleptAt > LEASE_STARTUP_GRACE_MS && watchdog?.appliedAt() !== undefined)
+        graceUntil = Math.max(
+          graceUntil,
+          Math.min(time.now() + LEASE_STARTUP_GRACE_MS, renewedAt + LEASE_PROMISE_MS),
+        );
     }
   }
 
@@ -201,6 +232,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const slaves = new Set(running.flatMap(([, each]) => each).filter((slave) => slave !== ANY_SLAVE));
     if (confirmations === undefined || slaves.size === 0) return;
     await confirmations.request([...slaves], until);
+    if (!until.aborted) updateWatchdog();
   }
 
   async function confirmLoop(): Promise<void> {
@@ -236,6 +268,9 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const lease = found && parseLease(found.value);
     // A renewal that got no response may have been applied late.
     if (lease?.guarded) cover(lease);
+    for (const app of Object.keys(lease?.released ?? {}))
+      if (!isHandedOver(app)) handovers.begin(app, Number.NEGATIVE_INFINITY);
+    if (lease && lease.incarnation !== incarnation) follows = lease.incarnation;
     if (found === undefined || isOurs(found)) return found?.modifyIndex ?? 0;
     renewedAt = Number.NEGATIVE_INFINITY;
     graceUntil = Number.NEGATIVE_INFINITY;
@@ -256,9 +291,22 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const named = apps.map((app) => [app, slaveOf(app) ?? covered.get(app)?.at(-1) ?? ANY_SLAVE] as const);
     const slaves = Object.fromEntries(named.filter(([, slave]) => slave !== ANY_SLAVE));
     // Store new apps on disk first, because Consul may apply the write without responding.
-    if (cover({ apps: [...apps], slaves })) await persist(true);
+    if (cover({ apps: [...apps], slaves })) {
+      updateWatchdog();
+      await persist(true);
+    }
     counter += 1;
-    const value = formatLease({ incarnation, counter, apps: [...apps], slaves, guarded } satisfies Lease);
+    const { released, accepted } = handovers.nextLease();
+    const value = formatLease({
+      incarnation,
+      counter,
+      apps: [...apps],
+      slaves,
+      guarded,
+      ...(follows && { follows }),
+      ...(watchdog?.appliedAt() !== undefined && { watched: true }),
+      ...(Object.keys(released).length > 0 && { released }),
+    });
     const expected = index;
     // The outcome of the write, and so the index, is unknown until there is a response.
     index = undefined;
@@ -267,6 +315,9 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     index = result.indexes.get(key);
     renewedAt = sentAt;
     covered = new Map(named.map(([app, slave]) => [app, [slave]]));
+    accepted();
+    isGuarded &&= guarded;
+    updateWatchdog();
     const persisted = persist(guarded);
     if (!guarded) await persisted;
     return true;
@@ -283,12 +334,20 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     }
     index = undefined;
     covered.clear();
+    updateWatchdog();
     await persist(false);
   }
 
   async function syncLease(): Promise<boolean> {
     const isIdle = () => covered.size === 0 && (desiredApps() ?? []).length === 0;
-    if (isIdle() && !isStateUnknown) return true;
+    if (isIdle() && !isStateUnknown) {
+      // No slave can take an app over.
+      const hadHandovers = handovers.apps().length > 0;
+      handovers.nextLease().accepted();
+      updateWatchdog();
+      if (hadHandovers) await persist(false);
+      return true;
+    }
     const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, signal);
     try {
       if (isStateUnknown) index = await readLease(deadline.signal);
@@ -328,17 +387,20 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       start = startAgain;
     },
     covers: (app) => covered.has(app),
+    handovers: { ...handovers, stop: stopForHandover },
     forbids: (app) => {
+      if (isHandedOver(app)) return true;
       const desired = desiredApps();
       if (isStateUnknown && desired?.includes(app)) return !isHeld();
       return covered.has(app) && (desired === undefined || !mayRun(app));
     },
     run: async () => {
+      if (delayMs > 0) await time.sleep(delayMs, signal);
       await Promise.all([renewLoop(), confirmLoop(), enforceLoop()]);
     },
-    close: async () => {
+    close: async (options) => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
-      if (covered.size === 0) return;
+      if (covered.size === 0 || options?.isFailure) return;
       const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, new AbortController().signal);
       let isRecorded = false;
       // Retry, because a renewal that was in flight may change the index.
@@ -349,7 +411,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       }
       deadline.done();
       if (isRecorded) return;
-      // As after a crash of the peer, a slave does not take over while the machine responds.
+      // As after a crash of the peer, the watchdog stops the apps unless the next peer starts in time.
       const closedAt = time.now();
       await requestConfirmations(new AbortController().signal);
       await persist(true);

@@ -66,7 +66,9 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
       previous?.lease.incarnation === lease.incarnation && previous.lease.counter === lease.counter;
     // Any other change may come from a restored Consul backup, although the holder's peer is gone.
     const isRenewal =
-      previous?.lease.incarnation === lease.incarnation && previous.lease.counter < lease.counter;
+      previous?.lease.incarnation === lease.incarnation
+        ? previous.lease.counter < lease.counter
+        : previous !== undefined && previous.lease.incarnation === lease.follows;
     if (previous && isSame) observations.set(node, { ...previous, lease });
     else observations.set(node, { lease, changedAt: now(), hasChanged: isRenewal, seenAt: now() });
   };

@@ -20,6 +20,12 @@ const leaseSchema = z.looseObject({
   slaves: z.record(z.string(), z.string()).optional(),
   /** False if the peer was stopped deliberately, so that its apps keep running unguarded. */
   guarded: z.boolean(),
+  /** The incarnation that wrote the lease before this one. */
+  follows: z.string().optional(),
+  /** True if the host's watchdog stops the apps in time, even if the peer or Docker does not. */
+  watched: z.boolean().optional(),
+  /** The apps that the node has stopped for their slaves to take over, each with the node's fault. */
+  released: z.record(z.string(), z.string()).optional(),
   /** The node that took over an app, and with it the lease. */
   taken_by: z.string().optional(),
   /** The number of takeovers since the last renewal. */
@@ -37,6 +43,9 @@ export const slaveInLease = ({ slaves = {} }: Pick<Lease, 'slaves'>, app: string
 /** Whether the lease lets this slave take over the app. */
 export const leaseCovers = (lease: Lease, app: string, slave: string): boolean =>
   lease.apps.includes(app) && (slaveInLease(lease, app) ?? slave) === slave;
+
+/** Whether the master has stopped the app for its slave to take over. */
+export const leaseReleases = ({ released = {} }: Lease, app: string): boolean => Object.hasOwn(released, app);
 
 export const formatLease = (lease: Lease): string => JSON.stringify(lease);
 

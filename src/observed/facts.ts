@@ -30,7 +30,7 @@ export const CONSUL_ROLE_CAPABILITY = 'consul-role';
 /** The peer stores single files in volumes, and finds the writes to release directories. */
 export const DATA_FILES_CAPABILITY = 'data-files';
 
-/** The peer confirms the leases of masters, and its failovers respect such confirmations. */
+/** The peer confirms the leases of masters, its failovers respect that, and it accepts handovers. */
 export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
 
 const peerFact = z.object({
@@ -56,6 +56,9 @@ const ingressFact = z.object({
   /** The node's `publicAddresses` setting. */
   addresses: z.array(z.string()),
 });
+
+/** Why the node cannot run apps although its peer works. */
+const faultFact = z.object({ part: z.enum(['docker', 'store']), cause: errorText });
 
 /** The node's part in the floating IP. `changed` identifies the settings that it has applied. */
 const floatingIpFact = z.object({
@@ -207,6 +210,7 @@ export const factSchemas = {
   peer: peerFact,
   serving: servingFact,
   ingress: ingressFact,
+  fault: faultFact,
   floating: floatingIpFact,
   load: loadFact,
   container: containerFact,

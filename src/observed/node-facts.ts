@@ -15,6 +15,7 @@ function parseFacts({ entries }: NodeState) {
     peer: all('peer')[0],
     serving: all('serving')[0],
     ingress: all('ingress')[0],
+    fault: all('fault')[0],
     floating: all('floating')[0],
     load: all('load')[0],
     containers: all('container'),

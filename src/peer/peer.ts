@@ -83,7 +83,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
   const doctor = doctorFeature(core, releases, certificates);
   const reconciler = createReconciler(core, releases, images);
-  const failover = failoverFeature(core, secrets, reconciler, copies);
+  const failover = failoverFeature(core, secrets, reconciler, copies, volumes);
   const status = statusFeature(core, access, follow, backups, failover);
   const webUi = webUiFeature(core, access, follow);
   const sites = sitesFeature(core);

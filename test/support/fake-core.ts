@@ -51,7 +51,7 @@ export function fakeCore(directory: string): PeerCore {
     gossip: {},
     proxies: {},
     watched: Object.fromEntries(watched.map((name) => [name, createWatched(undefined)])),
-    guards: { lease: {} },
+    guards: { lease: { keeper: {} } },
     uncommitted: {},
     recovery: {},
     cluster: context,

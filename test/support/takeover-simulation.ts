@@ -1,20 +1,18 @@
 import type { Lock } from '../../src/consul/lock.ts';
-import { revokeLease } from '../../src/engine/operations/coordinate.ts';
-import { decideFailover } from '../../src/lease/decision.ts';
+import { revokeLease } from '../../src/engine/operations/revoke-lease.ts';
+import { decideFailover, type FailoverSituation, failoverDelayMs } from '../../src/lease/decision.ts';
 import { waitUntilLeaseExpires } from '../../src/lease/expiry.ts';
-import {
-  createLeaseKeeper,
-  type LeaseFile,
-  type LeaseKeeper,
-  type StoredLease,
-} from '../../src/lease/keeper.ts';
+import type { LeaseFile, StoredLease } from '../../src/lease/file.ts';
+import { createLeaseKeeper, type LeaseKeeper } from '../../src/lease/keeper.ts';
 import { createLeaseObserver, type LeaseObserver } from '../../src/lease/observer.ts';
 import {
   CONSUL_DETECTION_LAG_MS,
   GOSSIP_DETECTION_LAG_MS,
   LEASE_OVERDUE_AFTER_MS,
+  LEASE_STOP_TIMEOUT_MS,
 } from '../../src/lease/timing.ts';
-import { leaseCovers } from '../../src/lease/value.ts';
+import { leaseCovers, leaseReleases } from '../../src/lease/value.ts';
+import type { AppDeadline } from '../../src/lease/watchdog.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { seededRandom } from './gossip-simulation.ts';
 import { createVirtualConsul } from './virtual-consul.ts';
@@ -32,10 +30,23 @@ const silentLogger = { info: () => undefined, warn: () => undefined, error: () =
  * `backup`, Consul is restored at `at` from a backup whose age is `for`. These kinds ignore `node`:
  * - `island`: the master and its first slave reach only each other.
  * - `new-slave`: the third node becomes the slave.
+ * - `docker`: Docker on the master starts and stops nothing.
+ * - `handover`: the master has a fault for which it hands the app over.
  * - `manual`: an operator keeps trying to fail over to the third node.
  */
 export interface SimulatedFault {
-  kind: 'partition' | 'machine' | 'peer' | 'consul' | 'stop' | 'backup' | 'island' | 'new-slave' | 'manual';
+  kind:
+    | 'partition'
+    | 'machine'
+    | 'peer'
+    | 'consul'
+    | 'stop'
+    | 'backup'
+    | 'island'
+    | 'new-slave'
+    | 'manual'
+    | 'docker'
+    | 'handover';
   node: 'node1' | 'node2';
   at: number;
   for: number;
@@ -56,13 +67,13 @@ export interface TakeoverSimulationResult {
 
 /**
  * Simulates a master with its peer, two other nodes and Consul, using the real code for the lease and the
- * failover decision. Docker, gossip and the failover operation are modelled with realistic delays.
+ * failover decision. Docker, the watchdog, gossip and the failover operation are modelled with realistic delays.
  */
 export async function simulateTakeover(
   seed: number,
   faults: readonly SimulatedFault[],
   durationMs: number,
-  network: { slow?: number; lossy?: number } = {},
+  { hasWatchdog = false, ...network }: { slow?: number; lossy?: number; hasWatchdog?: boolean } = {},
 ): Promise<TakeoverSimulationResult> {
   const random = seededRandom(seed);
   const between = (min: number, max: number) => min + random() * (max - min);
@@ -102,6 +113,26 @@ export async function simulateTakeover(
   let keeper: LeaseKeeper | undefined;
   const never = new AbortController().signal;
 
+  // The master's watchdog. A frozen app is not in `running`.
+  let deadline: AppDeadline | undefined;
+  let isFrozen = false;
+  let killedAt: number | undefined;
+  let appliedAt = 0;
+
+  function runWatchdog(): void {
+    time.at(time.now() + between(250, 500), runWatchdog);
+    appliedAt = time.now();
+    if (deadline === undefined || time.now() < deadline.freezeAt) {
+      if (isFrozen) markRunning(MASTER);
+      isFrozen = false;
+      return;
+    }
+    if (running.delete(MASTER)) isFrozen = true;
+    if (!isFrozen || time.now() < deadline.killAt) return;
+    isFrozen = false;
+    killedAt = time.now();
+  }
+
   function startPeer(): void {
     // Once this peer has stopped, its remaining work has no effect. A request that it already sent
     // may still arrive.
@@ -120,15 +151,33 @@ export async function simulateTakeover(
       boot: `${boot}`,
       time,
       logger: silentLogger,
+      ...(hasWatchdog && {
+        watchdog: {
+          setDeadlines: ([first]) => {
+            if (!isStopped()) deadline = first;
+          },
+          appliedAt: () => appliedAt,
+          takeKilled: (apps) => {
+            if (isStopped() || killedAt === undefined) return [];
+            const at = killedAt;
+            killedAt = undefined;
+            return apps.map((app) => ({ app, at }));
+          },
+        },
+      }),
       confirm: async (slave, signal) => {
         if (isStopped()) throw new CoveyError('cancelled', 'the peer has stopped');
         return call(MASTER, slave, signal, () => observerOf(slave).confirm(MASTER));
       },
       stop: async (apps, { graceSeconds }) => {
-        if (isStopped() || !apps.includes(APP) || !running.has(MASTER)) return { ran: [], failed: [] };
+        if (hasFault(MASTER, 'docker')) {
+          await time.sleep(LEASE_STOP_TIMEOUT_MS, never);
+          return { ran: [], failed: [...apps] };
+        }
+        if (isStopped() || !(running.has(MASTER) || isFrozen)) return { ran: [], failed: [] };
         stops += 1;
         await time.sleep(between(50, graceSeconds * 1000 + 300), never);
-        if (!isStopped()) running.delete(MASTER);
+        if (!isStopped()) stopOnMaster();
         return { ran: [APP], failed: [] };
       },
     });
@@ -148,9 +197,27 @@ export async function simulateTakeover(
     };
     time.at(recordsLoadedAt, follow);
     void instance.run();
+    void handOver();
+
+    /** Follows the steps of handlers/failover/handover.ts. */
+    async function handOver(): Promise<void> {
+      const { handovers } = instance;
+      const isPending = () => hasFault(MASTER, 'handover') && record.master === MASTER && !isStopped();
+      const pause = () => time.sleep(500, never);
+      for (await time.sleep(recordsLoadedAt - time.now(), never); !isStopped(); await pause()) {
+        if (!isPending() && handovers.apps().length === 0) continue;
+        while (isPending() && (await handovers.stop(APP)) === undefined) await pause();
+        if (isPending()) handovers.release(APP, 'it is broken');
+        while (isPending()) await pause();
+        while (!isStopped() && (await handovers.stop(APP)) !== 'docker') await pause();
+        handovers.end(APP);
+        while (!isStopped() && handovers.apps().length > 0) await pause();
+      }
+    }
 
     async function startApp(_app: string, signal: AbortSignal): Promise<boolean> {
-      if (running.has(MASTER)) return true;
+      if (hasFault(MASTER, 'docker')) return false;
+      if (running.has(MASTER) || isFrozen) return true;
       if (isCut(MASTER)() || consul.isLocked() || instance.forbids(APP)) return false;
       if (starting !== undefined) return false;
       if (record.master !== MASTER) return true;
@@ -166,6 +233,11 @@ export async function simulateTakeover(
       if (!(await startApp(APP, never))) time.at(time.now() + 5_000, () => void startAfterBoot());
     };
     time.at(recordsLoadedAt + 100, () => void startAfterBoot());
+  }
+
+  function stopOnMaster(): void {
+    running.delete(MASTER);
+    isFrozen = false;
   }
 
   function stopPeer(): void {
@@ -219,7 +291,7 @@ export async function simulateTakeover(
     });
     if (record.slave !== node || starting !== undefined) return;
     const observed = observer.leaseOf(MASTER);
-    const decision = decideFailover({
+    const situation: FailoverSituation = {
       master: MASTER,
       after: 10_000,
       maxAge: 1,
@@ -231,11 +303,14 @@ export async function simulateTakeover(
         ...observed,
         covers: leaseCovers(observed.lease, APP, node),
         guarded: observed.lease.guarded,
+        watched: observed.lease.watched === true,
+        released: leaseReleases(observed.lease, APP),
       },
       volumes: [{ volume: 'v', age: 0 }],
-    });
-    if (decision.verdict !== 'take over' || !observed) return;
-    const fence = { holder: MASTER, ...observed.lease, notBefore: time.now() + 10_000 - observed.silentFor };
+    };
+    if (decideFailover(situation).verdict !== 'take over' || !observed) return;
+    const notBefore = time.now() + failoverDelayMs(situation) - observed.silentFor;
+    const fence = { app: APP, holder: MASTER, ...observed.lease, notBefore };
     const kv = consul.from(isCut(node)) as Parameters<typeof revokeLease>[0]['kv'];
     const withdraw = async () => observer.withdraw(MASTER);
     void takeOver(node, async (lock) => {
@@ -299,6 +374,7 @@ export async function simulateTakeover(
 
   markRunning(MASTER);
   startPeer();
+  if (hasWatchdog) runWatchdog();
   for (const node of OTHERS) time.at(500, () => watchMaster(node));
   for (const { kind, node, at, for: durationMs } of faults) {
     if (kind === 'new-slave') time.at(at, changeSlave);
@@ -314,7 +390,7 @@ export async function simulateTakeover(
     if (kind === 'machine') {
       time.at(at, () => {
         stopPeer();
-        running.delete(MASTER);
+        stopOnMaster();
         boot += 1;
       });
       time.at(recoveredAt, () => keeper ?? startPeer());

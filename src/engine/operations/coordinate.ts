@@ -1,26 +1,22 @@
 import { APP_PREFIX } from '../../app/keys.ts';
-import type { Memory } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { LEASE_UNGUARDED_AFTER_MS } from '../../lease/timing.ts';
-import { formatLease, leaseKey, parseLease } from '../../lease/value.ts';
-import { type Clock, whileAwakeClock } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { CoordinatorDeps, CoordinatorOptions, ReportStepProgress } from '../actions/action.ts';
-import type { FenceAction } from '../actions/coordinator.ts';
 import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
-import { type Journal, lockLostError } from '../journal.ts';
+import type { Journal } from '../journal.ts';
 import type { ActionKind } from '../plan.ts';
 import type { Performer } from '../runner.ts';
 import { commitWrites, type RecordChange, recordUpdateOf } from './change.ts';
 import { createRequestHold, describeUnconfirmedNodes, findUnconfirmedNodes } from './hold.ts';
 import { createMaintenanceSwitch } from './maintenance.ts';
 import { recheckQuota } from './ownership.ts';
+import { revokeLease } from './revoke-lease.ts';
 import { describeWait, type HeldStep } from './wait-report.ts';
 
 /** The generation that nodes acknowledge when the record is gone. */
@@ -163,7 +159,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     acquireLease: (lease, signal) => {
       const withdraw = async () =>
         (await deps.peer(deps.node).WithdrawConfirmation({ master: lease.holder }, { signal })).remainingMs;
-      return revokeLease({ ...deps, withdraw }, lock, lease, signal);
+      return revokeLease({ ...deps, withdraw }, lock, { ...lease, app }, signal);
     },
     unlock,
     commit,
@@ -255,58 +251,4 @@ async function skipIfUnsupported(running: Promise<unknown>, report: ReportStepPr
     if (code !== 'invalid') throw thrown;
     return report(-1, message);
   }
-}
-
-/**
- * Waits until `notBefore`, then revokes a node's lease under an app's lock, provided that the lease
- * has not been renewed. Consul does the comparison, so a renewal in flight either arrives first and
- * makes this fail, or never takes effect. Several apps of one holder may fail over at once, so a
- * revocation by another node is not treated as a renewal.
- * Errors: `refused` if the lease was renewed or its holder was seen alive afterwards; `conflict` if
- * the app's lock is lost.
- */
-export async function revokeLease(
-  deps: Pick<EngineContext, 'kv' | 'node'> & {
-    memory: Pick<Memory, 'lease'>;
-    /** See `LeaseObserver.withdraw`. */
-    withdraw(): Promise<number>;
-    time?: Clock;
-  },
-  lock: Pick<Lock, 'guard' | 'key'>,
-  { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
-  signal: AbortSignal,
-): Promise<void> {
-  const { kv, node, memory, time = whileAwakeClock } = deps;
-  const key = leaseKey(holder);
-  while (time.now() < notBefore) {
-    signal.throwIfAborted();
-    await time.sleep(notBefore - time.now(), signal);
-  }
-  if ((memory.lease(holder)?.seenAfter ?? 0) > LEASE_UNGUARDED_AFTER_MS)
-    throw new CoveyError(
-      'refused',
-      `${holder} has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.`,
-      {
-        hint: `Check the peer on ${holder}. If the machine is permanently lost, fail over with \`covey failover now APP\`.`,
-      },
-    );
-  if ((await deps.withdraw()) > 0) throw leaseRenewedError(holder);
-  for (;;) {
-    const found = await kv.get(key, { signal, consistent: true });
-    const lease = found && parseLease(found.value);
-    if (!found || lease?.incarnation !== incarnation || lease.counter !== counter)
-      throw leaseRenewedError(holder);
-    // `takes` changes the value, because Consul keeps the old index if a value is unchanged.
-    const revoked = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };
-    const write = { op: 'cas', key, value: formatLease(revoked), index: found.modifyIndex } as const;
-    const written = await kv.transaction([lock.guard, write], signal);
-    if (written.ok) return;
-    if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(lock.key);
-  }
-}
-
-function leaseRenewedError(holder: string): CoveyError {
-  return new CoveyError('refused', `${holder} has renewed its lease, so it is not lost.`, {
-    hint: `No action is needed: the app keeps running on ${holder}.`,
-  });
 }

@@ -9,14 +9,19 @@ import type { Kv } from '../../consul/kv.ts';
 import type { FenceAction } from '../../engine/actions/coordinator.ts';
 import { readJournal } from '../../engine/journal.ts';
 import { describeUnfinished } from '../../engine/operations/operation-tracker.ts';
-import { decideFailover } from '../../lease/decision.ts';
+import {
+  decideFailover,
+  doesMasterRespond,
+  type FailoverSituation,
+  failoverDelayMs,
+} from '../../lease/decision.ts';
 import type { LeaseObserver } from '../../lease/observer.ts';
 import {
   CONSUL_DETECTION_LAG_MS,
   GOSSIP_DETECTION_LAG_MS,
   LEASE_OVERDUE_AFTER_MS,
 } from '../../lease/timing.ts';
-import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
+import { type Lease, leaseKey, leaseReleases, parseLease } from '../../lease/value.ts';
 import { type Clock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
@@ -44,6 +49,9 @@ const FORGET_FAILURES_AFTER_MS = 5 * 60_000;
 /** How long Consul's leader has to report whether a lease was renewed. */
 const LEASE_READ_TIMEOUT_MS = 2_000;
 
+/** After an outage of Consul or of this node, a master that responds has this long to renew its lease. */
+const RENEWAL_CHANCE_MS = 10_000;
+
 /** Starting an app puts a heavy load on the machine and its disks. */
 const MAX_CONCURRENT_FAILOVERS = 4;
 
@@ -57,7 +65,7 @@ export interface FailoverDeps {
   /** Returns true if the machine at that address responds in any way. Never throws. */
   isMachineReachable(address: string): Promise<boolean>;
   takeOver(
-    request: { app: string; requestId: string; fence: FenceAction },
+    request: { app: string; requestId: string; fence: FenceAction; isMasterBroken: boolean },
     signal: AbortSignal,
   ): Promise<void>;
   logger: Pick<Logger, 'warn' | 'error'>;
@@ -84,6 +92,12 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
   /** The apps whose last attempt failed. They wait without occupying a place in `running`. */
   const failures = new Map<string, { count: number; retryAt: number }>();
   const probing = new Set<string>();
+  let consulDownAt = deps.time.now();
+
+  const mayStillRenew = (situation: FailoverSituation) =>
+    doesMasterRespond(situation) &&
+    !situation.lease?.released &&
+    deps.time.now() - consulDownAt < RENEWAL_CHANCE_MS;
 
   const isWaiting = (app: string) =>
     running.has(app) || deps.time.now() < (failures.get(app)?.retryAt ?? Number.NEGATIVE_INFINITY);
@@ -98,6 +112,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
   }
 
   function checkMasters(): void {
+    if (!memory.isConsulReachable() || memory.consulHasLeader() === false) consulDownAt = deps.time.now();
     const apps = recordedAppsIn(memory.view()).filter(({ record }) => automaticFailoverOf(record));
     if (apps.length === 0) return;
     const current = withFixedNodes(memory);
@@ -108,7 +123,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
     for (const app of apps.filter(({ record }) => record.slave === node)) {
       // `failOver` reads the journal, because the cached one may be outdated.
       const situation = isWaiting(app.name) ? undefined : failoverSituationOf(current, app, Date.now(), null);
-      if (situation === undefined) continue;
+      if (situation === undefined || mayStillRenew(situation)) continue;
       const decision = decideFailover(situation);
       if (decision.verdict !== 'take over')
         warnOnce(app.name, decision.verdict === 'refuse' ? decision.why : '');
@@ -120,7 +135,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
     }
   }
 
-  /** Probes a master whose lease is overdue. If the machine responds, only its peer has failed. */
+  /** Probes a master whose lease is overdue. If the machine responds, it is broken and not lost. */
   async function probeMaster(master: string): Promise<void> {
     const { signs, time } = deps;
     const address = memory.members().find(({ name }) => name === master)?.address;
@@ -155,11 +170,13 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       const { incarnation, counter } = observed.lease;
       // The observed lease may be outdated. A failover that found this out later would leave a
       // failure in the history.
-      if (!(await isLeaseUnchanged(deps, record.master, observed.lease, signal))) return;
-      const notBefore = deps.time.now() + situation.after - observed.silentFor;
-      logger.warn({ app: name }, `Failing over the app because its master ${record.master} is lost`);
+      if (!(await isLeaseUnchanged(deps, app, observed.lease, signal))) return;
+      const notBefore = deps.time.now() + failoverDelayMs(situation) - observed.silentFor;
+      const isMasterBroken = doesMasterRespond(situation);
+      const state = isMasterBroken ? 'is broken' : 'is lost';
+      logger.warn({ app: name }, `Failing over the app because its master ${record.master} ${state}`);
       const fence = { kind: 'fence', holder: record.master, incarnation, counter, notBefore } as const;
-      await deps.takeOver({ app: name, requestId: randomUUID(), fence }, signal);
+      await deps.takeOver({ app: name, requestId: randomUUID(), fence, isMasterBroken }, signal);
     } catch (thrown) {
       if (signal.aborted) return;
       const { code, message, hint = '' } = asCoveyError(thrown);
@@ -188,10 +205,10 @@ function recordSignsOfLife({ memory, signs, time }: FailoverDeps, master: string
     signs.markAlive(master, time.now() - GOSSIP_DETECTION_LAG_MS);
 }
 
-/** Returns true if Consul's leader has the same lease as the one that was last observed. */
+/** Returns true if Consul's leader has the lease that was last observed, or one that releases the app. */
 async function isLeaseUnchanged(
   { kv, time }: FailoverDeps,
-  master: string,
+  { name, record: { master } }: ExistingRecord,
   { incarnation, counter }: Lease,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -200,5 +217,6 @@ async function isLeaseUnchanged(
     .get(leaseKey(master), { consistent: true, signal: deadline.signal })
     .finally(deadline.done);
   const lease = entry && parseLease(entry.value);
+  if (lease && leaseReleases(lease, name)) return true;
   return lease?.incarnation === incarnation && lease.counter === counter;
 }

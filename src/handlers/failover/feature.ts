@@ -1,13 +1,21 @@
 import { FAILOVER_TEST_PREFIX } from '../../app/keys.ts';
+import { leasedAppsOf } from '../../cluster/node-lease.ts';
+import { cachedPeers, nodesWithout } from '../../cluster/node-support.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
+import { defineChecks, okFinding, warningFinding } from '../../lib/check.ts';
+import { sinceBootClock } from '../../lib/clock.ts';
 import { createWatched } from '../../lib/watched.ts';
+import { LEASE_CONFIRMATION_CAPABILITY } from '../../observed/facts.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
 import { failOverAutomatically } from '../apps/deploy/handler.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { IsolatedCopiesFeature } from '../isolated-copies/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
+import type { VolumesFeature } from '../volumes/feature.ts';
 import { failoverSetVolumesIn } from '../volumes/sets/members.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
+import { type HandoverDeps, runHandovers } from './handover.ts';
+import { type NodeFault, watchNodeFault } from './node-fault.ts';
 import { failoverProblemSource } from './readiness.ts';
 import { FAILOVER_ACCESS_RULES } from './rules.ts';
 import { failoverHandler, setFailoverHandler } from './settings-handlers.ts';
@@ -17,19 +25,24 @@ import { testReplicaHandler } from './test-replica.ts';
 import { failoverTestJobs, failoverTestProblems } from './test-schedule.ts';
 import { type FailoverTestStates, parseFailoverTests } from './test-state.ts';
 
+const WATCHDOG_HINT =
+  'Run `systemctl status covey-watchdog` on the node. If the unit is missing, run node/install.sh there.';
+
 export interface FailoverFeature extends Feature {
   failoverTests: () => FailoverTestStates;
 }
 
 /**
  * Automatic failover: takes over the apps whose slave this node is when their master is lost, and
- * tells the lease which apps of this node it covers. Also runs failover tests.
+ * tells the lease which apps of this node it covers. Also hands them over if this node is broken, and
+ * runs failover tests.
  */
 export function failoverFeature(
-  { peers, proxies, watched, guards: { lease }, engine, docker, store }: Core,
+  { peers, proxies, watched, guards: { lease }, engine, docker, store, gossip }: Core,
   { vault }: SecretsFeature,
   reconciler: { startWithLease: RestartApp },
   { runCopy }: IsolatedCopiesFeature,
+  { sendLastState }: Pick<VolumesFeature, 'sendLastState'>,
 ): FailoverFeature {
   const deps: FailoverDeps = {
     ...engine,
@@ -37,6 +50,16 @@ export function failoverFeature(
     time: lease.time,
     isMachineReachable: (address) => isMachineReachable(address, peers.port),
     takeOver: (request, signal) => failOverAutomatically({ ...engine, vault }, request, signal),
+  };
+  let fault: NodeFault | undefined;
+  const handoverDeps: HandoverDeps = {
+    ...engine,
+    handovers: lease.keeper.handovers,
+    fault: () => fault,
+    acceptsHandovers: (node) =>
+      !nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(gossip)).includes(node),
+    sendLastState,
+    time: sinceBootClock,
   };
   const tests = createWatched<FailoverTestStates>(new Map());
   const setVolumesOf = (app: string) => failoverSetVolumesIn(watched.view.get(), app);
@@ -68,12 +91,33 @@ export function failoverFeature(
         for await (const { entries } of engine.kv.watch(FAILOVER_TEST_PREFIX, signal))
           tests.set(parseFailoverTests(entries));
       },
+      'node faults': (signal) => {
+        const onChange = (current: NodeFault | undefined) => {
+          fault = current;
+          gossip.publish('fault', new Map(current && [[undefined, current]]));
+        };
+        const isDockerStopped = () => lease.watchdog.dockerState() === 'stopped';
+        const sources = { docker, isDockerStopped, storeRoot: store.root };
+        return watchNodeFault({ ...sources, onChange, time: sinceBootClock, logger: engine.logger }, signal);
+      },
+      handovers: async (signal) => {
+        await proxies.waitForView(signal);
+        await runHandovers(handoverDeps, signal);
+      },
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);
         lease.follow(watched.view.get, withStopHistory(engine, reconciler.startWithLease));
         await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);
       },
     },
+    periodicChecks: defineChecks(WATCHDOG_HINT, {
+      watchdog: async () => {
+        if (lease.watchdog.appliedAt() !== undefined) return okFinding('running');
+        if (!leasedAppsOf(engine.node, watched.view.get())?.length) return okFinding('not needed');
+        const found = 'The watchdog is not working, so no app fails over if the peer or Docker fails.';
+        return warningFinding(found, WATCHDOG_HINT);
+      },
+    }),
     problems: (cluster) => [
       ...failoverProblemSource(cluster),
       ...failoverTestProblems(tests.get(), cluster.apps, cluster.now).map((problem) => [problem]),

@@ -1,16 +1,25 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
 import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '../../app/protection-goal.ts';
+import type { NamedRecord } from '../../app/record.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import type { UnfinishedOperation } from '../../cluster/app-operations.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
-import { memberStateOf, nodeReportOf, nodesReaching, volumeOn } from '../../cluster/node-reports.ts';
+import {
+  currentReportOf,
+  memberStateOf,
+  nodeReportOf,
+  nodesReaching,
+  volumeOn,
+} from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
+import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { FailoverSituation } from '../../lease/decision.ts';
-import { leaseCovers } from '../../lease/value.ts';
+import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
+import { leaseCovers, leaseReleases } from '../../lease/value.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
 
@@ -45,6 +54,8 @@ export function failoverSituationOf(
     lease: lease && {
       covers: leaseCovers(lease.lease, name, slave),
       guarded: lease.lease.guarded,
+      watched: lease.lease.watched === true,
+      released: leaseReleases(lease.lease, name),
       silentFor: lease.silentFor,
       hasChanged: lease.hasChanged,
       seenAfter: lease.seenAfter,
@@ -62,6 +73,17 @@ export function failoverSituationOf(
       age: typeof age === 'number' ? Math.max(0, age - (lease?.silentFor ?? 0)) : age,
     })),
   };
+}
+
+/** Returns why an app with automatic failover would not fail over now, if there is a reason. */
+export function failoverObstacleOf(memory: Memory, app: NamedRecord): string | undefined {
+  const { slave } = app.record;
+  if (slave === null) return 'the app has no slave';
+  if (!currentReportOf(memory.nodes(), slave)) return `the slave ${slave} is unreachable`;
+  const refusal = standbyObstacleOf(memory.nodes(), app);
+  if (refusal) return joinSentences([refusal.cause, refusal.fix]).replace(/\.$/, '');
+  const situation = failoverSituationOf(memory, app, Date.now());
+  return situation && failoverObstacle(situation);
 }
 
 function cachedUnfinishedOperation(memory: Memory, app: string): UnfinishedOperation | null {

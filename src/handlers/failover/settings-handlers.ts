@@ -7,17 +7,14 @@ import { ifAvailable } from '../../cluster/memory.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { reportedWritesOf } from '../../cluster/release-writes.ts';
-import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../engine/plan.ts';
-import { failoverObstacle } from '../../lease/decision.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { failoverSituationOf } from './readiness.ts';
+import { failoverObstacleOf } from './readiness.ts';
 import { failoverTestRow, readFailoverTest } from './test-state.ts';
 
 /** Handles `Failover`, which returns an app's settings and what would prevent its failover. */
@@ -30,16 +27,7 @@ export function failoverHandler({
     const { name: app, record } = existing;
     const { master, slave } = record;
     const settings = describeFailover(record);
-    const obstacle = ifAvailable(() => {
-      if (!settings.automatic) return undefined;
-      if (slave === null) return 'the app has no slave';
-      if (!memory.nodes().some(({ name, reachable }) => name === slave && reachable))
-        return `the slave ${slave} is unreachable`;
-      const refusal = standbyObstacleOf(memory.nodes(), existing);
-      if (refusal) return joinSentences([refusal.cause, refusal.fix]).replace(/\.$/, '');
-      const situation = failoverSituationOf(memory, existing, Date.now());
-      return situation && failoverObstacle(situation);
-    });
+    const obstacle = settings.automatic ? ifAvailable(() => failoverObstacleOf(memory, existing)) : undefined;
     const written = ifAvailable(() => reportedWritesOf(memory.nodes(), existing).paths) ?? [];
     settings.unreplicated.push(...written);
     const test = failoverTestRow(app, (await readFailoverTest(kv, existing, signal)).state);

@@ -1,4 +1,5 @@
 import { WITHDRAWN_PREFIX } from '../../app/keys.ts';
+import { WATCHDOG_KILL_AFTER_MS } from '../../lease/timing.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -57,7 +58,12 @@ export function ingressFeature({
       const state = gossip.states().get(member.name);
       const facts = state && publishedFactsOf(state);
       if (member.state === 'left' || facts?.peer?.witness) return [];
-      return { member, fact: facts?.ingress, isReached: !gossip.contacts().get(member.name)?.failures };
+      const isReached = !gossip.contacts().get(member.name)?.failures;
+      const { lease, silentFor = 0 } = cluster.memory.lease(member.name) ?? {};
+      const hasLostApps = lease?.watched && lease.guarded && silentFor > WATCHDOG_KILL_AFTER_MS;
+      // Without its peer or Docker, a node cannot route to the new masters of its apps.
+      const isBroken = facts?.fault?.part === 'docker' || (!isReached && hasLostApps === true);
+      return { member, fact: facts?.ingress, isReached, isBroken };
     });
 
   async function untilConfigured(signal: AbortSignal): Promise<void> {

@@ -16,6 +16,8 @@ export interface IngressReport {
   member: Pick<Member, 'name' | 'address' | 'state'>;
   /** Whether the last gossip exchange with its peer succeeded. */
   isReached: boolean;
+  /** Its apps are failing over, and its routes will not follow them. */
+  isBroken?: boolean;
   fact: Fact<'ingress'> | undefined;
 }
 
@@ -64,9 +66,10 @@ function withoutPrivateDefault(node: NodeHealth, { member, fact }: IngressReport
   };
 }
 
-function conditionOf({ member, isReached, fact }: IngressReport, failedProbes: number): Condition {
+function conditionOf({ member, isReached, isBroken, fact }: IngressReport, failedProbes: number): Condition {
   if (failedProbes >= FAILED_PROBES_UNTIL_DOWN) return { kind: 'down', reason: 'it is unreachable' };
   if (fact?.error) return { kind: 'down', reason: fact.error };
+  if (isBroken) return { kind: 'down', reason: 'its peer or its Docker has failed' };
   if (!isReached) return { kind: 'uncertain', reason: 'its peer is not responding' };
   if (member.state !== 'alive') return { kind: 'uncertain', reason: 'its Consul agent is down' };
   if (!fact?.serving) return { kind: 'uncertain', reason: 'its peer has not checked the proxies' };

@@ -2,7 +2,7 @@ import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
-import { currentReportOf, memberStateOf, nodesReaching } from '../../cluster/node-reports.ts';
+import { currentReportOf, memberStateOf, nodeReportOf, nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows, hasServiceFaults, isDownOnMaster } from '../../cluster/services.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
@@ -90,17 +90,19 @@ export function consulProblems(node: string, health: ClusterHealth): Problem[] {
 
 /** Returns a problem for each node that has no current report. */
 export function nodeProblems(health: ClusterHealth): Problem[] {
-  return health.nodes.flatMap(({ name: node = '', error }) => {
+  return health.nodes.flatMap(({ name: node = '', error, fault }) => {
     if (!error) return [];
-    const reason = isDead(health, node) ? 'node-down' : 'peer-unreachable';
+    const reason = isDead(health, node) ? 'node-down' : fault ? 'node-broken' : 'peer-unreachable';
     return statusProblem(reason, { node, message: error, fix: unreachableFix(health, node) });
   });
 }
 
 function unreachableFix(health: ClusterHealth, node: string): string {
-  return isDead(health, node)
-    ? `Start ${node}, or check its network connection.`
-    : `If this lasts, check that the containers covey-peer and covey-consul are running on ${node}.`;
+  if (isDead(health, node)) return `Start ${node}, or check its network connection.`;
+  const fault = nodeReportOf(health.nodes, node)?.fault;
+  if (fault === 'docker') return `Run \`systemctl restart docker\` on ${node}.`;
+  if (fault === 'store') return `Run \`dmesg | grep -i btrfs\` on ${node}, repair the cause, and reboot it.`;
+  return `If this lasts, check that the containers covey-peer and covey-consul are running on ${node}.`;
 }
 
 export function appHealthState(app: ExistingRecord, health: ClusterHealth): AppHealthState {

@@ -69,7 +69,7 @@ export async function volumesFeature({
 }: Core): Promise<VolumesFeature> {
   const { node, kv, members, logger } = cluster;
   const { mounts, fences } = guards;
-  const sets = await openNodeSnapshotSets({ config, metrics, docker, store, watched, cluster });
+  const sets = await openNodeSnapshotSets({ config, metrics, docker, store, watched, guards, cluster });
   const driver = await startVolumeDriver(config, {
     store,
     mounts,

@@ -57,6 +57,8 @@ export function createClusterMemory(deps: {
     const contact = gossip.contacts().get(name);
     if (contact && !contact.reached && reachedBy(name).length === 0)
       return `The peer of ${name} is unreachable: ${asCoveyError(contact.error).message}`;
+    const fault = factsOf(name)?.fault;
+    if (fault) return `${name} cannot run apps: ${fault.cause}`;
     if (!factsOf(name) && !gossip.members())
       return `${name} has not been reached since the peer of ${node} started`;
     if (!factsOf(name)?.serving) return `The peer of ${name} has not reported its apps yet`;
@@ -110,6 +112,7 @@ export function createClusterMemory(deps: {
       ...(facts?.writes.length && { writes: facts.writes }),
       ...(facts?.saved.length && { saved: facts.saved }),
       ...(facts?.standby.length && { standbyObstacles: facts.standby }),
+      ...(facts?.fault && { fault: facts.fault.part }),
       ...(witness && { witness }),
       ...(zone && { zone }),
       ...(architecture && { architecture }),

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { createLeaseKeeper, type LeaseKeeper, type StoredLease } from '../../../src/lease/keeper.ts';
+import type { StoredLease } from '../../../src/lease/file.ts';
+import { createLeaseKeeper, type LeaseKeeper } from '../../../src/lease/keeper.ts';
 import { LEASE_STOP_TIMEOUT_MS } from '../../../src/lease/timing.ts';
 import { formatLease, type Lease, parseLease } from '../../../src/lease/value.ts';
 import { createVirtualConsul, type VirtualConsul } from '../../support/virtual-consul.ts';

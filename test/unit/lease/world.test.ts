@@ -67,6 +67,19 @@ function confirmationScenario(seed: number): SimulatedFault[] {
   ];
 }
 
+/** Returns faults that only a watchdog makes safe: the peer or Docker may fail for any length of time. */
+function brokenMachineScenario(seed: number): SimulatedFault[] {
+  const random = seededRandom(seed * 104_729);
+  const between = (min: number, max: number) => min + random() * (max - min);
+  const kinds = ['peer', 'peer', 'docker', 'handover', 'handover', 'partition', 'consul'] as const;
+  const at = between(10_000, 40_000);
+  const broken = Array.from({ length: 1 + Math.floor(random() * 3) }, (): SimulatedFault => {
+    const kind = kinds[Math.floor(random() * kinds.length)] ?? 'peer';
+    return { kind, node: 'node1', at: at + between(0, 8_000), for: between(500, 50_000) };
+  });
+  return [...broken, ...randomFaults(seed).slice(0, 2)];
+}
+
 const faultAt = (
   kind: SimulatedFault['kind'],
   at: number,
@@ -90,6 +103,22 @@ describe('two nodes never run the app at the same time', () => {
     }
     // Without enough takeovers, the test would show nothing.
     expect(takeovers).toBeGreaterThan(RUNS / 10);
+  });
+
+  it("with a watchdog, if the master's peer or Docker fails, or it hands the app over", {
+    timeout: 600_000,
+  }, async () => {
+    const runs = Math.ceil(RUNS / 2);
+    let takeovers = 0;
+    for (const seed of seeds(runs)) {
+      const faults = brokenMachineScenario(seed);
+      const { twoWritersAt, takenOverAt } = await simulateTakeover(seed, faults, 120_000, {
+        hasWatchdog: true,
+      });
+      if (takenOverAt !== undefined) takeovers += 1;
+      expect(twoWritersAt, `seed ${seed}: ${JSON.stringify(faults)}`).toBeUndefined();
+    }
+    expect(takeovers).toBeGreaterThan(runs / 5);
   });
 
   it('if the slave confirms the lease during a change of the slave or a manual failover', {
@@ -148,9 +177,58 @@ describe('the slave', () => {
       [faultAt('peer', 20_000), faultAt('partition', 60_000)],
     ],
     ['that is cut off for only a few seconds', [faultAt('partition', 20_000, { for: 4_000 })]],
-  ])('does not take over from a master %s', async (_label, faults) => {
+  ])('does not take over from a master without a watchdog %s', async (_label, faults) => {
     for (const seed of seeds(20))
       expect((await simulateTakeover(seed, faults, 100_000)).takenOverAt, `seed ${seed}`).toBeUndefined();
+  });
+});
+
+describe('with a watchdog', () => {
+  const options = { slow: 0, lossy: 0, hasWatchdog: true };
+  const crashes = [20, 23, 26].map((seconds) => faultAt('peer', seconds * 1_000, { for: 2_500 }));
+
+  it.each<[string, SimulatedFault[], number]>([
+    ['has lost its peer', [faultAt('peer', 20_000)], 36_000],
+    ['has lost its peer after several crashes', [...crashes, faultAt('peer', 28_900)], 45_000],
+    [
+      'has lost its peer, and is then cut off',
+      [faultAt('peer', 20_000), faultAt('partition', 22_000)],
+      36_000,
+    ],
+    ['hands the app over', [faultAt('handover', 20_000)], 10_000],
+    [
+      'hands the app over while Docker hangs',
+      [faultAt('handover', 20_000), faultAt('docker', 10_000)],
+      15_000,
+    ],
+  ])('the slave takes over from a master that %s', async (_label, faults, withinMs) => {
+    for (const seed of seeds(10)) {
+      const result = await simulateTakeover(seed, faults, 80_000, options);
+      expect(result, `seed ${seed}`).toMatchObject({ twoWritersAt: undefined, running: ['node2'] });
+      expect(result.takenOverAt, `seed ${seed}`).toBeLessThan(20_000 + withinMs);
+    }
+  });
+
+  it.each<[string, SimulatedFault[], number]>([
+    ['is stopped on purpose for a minute', [faultAt('stop', 20_000, { for: 60_000 })], 0],
+    ['is back while the app is frozen', [faultAt('peer', 20_000, { for: 15_000 })], 0],
+    ['is back after the app was killed', [faultAt('peer', 20_000, { for: 23_000 })], 0],
+    [
+      'cancels a handover',
+      [
+        faultAt('handover', 20_000, { for: 9_000 }),
+        faultAt('partition', 15_000, { node: 'node2', for: 30_000 }),
+      ],
+      1,
+    ],
+  ])('the app stays on a master whose peer %s', async (_label, faults, stops) => {
+    for (const seed of seeds(10))
+      expect(await simulateTakeover(seed, faults, 100_000, options), `seed ${seed}`).toEqual({
+        twoWritersAt: undefined,
+        takenOverAt: undefined,
+        stops,
+        running: ['node1'],
+      });
   });
 });
 

@@ -195,6 +195,13 @@ function runningCommit(
 /** The caller that the history shows for an automatic failover. */
 const AUTOMATIC_FAILOVER_CALLER = 'covey: automatic takeover';
 
+/** A failover must not wait for any step on a broken master, although Consul may report it as alive. */
+function withFailedMember(deps: DeployDeps, node: string): DeployDeps {
+  const members = async () =>
+    (await deps.members()).map((each) => (each.name === node ? { ...each, state: 'failed' as const } : each));
+  return { ...deps, members };
+}
+
 /**
  * Fails an app over to this node, its slave, after the master is lost. This is a deploy from the
  * replicas, of the release that the slave already has. The master's lease is revoked under the
@@ -203,10 +210,12 @@ const AUTOMATIC_FAILOVER_CALLER = 'covey: automatic takeover';
  * Errors: `locked` during another operation on the app, `refused` if the master is no longer lost.
  */
 export async function failOverAutomatically(
-  deps: DeployDeps,
-  { app, requestId, fence }: { app: string; requestId: string; fence: FenceAction },
+  context: DeployDeps,
+  failover: { app: string; requestId: string; fence: FenceAction; isMasterBroken?: boolean },
   signal: AbortSignal,
 ): Promise<void> {
+  const { app, requestId, fence } = failover;
+  const deps = failover.isMasterBroken ? withFailedMember(context, fence.holder) : context;
   const { node } = deps;
   const logger = deps.logger.child({ app, request: requestId });
   const emit = ({ warning }: { warning?: string }) => {

@@ -12,11 +12,13 @@ export async function openNodeSnapshotSets({
   docker: engine,
   store,
   watched,
+  guards,
   cluster: { node, logger },
-}: Pick<Core, 'config' | 'metrics' | 'docker' | 'store' | 'watched' | 'cluster'>): Promise<
+}: Pick<Core, 'config' | 'metrics' | 'docker' | 'store' | 'watched' | 'guards' | 'cluster'>): Promise<
   SnapshotSets & { freezeCheck: Check }
 > {
-  const freezer = await openContainerFreezer({ engine, stateDir: config.state, logger });
+  const isFenced = (id: string) => guards.lease.watchdog.hasFrozen(id);
+  const freezer = await openContainerFreezer({ engine, stateDir: config.state, isFenced, logger });
   const view = watched.view.get;
   const times = createFreezeTimes(metrics, (app) => setRecordIn(view(), app)?.master === node);
   const sets = createSnapshotSets({ node, view, store, engine, freezer, onFreeze: times.record, logger });

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { revokeLease } from '../../../../src/engine/operations/coordinate.ts';
+import { revokeLease } from '../../../../src/engine/operations/revoke-lease.ts';
 import { type Lease, parseLease } from '../../../../src/lease/value.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createVirtualConsul, type VirtualConsul } from '../../../support/virtual-consul.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 
 const key = 'covey/lease/node1';
-const fence = { holder: 'node1', incarnation: 'a', counter: 3, notBefore: 0 };
+const fence = { app: 'app', holder: 'node1', incarnation: 'a', counter: 3, notBefore: 0 };
 const signal = new AbortController().signal;
 let time: VirtualTime;
 let consul: VirtualConsul;

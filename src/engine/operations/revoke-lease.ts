@@ -1,0 +1,75 @@
+import type { Memory } from '../../cluster/memory.ts';
+import type { Lock } from '../../consul/lock.ts';
+import {
+  BROKEN_MASTER_DELAY_MS,
+  FAILOVER_HEAD_START_MS,
+  LEASE_UNGUARDED_AFTER_MS,
+  TIMER_SLACK_MS,
+} from '../../lease/timing.ts';
+import { formatLease, leaseKey, leaseReleases, parseLease } from '../../lease/value.ts';
+import { type Clock, whileAwakeClock } from '../../lib/clock.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { FenceAction } from '../actions/coordinator.ts';
+import type { EngineContext } from '../context.ts';
+import { lockLostError } from '../journal.ts';
+
+/**
+ * Waits until `notBefore`, then revokes a node's lease under an app's lock, provided that the lease
+ * has not been renewed. Consul does the comparison, so a renewal in flight either arrives first and
+ * makes this fail, or never takes effect. Several apps of one holder may fail over at once, so a
+ * revocation by another node is not treated as a renewal. The lease of a master that has released the
+ * app stays as it is: that master starts the app again only if the lock is free.
+ * Errors: `refused` if the lease was renewed or its holder was seen alive afterwards; `conflict` if
+ * the app's lock is lost.
+ */
+export async function revokeLease(
+  deps: Pick<EngineContext, 'kv' | 'node'> & {
+    memory: Pick<Memory, 'lease'>;
+    /** See `LeaseObserver.withdraw`. */
+    withdraw(): Promise<number>;
+    time?: Clock;
+  },
+  lock: Pick<Lock, 'guard' | 'key'>,
+  { app, holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'> & { app: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const { kv, node, memory, time = whileAwakeClock } = deps;
+  const key = leaseKey(holder);
+  while (time.now() < notBefore) {
+    signal.throwIfAborted();
+    await time.sleep(notBefore - time.now(), signal);
+  }
+  const { lease: observed, seenAfter = 0, silentFor = 0 } = memory.lease(holder) ?? {};
+  const isReleased = observed !== undefined && leaseReleases(observed, app);
+  const isKilled = observed?.watched && silentFor >= BROKEN_MASTER_DELAY_MS - FAILOVER_HEAD_START_MS;
+  if (seenAfter > LEASE_UNGUARDED_AFTER_MS && !isReleased && !isKilled)
+    throw new CoveyError(
+      'refused',
+      `${holder} has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.`,
+      {
+        hint: `Check the peer on ${holder}. If the machine is permanently lost, fail over with \`covey failover now ${app}\`.`,
+      },
+    );
+  // A master that is slow before its handover may have asked for a confirmation.
+  if (isReleased) await time.sleep((await deps.withdraw()) + TIMER_SLACK_MS, signal);
+  if ((await deps.withdraw()) > 0) throw leaseRenewedError(holder);
+  for (;;) {
+    const found = await kv.get(key, { signal, consistent: true });
+    const lease = found && parseLease(found.value);
+    if (isReleased && lease && leaseReleases(lease, app)) return;
+    if (isReleased || !found || lease?.incarnation !== incarnation || lease.counter !== counter)
+      throw leaseRenewedError(holder);
+    // `takes` changes the value, because Consul keeps the old index if a value is unchanged.
+    const revoked = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };
+    const write = { op: 'cas', key, value: formatLease(revoked), index: found.modifyIndex } as const;
+    const written = await kv.transaction([lock.guard, write], signal);
+    if (written.ok) return;
+    if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(lock.key);
+  }
+}
+
+function leaseRenewedError(holder: string): CoveyError {
+  return new CoveyError('refused', `${holder} has renewed its lease, so it is not lost.`, {
+    hint: `No action is needed: the app keeps running on ${holder}.`,
+  });
+}

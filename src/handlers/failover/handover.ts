@@ -1,0 +1,113 @@
+import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import { leasedAppsOf } from '../../cluster/node-lease.ts';
+import { type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
+import type { LeaseKeeper } from '../../lease/keeper.ts';
+import { type Clock, startDeadline } from '../../lib/clock.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { NodeFault } from './node-fault.ts';
+import { failoverObstacleOf, failoverSituationOf } from './readiness.ts';
+
+const CHECK_INTERVAL_MS = 500;
+
+/** After this time, the slave takes over from the previous replica. */
+const LAST_STATE_TIMEOUT_MS = 20_000;
+
+/** If Docker responds this soon after the apps have stopped, they had overloaded it. They then stay. */
+const DOCKER_RECOVERY_MS = 4_000;
+
+export interface HandoverDeps {
+  node: string;
+  memory: Memory;
+  handovers: LeaseKeeper['handovers'];
+  fault(): NodeFault | undefined;
+  /** Returns whether the node's peer takes over the apps that a lease releases. */
+  acceptsHandovers(node: string): boolean;
+  sendLastState(app: RecordedApp, signal: AbortSignal): Promise<void>;
+  /** The clock of `fault`. */
+  time: Clock;
+  logger: Pick<Logger, 'warn' | 'error'>;
+}
+
+/** Hands this master's apps over to their slaves while it has a fault. Runs until the signal aborts. */
+export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Promise<void> {
+  const { node, memory, handovers, time, logger } = deps;
+  const running = new Map<string, Promise<void>>();
+  const pause = () => time.sleep(CHECK_INTERVAL_MS, signal);
+
+  function leasedApps(): readonly RecordedApp[] {
+    const names = leasedAppsOf(node, memory.view()) ?? [];
+    return recordedAppsIn(memory.view()).filter(({ name }) => names.includes(name));
+  }
+
+  /** An app that its slave would not take over keeps running here, as well as it can. */
+  function isReady(app: RecordedApp, fault: NodeFault): boolean {
+    const situation = failoverSituationOf(memory, app, Date.now());
+    const operation = memory.operation(app.name);
+    return (
+      situation !== undefined &&
+      time.now() - fault.since >= situation.after &&
+      (fault.part !== 'docker' || situation.lease?.watched === true) &&
+      memory.consulHasLeader() !== false &&
+      (operation === undefined || 'unfinished' in operation) &&
+      deps.acceptsHandovers(app.record.slave ?? '') &&
+      failoverObstacleOf(memory, app) === undefined
+    );
+  }
+
+  async function sendLastState(app: RecordedApp): Promise<void> {
+    const deadline = startDeadline(time, LAST_STATE_TIMEOUT_MS, signal);
+    try {
+      await deps.sendLastState(app, deadline.signal);
+    } catch (thrown) {
+      logger.error(
+        { app: app.name },
+        `Cannot send the app's last state, so its slave takes over from the previous replica: ${asCoveyError(thrown).message}`,
+      );
+    } finally {
+      deadline.done();
+    }
+  }
+
+  /** Returns when the fault has ended, or the app has another master. */
+  async function release(name: string): Promise<void> {
+    const pendingApp = () =>
+      signal.aborted || !deps.fault() ? undefined : leasedApps().find((app) => app.name === name);
+    while (pendingApp() && (await handovers.stop(name)) === undefined) await pause();
+    const recovery = time.sleep(deps.fault()?.part === 'docker' ? DOCKER_RECOVERY_MS : 0, signal);
+    const app = pendingApp();
+    if (app) await Promise.all([sendLastState(app), recovery]);
+    const cause = app && pendingApp() && deps.fault()?.cause;
+    if (cause === undefined) return;
+    logger.warn({ app: name }, `Handing the app over to its slave because ${cause}`);
+    handovers.release(name, cause);
+    while (pendingApp()) await pause();
+  }
+
+  /** The lease keeper then restarts the app, unless the slave has taken it over. */
+  async function end(name: string): Promise<void> {
+    const isStopped = async () =>
+      deps.fault()?.part !== 'docker' && (await handovers.stop(name)) === 'docker';
+    while (!signal.aborted && !(await isStopped())) await pause();
+    if (signal.aborted) return;
+    handovers.end(name);
+    while (!signal.aborted && handovers.apps().includes(name)) await pause();
+  }
+
+  while (!signal.aborted) {
+    const fault = deps.fault();
+    const ready =
+      fault && ifAvailable(() => leasedApps().filter((app) => !running.has(app.name) && isReady(app, fault)));
+    // The previous peer may have begun handovers.
+    for (const name of [...(ready ?? []).map((app) => app.name), ...handovers.apps()]) {
+      if (running.has(name)) continue;
+      const handover = release(name).then(() => end(name));
+      running.set(
+        name,
+        handover.finally(() => running.delete(name)),
+      );
+    }
+    await pause();
+  }
+  await Promise.all(running.values());
+}

@@ -1,0 +1,39 @@
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { Logger } from '../lib/logger.ts';
+import { logStateLoss, openStateFile, type StateFile } from '../lib/state-file.ts';
+import { confirmationsSchema } from './confirmations.ts';
+
+/** The lease state that a peer needs after a restart, when Consul may be unreachable. */
+const storedLeaseSchema = z.object({
+  /** The machine's boot ID. `renewedAt` is meaningful only within that boot. */
+  boot: z.string(),
+  /**
+   * When the last accepted renewal was sent, on the clock since boot, or null if there was none.
+   */
+  renewedAt: z.number().nullable(),
+  incarnation: z.string(),
+  /** The earlier incarnations in the same boot, latest first. Version 0.1.0 does not store them. */
+  earlier: z.array(z.string()).optional(),
+  apps: z.array(z.string()),
+  /** For each app, the slaves that a lease in Consul may name. */
+  slaves: z.record(z.string(), z.array(z.string())).optional(),
+  confirmations: confirmationsSchema.optional(),
+  guarded: z.boolean(),
+  /** The apps with a handover. */
+  handovers: z.array(z.string()).optional(),
+  /** The projects that the watchdog stops after a boot. Without this field, it stops nothing. */
+  watched: z.array(z.string()).optional(),
+});
+
+export type StoredLease = z.output<typeof storedLeaseSchema>;
+
+export type LeaseFile = StateFile<StoredLease | null>;
+
+export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseFile> {
+  return openStateFile(join(directory, 'lease.json'), {
+    schema: storedLeaseSchema.nullable(),
+    empty: null,
+    loss: logStateLoss(logger, 'apps with automatic failover are stopped unless Consul responds'),
+  });
+}

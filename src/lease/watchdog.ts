@@ -1,0 +1,122 @@
+// The peer's side of the host's watchdog (node/watchdog). The two share these files, in memory. All times
+// are milliseconds since boot.
+//
+//   deadlines        by the peer: one line `PROJECT FREEZE_AT KILL_AT` for each app
+//   alive            by the watchdog: when it last applied the deadlines
+//   frozen.ID        by the watchdog: it has frozen this container, and only it may thaw it
+//   killed.PROJECT   by the watchdog: when it will have killed the app's containers
+//   docker           by node/lifecycle: `stopped` or `crashed`, until Docker has started again
+//   short-runs       by the peer: how many of its runs in a row have crashed soon after their start
+//
+// The calls are synchronous, because a hanging disk can block all of Node's I/O threads.
+
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectOf } from '../app/identity.ts';
+import type { Clock } from '../lib/clock.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { ignoreMissing } from '../lib/files.ts';
+import { createLogFilter } from '../lib/log-filter.ts';
+import type { Logger } from '../lib/logger.ts';
+
+/** The watchdog reports four times a second. */
+const MAX_REPORT_AGE_MS = 2_000;
+
+export interface AppDeadline {
+  app: string;
+  freezeAt: number;
+  killAt: number;
+}
+
+/** None of the methods throws. */
+export interface Watchdog {
+  /** Replaces all deadlines. */
+  setDeadlines(deadlines: readonly AppDeadline[]): void;
+  /** Returns when the watchdog last applied the deadlines, or undefined if it is not working. */
+  appliedAt(): number | undefined;
+  /** Returns those of the apps that the watchdog has killed since the last call, and when. */
+  takeKilled(apps: readonly string[]): { app: string; at: number }[];
+}
+
+export interface HostWatchdog extends Watchdog {
+  hasFrozen(containerId: string): boolean;
+  /** Returns why Docker is not running, if systemd has reported that. */
+  dockerState(): 'stopped' | 'crashed' | undefined;
+  shortRuns(): number;
+  setShortRuns(count: number): void;
+}
+
+/** @param run the node's directory for sockets */
+export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'error'>): HostWatchdog {
+  const directory = join(run, 'watchdog');
+  const errors = createLogFilter();
+  let written: string | undefined;
+  let isOutdated = false;
+
+  /** Logs a failure and returns undefined, because the lease must work without the watchdog. */
+  function attempt<T>(work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (thrown) {
+      const { message } = asCoveyError(thrown);
+      if (errors.isNew(message)) logger.error(`Cannot exchange files with the watchdog: ${message}`);
+      return undefined;
+    }
+  }
+
+  function ifPresent<T>(work: () => T): T | undefined {
+    return attempt(() => {
+      try {
+        return work();
+      } catch (thrown) {
+        return ignoreMissing(thrown);
+      }
+    });
+  }
+
+  const read = (name: string) => ifPresent(() => readFileSync(join(directory, name), 'utf8').trim());
+  const remove = (name: string) => attempt(() => rmSync(join(directory, name), { force: true }));
+  const write = (name: string, text: string) =>
+    attempt(() => {
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      writeFileSync(join(directory, `${name}.new`), text);
+      renameSync(join(directory, `${name}.new`), join(directory, name));
+      return true;
+    }) ?? false;
+
+  return {
+    setDeadlines(deadlines) {
+      const format = (at: number) => Math.max(0, Math.floor(at));
+      const text = deadlines
+        .map(({ app, freezeAt, killAt }) => `${projectOf(app)} ${format(freezeAt)} ${format(killAt)}\n`)
+        .join('');
+      if (text === written) return;
+      isOutdated = !write('deadlines', text);
+      written = isOutdated ? undefined : text;
+      // The old deadlines would stop apps whose lease is valid.
+      if (isOutdated) remove('deadlines');
+    },
+    appliedAt() {
+      const at = Number(read('alive'));
+      return !isOutdated && Math.abs(time.now() - at) <= MAX_REPORT_AGE_MS ? at : undefined;
+    },
+    takeKilled(apps) {
+      const names = (ifPresent(() => readdirSync(directory)) ?? []).filter((name) =>
+        /^killed\.[a-z0-9]+$/.test(name),
+      );
+      return names.flatMap((name) => {
+        const at = Number(read(name));
+        if (at > time.now()) return [];
+        remove(name);
+        return apps.filter((app) => name === `killed.${projectOf(app)}`).map((app) => ({ app, at }));
+      });
+    },
+    hasFrozen: (id) => existsSync(join(directory, `frozen.${id}`)),
+    dockerState() {
+      const state = read('docker');
+      return state === 'stopped' || state === 'crashed' ? state : undefined;
+    },
+    shortRuns: () => Number(read('short-runs')) || 0,
+    setShortRuns: (count) => void write('short-runs', `${count}`),
+  };
+}

@@ -1,0 +1,143 @@
+// Miniflux with PostgreSQL on a machine that is up but broken. The tests run in order, on one app that
+// alternates between node1 and node2.
+import { expect, it, onTestFinished } from 'vitest';
+import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
+import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
+import { fetchPage } from '../e2e/up/laptop.ts';
+import { browser } from '../real-apps/browser.ts';
+import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
+import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
+
+const APP = 'surviving';
+const MAX_OUTAGE_MS = 60_000;
+const reader = useDeployment('miniflux', APP);
+
+const shell = (node: NodeName, script: string) => must(node, 'sh', '-c', script);
+const status = async () => JSON.parse((await covey('node3', 'status', '--json')).stdout);
+const signalPeer = (node: NodeName, signal: string) =>
+  shell(node, `pkill -${signal} -P "$(docker inspect -f '{{.State.Pid}}' covey-peer)"`);
+const runsDatabase = async (node: NodeName) =>
+  (await runOn(node, ['pgrep', '-x', 'postgres'])).exitCode === 0;
+const read = () => reader.client.read(AbortSignal.timeout(3_000));
+
+/** Makes the other node the slave, and returns both once status promises an automatic failover. */
+async function protect(): Promise<{ master: NodeName; slave: NodeName }> {
+  const current = await record(APP);
+  const [master, slave] =
+    current?.master === 'node1' ? (['node1', 'node2'] as const) : (['node2', 'node1'] as const);
+  await eventually(
+    status,
+    ({ nodes }) => nodes.every(({ reachable }: { reachable: boolean }) => reachable),
+    90_000,
+    1_000,
+  );
+  if (current?.slave !== slave)
+    await must('node3', 'covey', 'move', APP, '--to', master, '--slave', slave, '--wait');
+  await eventually(
+    status,
+    ({ risks }) =>
+      risks.some(({ app, failover }: Record<string, string>) => app === APP && failover === 'automatic'),
+    90_000,
+    1_000,
+  );
+  return { master, slave };
+}
+
+async function expectFailover(
+  title: string,
+  { master, slave }: Awaited<ReturnType<typeof protect>>,
+  since: number,
+) {
+  await eventually(
+    () => record(APP),
+    (found) => found?.master === slave,
+    90_000,
+    1_000,
+  );
+  await eventually(read, () => true);
+  console.log(`${title}: served again after ${((Date.now() - since) / 1000).toFixed(1)} s`);
+  expect(Date.now() - since).toBeLessThan(MAX_OUTAGE_MS);
+  expect(await runsDatabase(master)).toBe(false);
+}
+
+async function waitUntilCleared(node: NodeName): Promise<void> {
+  await waitUntilHealthy(node);
+  await eventually(
+    () => shell(node, 'ls /var/lib/buttervolume/volumes'),
+    (volumes) => !volumes.includes(`${APP}_`),
+    120_000,
+    1_000,
+  );
+}
+
+it('deploys the app with automatic failover', async () => {
+  await reader.covey('up', '--domain', MINIFLUX_HOST, ...FIRST_PLACEMENT);
+  expect(await fetchPage('node3', MINIFLUX_HOST, '/healthcheck')).toBe('OK');
+  reader.connect(await minifluxClient(await browser(MINIFLUX_HOST)));
+});
+
+it('only delays requests if the peer comes back while the app is frozen', async () => {
+  const { master } = await protect();
+  const before = await reader.containers();
+  await reader.expectNoFailedRequest('a slow restart of the peer', async () => {
+    await must(master, 'docker', 'kill', 'covey-peer');
+    await eventually(
+      () => shell(master, 'ls /run/covey/watchdog'),
+      (files) => files.includes('frozen.'),
+    );
+    await must(master, 'docker', 'start', 'covey-peer');
+    await waitUntilHealthy(master);
+  });
+  expect(await reader.containers()).toEqual(before);
+});
+
+it('restarts the app on its master if a stalled peer continues after the watchdog has killed it', async () => {
+  const { master } = await protect();
+  await signalPeer(master, 'STOP');
+  try {
+    await eventually(
+      () => runsDatabase(master),
+      (runs) => !runs,
+    );
+  } finally {
+    await signalPeer(master, 'CONT');
+  }
+  await eventually(
+    () => covey('node3', 'history', APP),
+    ({ stdout }) => stdout.includes('lease expired'),
+  );
+  await eventually(read, () => true);
+  expect(await record(APP)).toMatchObject({ master });
+});
+
+it('hands the app over with its last write if Docker hangs, and reports the node', async () => {
+  const nodes = await protect();
+  onTestFinished(async () => {
+    await shell(nodes.master, 'pkill -CONT -x dockerd');
+    await waitUntilCleared(nodes.master);
+  }, 240_000);
+  const since = Date.now();
+  await shell(nodes.master, 'pkill -STOP -x dockerd');
+  await reader.traffic.write();
+  await expectFailover('Docker hangs', nodes, since);
+  expect((await status()).details).toContainEqual(
+    expect.objectContaining({ reason: 'node-broken', node: nodes.master }),
+  );
+  expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
+});
+
+it('fails over if the peer keeps crashing', async () => {
+  const nodes = await protect();
+  let isCrashing = true;
+  const crashes = (async () => {
+    while (isCrashing)
+      await runOn(nodes.master, ['sh', '-c', 'pkill -KILL -f "^node .*dist/peer.js"; sleep 4']);
+  })();
+  onTestFinished(async () => {
+    isCrashing = false;
+    await crashes;
+    await must(nodes.master, 'docker', 'restart', 'covey-peer');
+    await waitUntilCleared(nodes.master);
+  }, 240_000);
+  await expectFailover('The peer keeps crashing', nodes, Date.now());
+});

@@ -1,0 +1,143 @@
+// Runs the host's watchdog against real containers. It stops only the projects in its own directory.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  type FreezerCgroup,
+  findFreezerCgroups,
+  requestFreeze,
+  thawCgroup,
+} from '../../../src/docker/cgroup-freezer.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { openContainerFreezer } from '../../../src/docker/freezer.ts';
+import { type HostWatchdog, openWatchdog } from '../../../src/lease/watchdog.ts';
+import { sinceBootClock } from '../../../src/lib/clock.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { readIfExists } from '../../../src/lib/files.ts';
+import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
+import { logger } from '../peer/support.ts';
+
+const CGROUPS = '/sys/fs/cgroup';
+const APP = `watched-${process.pid}`;
+const PROJECT = `watched${process.pid}`;
+const engine = createDockerEngine();
+const { now } = sinceBootClock;
+let directory: string;
+let watchdog: HostWatchdog;
+let child: ChildProcess;
+let id: string;
+let cgroup: FreezerCgroup;
+
+vi.setConfig({ testTimeout: 60_000, hookTimeout: 300_000 });
+const until = (check: () => Promise<void> | void) => vi.waitFor(check, { timeout: 30_000, interval: 100 });
+
+async function isFrozen(): Promise<boolean> {
+  const file = path.join(cgroup.directory, cgroup.version === 1 ? 'freezer.state' : 'cgroup.freeze');
+  return ['FROZEN', '1'].includes((await readFile(file, 'utf8')).trim());
+}
+
+function startWatchdog(env: Record<string, string> = {}): void {
+  const script = path.join(import.meta.dirname, '../../../node/watchdog');
+  child = spawn(script, [directory, directory], { env: { ...process.env, ...env }, stdio: 'ignore' });
+}
+
+/** Waits for a round that has begun after the call. */
+async function afterRound(): Promise<void> {
+  const calledAt = now();
+  await until(() => expect(watchdog.appliedAt()).toBeGreaterThan(calledAt));
+}
+
+describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the watchdog', () => {
+  beforeAll(dockerTools);
+  beforeEach(async () => {
+    directory = await mkdtemp(path.join(tmpdir(), 'covey-watchdog-'));
+    watchdog = openWatchdog(directory, sinceBootClock, logger);
+    const { stdout } = await runCommand('docker', [
+      ...['run', '--detach', '--name', APP, '--network', 'none', '--restart', 'always'],
+      ...['--label', `com.docker.compose.project=${PROJECT}`, TINY_IMAGE, 'sleep', '600'],
+    ]);
+    id = stdout.trim();
+    cgroup = (await findFreezerCgroups(CGROUPS, [id])).get(id) as FreezerCgroup;
+  });
+  afterEach(async () => {
+    child.kill();
+    await once(child, 'exit');
+    await thawCgroup(cgroup);
+    await engine.removeContainer(APP, { force: true });
+    await rm(directory, { recursive: true });
+  });
+
+  it('freezes an app at its deadline, and thaws it after a renewal, which a restarted peer must not do', async () => {
+    const valid = [{ app: APP, freezeAt: now() + 60_000, killAt: now() + 60_000 }];
+    watchdog.setDeadlines([...valid, { app: `${APP}0`, freezeAt: 0, killAt: 0 }]);
+    startWatchdog();
+    await afterRound();
+    expect(await isFrozen()).toBe(false);
+
+    watchdog.setDeadlines([{ app: APP, freezeAt: now(), killAt: now() + 60_000 }]);
+    await until(async () => expect(await isFrozen()).toBe(true));
+    await writeFile(path.join(directory, 'frozen.json'), JSON.stringify([cgroup]));
+    child.kill('SIGSTOP');
+    try {
+      await openContainerFreezer({ engine, stateDir: directory, isFenced: watchdog.hasFrozen, logger });
+      expect(await isFrozen()).toBe(true);
+    } finally {
+      child.kill('SIGCONT');
+    }
+
+    watchdog.setDeadlines(valid);
+    await until(async () => expect([await isFrozen(), watchdog.hasFrozen(id)]).toEqual([false, false]));
+    expect(watchdog.takeKilled([APP])).toEqual([]);
+  });
+
+  it('kills the apps of the stored lease after a boot, so that Docker does not restart them', async () => {
+    await writeFile(
+      path.join(directory, 'lease.json'),
+      JSON.stringify({ incarnation: 'a', watched: [PROJECT] }),
+    );
+    startWatchdog();
+    await until(() => expect(watchdog.takeKilled([APP, 'other'])).toMatchObject([{ app: APP }]));
+    await until(async () =>
+      expect(await engine.container(APP)).toMatchObject({ state: 'exited', restarts: 0 }),
+    );
+  });
+
+  it('stops a container that Docker starts after the deadline, before its command runs', async () => {
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: 0 }]);
+    startWatchdog();
+    await afterRound();
+    const run = ['run', '--rm', '--network', 'none', '--label', `com.docker.compose.project=${PROJECT}`];
+    const write = ['--volume', `${directory}:/out`, TINY_IMAGE, 'sh', '-c', ': > /out/written'];
+    await expect(runCommand('docker', [...run, ...write])).rejects.toThrow();
+    expect(await readIfExists(path.join(directory, 'written'))).toBeUndefined();
+  });
+
+  it('kills an app without Docker', async () => {
+    const [pid] = (await readFile(path.join(cgroup.directory, 'cgroup.procs'), 'utf8')).split('\n');
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: 0 }]);
+    startWatchdog({ DOCKER_HOST: `unix://${directory}/missing.sock` });
+    await until(async () => expect(await readIfExists(`/proc/${pid}/cmdline`)).toBeFalsy());
+  });
+
+  it('ignores the deadlines once an older peer has stored its lease', async () => {
+    await writeFile(path.join(directory, 'lease.json'), JSON.stringify({ incarnation: 'a', apps: [APP] }));
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: 0 }]);
+    await writeFile(path.join(directory, 'watchdog', `frozen.${id}`), '');
+    await requestFreeze(cgroup);
+    startWatchdog();
+    await until(async () => expect(await isFrozen()).toBe(false));
+    expect(watchdog.appliedAt()).toBeUndefined();
+  });
+
+  it('thaws a container that a dead peer has frozen for a snapshot, after the freeze limit', async () => {
+    await writeFile(path.join(directory, 'frozen.json'), JSON.stringify([cgroup]));
+    await until(async () => expect(await requestFreeze(cgroup)).toBe(true));
+    const frozenAt = now();
+    startWatchdog();
+    await until(async () => expect(await isFrozen()).toBe(false));
+    expect(now() - frozenAt).toBeGreaterThan(10_000);
+  });
+});
