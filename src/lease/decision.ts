@@ -78,7 +78,7 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
     return refuse(`the peer of ${master} was stopped deliberately, so the app may still be running there`);
   if (!lease.hasChanged)
     return refuse(
-      `this node has not seen ${master} renew its lease: one of their peers has just started, or Consul was restored`,
+      `this node has not seen ${master} renew its lease: its own peer has started since, or Consul was restored`,
     );
   if (lease.seenAfter > LEASE_UNGUARDED_AFTER_MS && !lease.watched && !lease.released)
     return refuse(

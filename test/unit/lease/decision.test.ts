@@ -3,11 +3,14 @@ import { MIN_FAILOVER_DELAY_MS } from '../../../src/app/definition/takeover.ts';
 import { decideFailover, type FailoverSituation, failoverObstacle } from '../../../src/lease/decision.ts';
 import {
   LEASE_KILL_AFTER_MS,
+  LEASE_PROMISE_MS,
   LEASE_RENEW_INTERVAL_MS,
   LEASE_RENEW_TIMEOUT_MS,
   LEASE_STOP_AFTER_MS,
   LEASE_UNGUARDED_AFTER_MS,
   stopGraceSeconds,
+  WATCHDOG_FREEZE_AFTER_MS,
+  WATCHDOG_SLACK_MS,
 } from '../../../src/lease/timing.ts';
 
 const lease = { covers: true, guarded: true, silentFor: 10_000, hasChanged: true, seenAfter: 500 };
@@ -35,6 +38,28 @@ describe('the slave takes over', () => {
   ])('%s', (_label, more) => {
     expect(decideFailover({ ...lost, ...more })).toEqual({ verdict: 'take over' });
     expect(failoverObstacle({ ...lost, ...more })).toBeUndefined();
+  });
+});
+
+describe('from a master that still responds, the slave takes over', () => {
+  const alive = { ...lost, state: 'alive', reachedBy: ['node3'] } as const;
+  const watched = { ...lease, watched: true, seenAfter: 20_000, silentFor: 26_000 };
+
+  it.each<[string, Partial<FailoverSituation>, string]>([
+    ['once the watchdog has killed the app', { lease: watched }, 'take over'],
+    [
+      'once the master has released the app',
+      { lease: { ...lease, released: true, silentFor: 0 } },
+      'take over',
+    ],
+    ['not while the master may recover', { lease: { ...watched, silentFor: 25_999 } }, 'wait'],
+    ['not before a longer delay of the app', { lease: watched, after: 60_000 }, 'wait'],
+    ['not without a watchdog', { lease: { ...watched, watched: false } }, 'wait'],
+    ['not if the peer was stopped deliberately', { lease: { ...watched, guarded: false } }, 'wait'],
+    ['not if the lease may be from a backup', { lease: { ...watched, hasChanged: false } }, 'refuse'],
+    ['not without a replica', { lease: watched, volumes: [{ volume: 'db', age: null }] }, 'refuse'],
+  ])('%s', (_label, more, verdict) => {
+    expect(decideFailover({ ...alive, ...more }).verdict).toBe(verdict);
   });
 });
 
@@ -88,7 +113,7 @@ describe('the slave leaves the decision to an operator', () => {
     [
       'if this node has not seen a renewal since it started',
       { lease: { ...lease, hasChanged: false } },
-      'this node has not seen node1 renew its lease: one of their peers has just started, or Consul was restored',
+      'this node has not seen node1 renew its lease: its own peer has started since, or Consul was restored',
     ],
     [
       "if the master's peer died before its node",
@@ -144,7 +169,7 @@ describe('while the master is alive, failoverObstacle reports', () => {
 });
 
 /** Compares every combination of inputs with the conditions in the documentation. */
-it('the slave takes over if and only if all conditions hold', () => {
+it('without a watchdog, the slave takes over if and only if all conditions hold', () => {
   const both = [true, false];
   let takeovers = 0;
   for (const isConsulReachable of both)
@@ -188,6 +213,10 @@ it('the slave takes over if and only if all conditions hold', () => {
 describe('the lease timing', () => {
   it('allows two failed renewals before any app stops', () => {
     expect(LEASE_RENEW_INTERVAL_MS + 2 * LEASE_RENEW_TIMEOUT_MS).toBeLessThan(LEASE_STOP_AFTER_MS);
+  });
+
+  it('lets the watchdog stop the apps before any failover', () => {
+    expect(WATCHDOG_FREEZE_AFTER_MS + WATCHDOG_SLACK_MS).toBeLessThan(LEASE_PROMISE_MS);
   });
 
   it("kills the master's containers before the slave may start", () => {

@@ -28,7 +28,12 @@ const unseen = { lease: () => undefined };
 
 async function revoke(
   node: string,
-  more: { guard?: { session: string }; seenAfter?: number; promisedMs?: number } = {},
+  more: {
+    guard?: { session: string };
+    seenAfter?: number;
+    promisedMs?: number;
+    observed?: Partial<Lease>;
+  } = {},
 ): Promise<unknown> {
   const lock = consul.lock(() => false) ?? {
     guard: { op: 'check-session', key: 'lock', session: 'gone' } as const,
@@ -37,7 +42,7 @@ async function revoke(
   const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
   const { seenAfter } = more;
   const seen = {
-    lease: { incarnation: 'a', counter: 3, apps: [], guarded: true },
+    lease: { incarnation: 'a', counter: 3, apps: [], guarded: true, ...more.observed },
     silentFor: 9_000,
     hasChanged: true,
   };
@@ -132,5 +137,20 @@ describe('the lease of a lost master', () => {
     const refused = await revoke('node2', { guard: { session: 'of another' } });
     expect(refused).toBeInstanceOf(CoveyError);
     expect(lease()?.taken_by).toBeUndefined();
+  });
+});
+
+describe('the lease of a master that hands the app over', () => {
+  const observed = { released: { app: 'Docker is not responding' } };
+
+  it('stays valid for its other apps', async () => {
+    await put({ ...observed, counter: 9 });
+    expect(await revoke('node2', { observed, seenAfter: 0 })).toBeUndefined();
+    expect(lease()?.taken_by).toBeUndefined();
+  });
+
+  it('stops the failover if the master has cancelled the handover', async () => {
+    await put({ released: { other: 'Docker is not responding' } });
+    expect(await revoke('node2', { observed, seenAfter: 0 })).toMatchObject({ code: 'refused' });
   });
 });

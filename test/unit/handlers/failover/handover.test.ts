@@ -1,0 +1,137 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { runHandovers } from '../../../../src/handlers/failover/handover.ts';
+import type { NodeFault } from '../../../../src/handlers/failover/node-fault.ts';
+import { createHandovers, type Handovers } from '../../../../src/lease/handovers.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { MemoryState } from '../../../support/memory.ts';
+import { mutableMemory } from '../../../support/mutable-memory.ts';
+import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
+
+const STORE: NodeFault = { part: 'store', cause: 'the volume store is read-only', since: 0 };
+const DOCKER: NodeFault = { part: 'docker', cause: 'Docker is not responding', since: -16_000 };
+const record = (master: string, slave: string) =>
+  JSON.stringify({
+    repo_url: 'https://h/a',
+    branch: 'm',
+    master,
+    slave,
+    volumes: [],
+    takeover: { after: '10s', max_age: '1h' },
+  });
+const leaseOf = (watched: boolean) => ({
+  node1: {
+    silentFor: 0,
+    hasChanged: true,
+    seenAfter: 0,
+    lease: { incarnation: 'x', counter: 1, apps: ['a'], guarded: true, watched },
+  },
+});
+const ready: MemoryState = {
+  nodes: ['node1', 'node2', 'node3'].map((name) => ({ name, reachable: true })),
+  records: { a: record('node1', 'node2') },
+  leases: leaseOf(true),
+};
+
+let time: VirtualTime;
+let stopping: AbortController;
+let fault: NodeFault | undefined;
+let handovers: Handovers;
+/** The calls that stop the app or send its data, with their times in seconds. */
+let calls: string[];
+
+beforeEach(() => {
+  time = createVirtualTime();
+  stopping = new AbortController();
+  calls = [];
+});
+afterEach(() => stopping.abort());
+
+function start(state: MemoryState = {}, { inherited = [] as string[], canSend = true } = {}) {
+  const memory = mutableMemory({ ...ready, ...state });
+  const note = (call: string) => calls.push(`${Math.floor(time.now() / 1_000)} ${call}`);
+  handovers = createHandovers(inherited);
+  const stop = async (app: string) => {
+    handovers.begin(app, time.now());
+    note('stop');
+    return fault?.part === 'docker' ? 'watchdog' : 'docker';
+  };
+  const sendLastState = async () => {
+    note('send');
+    if (!canSend) throw new CoveyError('failed', 'A file is unreadable.');
+  };
+  const logger = { warn: () => undefined, error: () => undefined };
+  const deps = {
+    node: 'node1',
+    memory,
+    fault: () => fault,
+    acceptsHandovers: () => true,
+    sendLastState,
+    time,
+    logger,
+  };
+  void runHandovers({ ...deps, handovers: { ...handovers, stop } }, stopping.signal);
+  return memory;
+}
+
+const released = () => handovers.nextLease().released;
+
+it.each([true, false])(
+  'stops and releases an app after its failover delay (last state sent: %s)',
+  async (canSend) => {
+    fault = STORE;
+    start({}, { canSend });
+    await time.runTo(12_000);
+    expect(calls).toEqual(['10 stop', '10 send']);
+    expect(released()).toEqual({ a: STORE.cause });
+  },
+);
+
+it('does not release an app if Docker responds once the app has stopped', async () => {
+  fault = DOCKER;
+  start();
+  await time.runTo(3_000);
+  expect(released()).toEqual({});
+  fault = undefined;
+  await time.runTo(10_000);
+  expect(released()).toEqual({});
+  expect(handovers.apps()).toEqual(['a']);
+  handovers.nextLease().accepted();
+  expect(handovers.apps()).toEqual([]);
+});
+
+it('forbids an app that has failed over until Docker has confirmed its stop', async () => {
+  fault = DOCKER;
+  const memory = start();
+  await time.runTo(5_000);
+  expect(released()).toEqual({ a: DOCKER.cause });
+  memory.becomes({ ...ready, records: { a: record('node2', 'node3') } });
+  await time.runTo(60_000);
+  handovers.nextLease().accepted();
+  expect(handovers.apps()).toEqual(['a']);
+  fault = undefined;
+  await time.runTo(62_000);
+  handovers.nextLease().accepted();
+  expect(handovers.apps()).toEqual([]);
+});
+
+it('ends the handover of a previous peer, but not with a lease that was written before', async () => {
+  fault = undefined;
+  start({}, { inherited: ['a'] });
+  const earlier = handovers.nextLease();
+  await time.runTo(1_000);
+  earlier.accepted();
+  expect(handovers.apps()).toEqual(['a']);
+  handovers.nextLease().accepted();
+  expect(handovers.apps()).toEqual([]);
+});
+
+it.each<[string, MemoryState]>([
+  ['its slave is unreachable', { nodes: [{ name: 'node1', reachable: true }] }],
+  ['Consul has no leader', { consulHasLeader: false }],
+  ['nothing could stop it without Docker', { leases: leaseOf(false) }],
+])('leaves an app running if %s', async (_label, state) => {
+  fault = DOCKER;
+  start(state);
+  await time.runTo(60_000);
+  expect(calls).toEqual([]);
+});
