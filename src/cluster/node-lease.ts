@@ -14,10 +14,10 @@ import type { Logger } from '../lib/logger.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from './view.ts';
 
 /**
- * After this many runs in a row that crashed within this time, the peer renews the lease only once it has
- * run for that long. A peer that keeps crashing therefore loses its apps to their slaves.
+ * If the previous peer has crashed within this time of its start, this one renews the lease only once it
+ * has run for that long. A peer that keeps crashing therefore loses its apps to their slaves.
  */
-const CRASH_LOOP = { runs: 2, withinMs: 10_000 };
+const STABLE_AFTER_MS = 10_000;
 
 export interface NodeLease {
   keeper: LeaseKeeper;
@@ -45,11 +45,11 @@ export async function startLease(deps: {
   const { node } = config;
   const watchdog = openWatchdog(config.run, sinceBootClock, logger);
   const file = await openLeaseFile(config.state, logger);
-  const shortRuns = watchdog.shortRuns();
-  watchdog.setShortRuns(shortRuns + 1);
-  setTimeout(() => watchdog.setShortRuns(0), CRASH_LOOP.withinMs).unref();
+  const hasCrashedEarly = watchdog.isStarting();
+  watchdog.setStarting(true);
+  setTimeout(() => watchdog.setStarting(false), STABLE_AFTER_MS).unref();
   const isWatched = watchdog.appliedAt() !== undefined && Boolean(file.value()?.watched?.length);
-  const delayMs = isWatched && shortRuns >= CRASH_LOOP.runs ? CRASH_LOOP.withinMs : 0;
+  const delayMs = isWatched && hasCrashedEarly ? STABLE_AFTER_MS : 0;
   if (delayMs > 0)
     logger.warn(`Not renewing the failover lease for ${delayMs / 1000} s, because the peer keeps crashing`);
   const keeper = createLeaseKeeper({
@@ -84,7 +84,7 @@ export async function startLease(deps: {
       keeper.trackApps(own, start, (app) => recordOf(view(), app)?.slave ?? undefined);
     },
     close: async () => {
-      watchdog.setShortRuns(0);
+      watchdog.setStarting(false);
       // When Docker restarts after a crash, it stops all containers, and it may crash again.
       await keeper.close({ isFailure: watchdog.dockerState() === 'crashed' });
       await running;

@@ -4,10 +4,10 @@
  * slave may start it.
  */
 export interface Handovers {
-  /** Returns when the handover began, or undefined if the app has none. */
-  begunAt(app: string): number | undefined;
+  /** Returns when the watchdog must kill the app, or undefined if it has no handover. */
+  killAt(app: string): number | undefined;
   apps(): string[];
-  begin(app: string, at: number): void;
+  begin(app: string, killAt: number): void;
   /** Allows the slave to take over. The app's processes must have stopped. */
   release(app: string, cause: string): void;
   /** Cancels or finishes a handover. Docker must have stopped the app, so that it does not restart it. */
@@ -25,9 +25,9 @@ export function createHandovers(inherited: readonly string[]): Handovers {
     if (current) all.set(app, { at: current.at, ...state });
   };
   return {
-    begunAt: (app) => all.get(app)?.at,
+    killAt: (app) => all.get(app)?.at,
     apps: () => [...all.keys()],
-    begin: (app, at) => void all.set(app, { at: all.get(app)?.at ?? at }),
+    begin: (app, at) => void all.set(app, { at: Math.min(at, all.get(app)?.at ?? at) }),
     release: (app, cause) => change(app, { cause }),
     end: (app) => {
       if (!all.get(app)?.isEnding) change(app, { isEnding: true });

@@ -76,10 +76,10 @@ export interface LeaseKeeper {
   forbids(app: string): boolean;
   handovers: Pick<Handovers, 'apps' | 'release' | 'end'> & {
     /**
-     * Begins the app's handover, and tries once to stop it. Returns who has confirmed that none of its
-     * processes runs, or undefined if the call must be repeated.
+     * Begins the app's handover, and tries once to stop it. Returns true if none of its processes runs,
+     * and false if the call must be repeated.
      */
-    stop(app: string): Promise<'docker' | 'watchdog' | undefined>;
+    stop(app: string, through: 'docker' | 'watchdog'): Promise<boolean>;
   };
   /** Maintains the lease until `close` is called. Never throws. */
   run(): Promise<void>;
@@ -145,7 +145,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       ),
     );
   const validAt = (app: string) => Math.max(renewedAt, confirmedAt(app));
-  const isHandedOver = (app: string) => handovers.begunAt(app) !== undefined;
+  const isHandedOver = (app: string) => handovers.killAt(app) !== undefined;
   const mayRun = (app: string) => !isHandedOver(app) && isRecent(validAt(app));
   const expiredApps = () => (isHeld() ? [] : [...covered.keys()].filter((app) => !mayRun(app)));
   const watchedApps = () => [...new Set([...(isGuarded ? covered.keys() : []), ...handovers.apps()])];
@@ -154,7 +154,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   function deadlineOf(app: string): AppDeadline {
     const freezeAt = Math.min(
       validAt(app) + WATCHDOG_FREEZE_AFTER_MS,
-      (handovers.begunAt(app) ?? Number.POSITIVE_INFINITY) + HANDOVER_KILL_AFTER_MS,
+      handovers.killAt(app) ?? Number.POSITIVE_INFINITY,
     );
     const isStopping = isHandedOver(app) || (!mayRun(app) && time.now() >= graceUntil);
     return { app, freezeAt, killAt: isStopping ? freezeAt : validAt(app) + WATCHDOG_KILL_AFTER_MS };
@@ -198,14 +198,15 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     return await enforcer.stopAll(apps, time.now() - Math.min(...apps.map(validAt)));
   }
 
-  async function stopForHandover(app: string): Promise<'docker' | 'watchdog' | undefined> {
+  async function stopForHandover(app: string, through: 'docker' | 'watchdog'): Promise<boolean> {
     const isNew = !isHandedOver(app);
-    handovers.begin(app, time.now());
+    const orderedAt = time.now();
+    handovers.begin(app, through === 'docker' ? orderedAt + HANDOVER_KILL_AFTER_MS : orderedAt);
+    updateWatchdog();
     if (isNew) await persist(true);
-    if (await stopApps([app])) return 'docker';
-    return (watchdog?.appliedAt() ?? 0) > Math.max(0, deadlineOf(app).freezeAt) + WATCHDOG_SLACK_MS
-      ? 'watchdog'
-      : undefined;
+    if (through === 'docker') return await stopApps([app]);
+    await time.sleep(WATCHDOG_SLACK_MS, signal);
+    return (watchdog?.appliedAt() ?? 0) > orderedAt;
   }
 
   async function enforceLoop(): Promise<void> {

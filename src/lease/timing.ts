@@ -11,8 +11,8 @@
  *    7 s  containers that are still running are killed
  *    8 s  the host's watchdog freezes the containers that still run, or kills them if the peer works
  *   10 s  the slave may take over from a machine that does not respond
- *   20 s  the watchdog kills the frozen containers
- *   30 s  the slave may take over from a machine that responds
+ *   17 s  the watchdog kills the frozen containers
+ *   25 s  the slave may take over from a machine that responds
  */
 
 /** Short enough that Consul can lose its leader and elect another before the lease expires. */
@@ -84,13 +84,13 @@ export const WATCHDOG_FREEZE_AFTER_MS = 8_000;
 /** How long the watchdog may need for one round. */
 export const WATCHDOG_SLACK_MS = 500;
 
-export const WATCHDOG_KILL_AFTER_MS = 20_000;
+export const WATCHDOG_KILL_AFTER_MS = 17_000;
 
 /**
  * The failover delay for a master whose machine still responds. If its apps have overloaded it, it has
- * 10 s without them to recover. They then restart there, and do not overload one node after another.
+ * 8 s without them to recover. They then restart there, and do not overload one node after another.
  */
-export const BROKEN_MASTER_DELAY_MS = 30_000;
+export const BROKEN_MASTER_DELAY_MS = 25_000;
 
 /** In a handover, Docker has this long to stop an app gracefully before the watchdog kills it. */
 export const HANDOVER_KILL_AFTER_MS = 3_000;

@@ -6,7 +6,7 @@
 //   frozen.ID        by the watchdog: it has frozen this container, and only it may thaw it
 //   killed.PROJECT   by the watchdog: when it will have killed the app's containers
 //   docker           by node/lifecycle: `stopped` or `crashed`, until Docker has started again
-//   short-runs       by the peer: how many of its runs in a row have crashed soon after their start
+//   starting         by the peer: it has just started, so the next peer can tell that it crashed early
 //
 // The calls are synchronous, because a hanging disk can block all of Node's I/O threads.
 
@@ -42,8 +42,8 @@ export interface HostWatchdog extends Watchdog {
   hasFrozen(containerId: string): boolean;
   /** Returns why Docker is not running, if systemd has reported that. */
   dockerState(): 'stopped' | 'crashed' | undefined;
-  shortRuns(): number;
-  setShortRuns(count: number): void;
+  isStarting(): boolean;
+  setStarting(isStarting: boolean): void;
 }
 
 /** @param run the node's directory for sockets */
@@ -116,7 +116,7 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
       const state = read('docker');
       return state === 'stopped' || state === 'crashed' ? state : undefined;
     },
-    shortRuns: () => Number(read('short-runs')) || 0,
-    setShortRuns: (count) => void write('short-runs', `${count}`),
+    isStarting: () => read('starting') !== undefined,
+    setStarting: (isStarting) => void (isStarting ? write('starting', '') : remove('starting')),
   };
 }

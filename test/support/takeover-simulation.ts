@@ -206,10 +206,11 @@ export async function simulateTakeover(
       const pause = () => time.sleep(500, never);
       for (await time.sleep(recordsLoadedAt - time.now(), never); !isStopped(); await pause()) {
         if (!isPending() && handovers.apps().length === 0) continue;
-        while (isPending() && (await handovers.stop(APP)) === undefined) await pause();
+        const stop = async () => (await handovers.stop(APP, 'docker')) || handovers.stop(APP, 'watchdog');
+        while (isPending() && !(await stop())) await pause();
         if (isPending()) handovers.release(APP, 'it is broken');
         while (isPending()) await pause();
-        while (!isStopped() && (await handovers.stop(APP)) !== 'docker') await pause();
+        while (!isStopped() && !(await handovers.stop(APP, 'docker'))) await pause();
         handovers.end(APP);
         while (!isStopped() && handovers.apps().length > 0) await pause();
       }

@@ -52,8 +52,8 @@ const LEASE_READ_TIMEOUT_MS = 2_000;
 /** After an outage of Consul or of this node, a master that responds has this long to renew its lease. */
 const RENEWAL_CHANCE_MS = 10_000;
 
-/** Starting an app puts a heavy load on the machine and its disks. */
-const MAX_CONCURRENT_FAILOVERS = 4;
+/** Starting an app is a heavy load, but an app that waits for its database must not delay all others. */
+const MAX_CONCURRENT_FAILOVERS = 8;
 
 export interface FailoverDeps {
   node: string;

@@ -55,6 +55,11 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
     );
   }
 
+  /** The watchdog also ends the processes that Docker has failed to stop. */
+  const stop = async (app: string) =>
+    (deps.fault()?.part !== 'docker' && (await handovers.stop(app, 'docker'))) ||
+    (await handovers.stop(app, 'watchdog'));
+
   async function sendLastState(app: RecordedApp): Promise<void> {
     const deadline = startDeadline(time, LAST_STATE_TIMEOUT_MS, signal);
     try {
@@ -73,7 +78,7 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
   async function release(name: string): Promise<void> {
     const pendingApp = () =>
       signal.aborted || !deps.fault() ? undefined : leasedApps().find((app) => app.name === name);
-    while (pendingApp() && (await handovers.stop(name)) === undefined) await pause();
+    while (pendingApp() && !(await stop(name))) await pause();
     const recovery = time.sleep(deps.fault()?.part === 'docker' ? DOCKER_RECOVERY_MS : 0, signal);
     const app = pendingApp();
     if (app) await Promise.all([sendLastState(app), recovery]);
@@ -86,8 +91,7 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
 
   /** The lease keeper then restarts the app, unless the slave has taken it over. */
   async function end(name: string): Promise<void> {
-    const isStopped = async () =>
-      deps.fault()?.part !== 'docker' && (await handovers.stop(name)) === 'docker';
+    const isStopped = async () => deps.fault()?.part !== 'docker' && (await handovers.stop(name, 'docker'));
     while (!signal.aborted && !(await isStopped())) await pause();
     if (signal.aborted) return;
     handovers.end(name);

@@ -12,7 +12,7 @@ export type NodeFault = Fact<'fault'> & { since: number };
 const CHECK_INTERVAL_MS = 2_000;
 
 /** Checks are counted instead of seconds, so that an overloaded machine gives Docker more time. */
-const DOCKER_CHECKS_UNTIL_FAULT = 8;
+const DOCKER_CHECKS_UNTIL_FAULT = 6;
 
 interface NodeFaultDeps {
   docker: Pick<Engine, 'ping'>;

@@ -11,8 +11,8 @@ export const pick = (all: readonly string[], random: () => number): string =>
   all[Math.floor(random() * all.length)] as string;
 
 const RECOVERY_TIMEOUT_MS = 120_000;
-/** A slave takes over from a machine that still responds after 30 s without a renewal. */
-const FAILOVER_WINDOW_MS = 40_000;
+/** A slave takes over from a machine that still responds after 25 s without a renewal. */
+const FAILOVER_WINDOW_MS = 35_000;
 
 /** Reads which apps would fail over, once all apps of `node` would. Call it just before a fault of that node. */
 export async function readPromise(cluster: Cluster, node: string) {

@@ -43,7 +43,7 @@ describe('the slave takes over', () => {
 
 describe('from a master that still responds, the slave takes over', () => {
   const alive = { ...lost, state: 'alive', reachedBy: ['node3'] } as const;
-  const watched = { ...lease, watched: true, seenAfter: 20_000, silentFor: 26_000 };
+  const watched = { ...lease, watched: true, seenAfter: 20_000, silentFor: 21_000 };
 
   it.each<[string, Partial<FailoverSituation>, string]>([
     ['once the watchdog has killed the app', { lease: watched }, 'take over'],
@@ -52,7 +52,7 @@ describe('from a master that still responds, the slave takes over', () => {
       { lease: { ...lease, released: true, silentFor: 0 } },
       'take over',
     ],
-    ['not while the master may recover', { lease: { ...watched, silentFor: 25_999 } }, 'wait'],
+    ['not while the master may recover', { lease: { ...watched, silentFor: 20_999 } }, 'wait'],
     ['not before a longer delay of the app', { lease: watched, after: 60_000 }, 'wait'],
     ['not without a watchdog', { lease: { ...watched, watched: false } }, 'wait'],
     ['not if the peer was stopped deliberately', { lease: { ...watched, guarded: false } }, 'wait'],

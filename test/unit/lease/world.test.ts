@@ -188,12 +188,12 @@ describe('with a watchdog', () => {
   const crashes = [20, 23, 26].map((seconds) => faultAt('peer', seconds * 1_000, { for: 2_500 }));
 
   it.each<[string, SimulatedFault[], number]>([
-    ['has lost its peer', [faultAt('peer', 20_000)], 36_000],
+    ['has lost its peer', [faultAt('peer', 20_000)], 31_000],
     ['has lost its peer after several crashes', [...crashes, faultAt('peer', 28_900)], 45_000],
     [
       'has lost its peer, and is then cut off',
       [faultAt('peer', 20_000), faultAt('partition', 22_000)],
-      36_000,
+      31_000,
     ],
     ['hands the app over', [faultAt('handover', 20_000)], 10_000],
     [
@@ -211,8 +211,8 @@ describe('with a watchdog', () => {
 
   it.each<[string, SimulatedFault[], number]>([
     ['is stopped on purpose for a minute', [faultAt('stop', 20_000, { for: 60_000 })], 0],
-    ['is back while the app is frozen', [faultAt('peer', 20_000, { for: 15_000 })], 0],
-    ['is back after the app was killed', [faultAt('peer', 20_000, { for: 23_000 })], 0],
+    ['is back while the app is frozen', [faultAt('peer', 20_000, { for: 13_000 })], 0],
+    ['is back after the app was killed', [faultAt('peer', 20_000, { for: 19_000 })], 0],
     [
       'cancels a handover',
       [

@@ -8,7 +8,7 @@ import { mutableMemory } from '../../../support/mutable-memory.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 
 const STORE: NodeFault = { part: 'store', cause: 'the volume store is read-only', since: 0 };
-const DOCKER: NodeFault = { part: 'docker', cause: 'Docker is not responding', since: -16_000 };
+const DOCKER: NodeFault = { part: 'docker', cause: 'Docker is not responding', since: -12_000 };
 const record = (master: string, slave: string) =>
   JSON.stringify({
     repo_url: 'https://h/a',
@@ -50,10 +50,10 @@ function start(state: MemoryState = {}, { inherited = [] as string[], canSend = 
   const memory = mutableMemory({ ...ready, ...state });
   const note = (call: string) => calls.push(`${Math.floor(time.now() / 1_000)} ${call}`);
   handovers = createHandovers(inherited);
-  const stop = async (app: string) => {
+  const stop = async (app: string, through: string) => {
     handovers.begin(app, time.now());
     note('stop');
-    return fault?.part === 'docker' ? 'watchdog' : 'docker';
+    return through === 'watchdog' || fault?.part !== 'docker';
   };
   const sendLastState = async () => {
     note('send');

@@ -33,18 +33,18 @@ const refuseUntil = (end: number) => async (now: number) => {
 };
 
 it('reports a Docker that hangs', async () => {
-  expect(await watch(hang)).toEqual(['0 none', '16 docker']);
+  expect(await watch(hang)).toEqual(['0 none', '12 docker']);
 });
 
 it('reports a Docker that is down, until it is back', async () => {
-  expect(await watch(refuseUntil(40_000))).toEqual(['0 none', '16 docker', '42 none']);
+  expect(await watch(refuseUntil(40_000))).toEqual(['0 none', '12 docker', '42 none']);
 });
 
 it('ignores a quick restart of Docker, and a deliberate stop of any length', async () => {
-  expect(await watch(refuseUntil(12_000))).toEqual(['0 none']);
+  expect(await watch(refuseUntil(8_000))).toEqual(['0 none']);
   expect(await watch(hang, { isStopped: true })).toEqual(['0 none']);
 });
 
 it('gives Docker more time if the peer is slow too', async () => {
-  expect(await watch(refuseUntil(60_000), { checkMs: 10_000 })).toEqual(['0 none']);
+  expect(await watch(refuseUntil(40_000), { checkMs: 10_000 })).toEqual(['0 none']);
 });
