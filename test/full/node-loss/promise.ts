@@ -10,6 +10,7 @@ export type NodeStrike = (cluster: Cluster, random: () => number) => Promise<voi
 export const pick = (all: readonly string[], random: () => number): string =>
   all[Math.floor(random() * all.length)] as string;
 
+/** Five nodes saturate a small host, so test/full/broken-machine checks the promised minute on three. */
 const RECOVERY_TIMEOUT_MS = 120_000;
 /** A slave takes over from a machine that still responds after 25 s without a renewal. */
 const FAILOVER_WINDOW_MS = 35_000;
@@ -45,7 +46,7 @@ export async function readPromise(cluster: Cluster, node: string) {
 
   return {
     /** Expects the node's apps to serve from other nodes, and all others to serve too, while the fault lasts. */
-    async expectFailover({ faultAt = Date.now(), limitMs = RECOVERY_TIMEOUT_MS } = {}) {
+    async expectFailover({ faultAt = Date.now() } = {}) {
       expect(
         promised.map(({ master }) => master),
         'masters of the apps with automatic failover',
@@ -54,8 +55,8 @@ export async function readPromise(cluster: Cluster, node: string) {
       const slowest = times.reduce((a, b) => (b.ms > a.ms ? b : a));
       process.stdout.write(`${node}, ${slowest.app} served last after ${Math.round(slowest.ms / 1_000)} s; `);
       expect(
-        times.filter(({ ms }) => ms > limitMs),
-        `apps that served later than ${limitMs} ms after the fault`,
+        times.filter(({ ms }) => ms > RECOVERY_TIMEOUT_MS),
+        `apps that served later than ${RECOVERY_TIMEOUT_MS} ms after the fault`,
       ).toEqual([]);
       await cluster.waitForClients();
     },

@@ -11,8 +11,6 @@ import { type NodeStrike, pick, readPromise } from './promise.ts';
 
 const CONSUL_OUTAGE_MS = Number(process.env.COVEY_OUTAGE_SECONDS ?? 20) * 1_000;
 if (!(CONSUL_OUTAGE_MS > 0)) throw new Error('COVEY_OUTAGE_SECONDS: expected a number above 0');
-/** The time within which the apps of a broken machine must serve again. */
-const BROKEN_MACHINE_LIMIT_MS = 60_000;
 const DATABASES = [APP.postgres, APP.mariadb];
 
 const masterOf = async (cluster: Cluster, app: string) => (await cluster.masters()).get(app) as string;
@@ -67,7 +65,7 @@ const breaksMaster =
     const node = await pickMaster(cluster, random);
     const promise = await readPromise(cluster, node);
     await cluster.breakNode(node, () => fault(node, random));
-    await promise.expectFailover({ limitMs: BROKEN_MACHINE_LIMIT_MS });
+    await promise.expectFailover();
   };
 
 /** Like `breaksMaster`, for a fault in which the peer hands the apps over with all their data. */
@@ -118,14 +116,14 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
     const faultAt = Date.now();
     await pause(1_000 + random() * 3_000); // The slave cannot tell such a short gap from a power cut.
     await lab.partition(node);
-    await promise.expectFailover({ faultAt, limitMs: BROKEN_MACHINE_LIMIT_MS });
+    await promise.expectFailover({ faultAt });
   },
 
   'the peer is killed during a freeze': async (cluster) => {
     const node = await masterOf(cluster, APP.twoVolumes);
     const promise = await readPromise(cluster, node);
     await cluster.breakNode(node, () => faults.killPeerDuringFreeze(node, `${APP.twoVolumes}-web-1`));
-    await promise.expectFailover({ limitMs: BROKEN_MACHINE_LIMIT_MS });
+    await promise.expectFailover();
   },
 
   'the peer is restarted': disturbsMaster((node) => must(node, 'docker', 'restart', 'covey-peer')),

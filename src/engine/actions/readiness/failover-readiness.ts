@@ -19,7 +19,8 @@ export const FAILOVER_STARTUP_MS = 20_000;
 /** The time for the containers that were started last. */
 const MIN_WAIT_MS = 3_000;
 
-const POLL_INTERVAL_MS = 50;
+/** The interval grows with the wait, because many apps may fail over to this node at once. */
+const POLL_INTERVAL_MS = { first: 50, longest: 500, shareOfWait: 0.1 };
 
 /** An immediate crash happens within this time. */
 const STEADY_MS = 300;
@@ -65,6 +66,7 @@ export async function waitForFailoverStartup(
   };
   let unready = containers;
   let lastMessage = '';
+  const startedAt = performance.now();
   for (;;) {
     const results = await Promise.all(containers.map((each) => checkReadiness(each, options)));
     signal.throwIfAborted();
@@ -76,7 +78,8 @@ export async function waitForFailoverStartup(
     const message = `waiting for ${starting.join(', ')}`;
     if (message !== lastMessage) report(-1, message);
     lastMessage = message;
-    await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    const { first, longest, shareOfWait } = POLL_INTERVAL_MS;
+    await sleepOrThrow(Math.min(longest, first + (performance.now() - startedAt) * shareOfWait), signal);
     containers = await serviceContainers(engine, target, signal);
   }
   const byService = new Map(unready.map((container) => [container.service, container]));
