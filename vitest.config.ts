@@ -80,6 +80,7 @@ const LONG = [
   'handlers/apps/migrate',
   'handlers/apps/rollback',
   'handlers/tenants/tenant',
+  'handlers/volumes/jobs/last-state',
   'handlers/backups/create-backup',
   'handlers/backups/cluster-backup',
   'handlers/backups/other-names',

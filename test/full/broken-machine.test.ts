@@ -7,6 +7,7 @@ import { fetchPage } from '../e2e/up/laptop.ts';
 import { browser } from '../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
+import * as faults from './node-loss/machine-faults.ts';
 
 const APP = 'surviving';
 const MAX_OUTAGE_MS = 60_000;
@@ -14,8 +15,6 @@ const reader = useDeployment('miniflux', APP);
 
 const shell = (node: NodeName, script: string) => must(node, 'sh', '-c', script);
 const status = async () => JSON.parse((await covey('node3', 'status', '--json')).stdout);
-const signalPeer = (node: NodeName, signal: string) =>
-  shell(node, `pkill -${signal} -P "$(docker inspect -f '{{.State.Pid}}' covey-peer)"`);
 const runsDatabase = async (node: NodeName) =>
   (await runOn(node, ['pgrep', '-x', 'postgres'])).exitCode === 0;
 const read = () => reader.client.read(AbortSignal.timeout(3_000));
@@ -41,23 +40,6 @@ async function protect(): Promise<{ master: NodeName; slave: NodeName }> {
     1_000,
   );
   return { master, slave };
-}
-
-async function expectFailover(
-  title: string,
-  { master, slave }: Awaited<ReturnType<typeof protect>>,
-  since: number,
-) {
-  await eventually(
-    () => record(APP),
-    (found) => found?.master === slave,
-    90_000,
-    1_000,
-  );
-  await eventually(read, () => true);
-  console.log(`${title}: served again after ${((Date.now() - since) / 1000).toFixed(1)} s`);
-  expect(Date.now() - since).toBeLessThan(MAX_OUTAGE_MS);
-  expect(await runsDatabase(master)).toBe(false);
 }
 
 async function waitUntilCleared(node: NodeName): Promise<void> {
@@ -93,14 +75,14 @@ it('only delays requests if the peer comes back while the app is frozen', async 
 
 it('restarts the app on its master if a stalled peer continues after the watchdog has killed it', async () => {
   const { master } = await protect();
-  await signalPeer(master, 'STOP');
+  await faults.hangPeer(master);
   try {
     await eventually(
       () => runsDatabase(master),
       (runs) => !runs,
     );
   } finally {
-    await signalPeer(master, 'CONT');
+    await faults.resumeProcesses(master);
   }
   await eventually(
     () => covey('node3', 'history', APP),
@@ -110,34 +92,43 @@ it('restarts the app on its master if a stalled peer continues after the watchdo
   expect(await record(APP)).toMatchObject({ master });
 });
 
-it('hands the app over with its last write if Docker hangs, and reports the node', async () => {
-  const nodes = await protect();
+/** Breaks the master until the app serves from its slave, which must take less than a minute. */
+async function expectFailover(title: string, fault: (node: NodeName) => Promise<unknown>): Promise<NodeName> {
+  const { master, slave } = await protect();
   onTestFinished(async () => {
-    await shell(nodes.master, 'pkill -CONT -x dockerd');
-    await waitUntilCleared(nodes.master);
+    await faults.repairMachine(master);
+    await waitUntilCleared(master);
   }, 240_000);
   const since = Date.now();
-  await shell(nodes.master, 'pkill -STOP -x dockerd');
-  await reader.traffic.write();
-  await expectFailover('Docker hangs', nodes, since);
-  expect((await status()).details).toContainEqual(
-    expect.objectContaining({ reason: 'node-broken', node: nodes.master }),
+  await fault(master);
+  await eventually(
+    () => record(APP),
+    (found) => found?.master === slave,
+    90_000,
+    1_000,
   );
+  await eventually(read, () => true);
+  console.log(`${title}: served again after ${((Date.now() - since) / 1000).toFixed(1)} s`);
+  expect(Date.now() - since).toBeLessThan(MAX_OUTAGE_MS);
+  expect(await runsDatabase(master)).toBe(false);
+  return master;
+}
+
+it.each<[string, (node: NodeName) => Promise<unknown>]>([
+  ['Docker hangs', faults.hangDocker],
+  ['the store turns read-only', faults.makeStoreReadOnly],
+])('hands the app over with its last write if %s, and reports the node', async (title, fault) => {
+  const node = await expectFailover(title, async (master) => {
+    await reader.traffic.write();
+    await fault(master);
+  });
+  expect((await status()).details).toContainEqual(expect.objectContaining({ reason: 'node-broken', node }));
   expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
 });
 
-it('fails over if the peer keeps crashing', async () => {
-  const nodes = await protect();
-  let isCrashing = true;
-  const crashes = (async () => {
-    while (isCrashing)
-      await runOn(nodes.master, ['sh', '-c', 'pkill -KILL -f "^node .*dist/peer.js"; sleep 4']);
-  })();
-  onTestFinished(async () => {
-    isCrashing = false;
-    await crashes;
-    await must(nodes.master, 'docker', 'restart', 'covey-peer');
-    await waitUntilCleared(nodes.master);
-  }, 240_000);
-  await expectFailover('The peer keeps crashing', nodes, Date.now());
+it.each<[string, (node: NodeName) => Promise<unknown>]>([
+  ['Docker crashes with all containers', faults.crashDocker],
+  ['the peer keeps crashing', (node) => faults.crashPeerRepeatedly(node, 4)],
+])('fails over if %s', async (title, fault) => {
+  await expectFailover(title, fault);
 });

@@ -28,7 +28,8 @@ const STRIKES = [SERVICE_STRIKES, NODE_STRIKES].flatMap((group) => {
     .map(([name, strike]) => ({ name, strike, position: random() }))
     .sort((a, b) => a.position - b.position);
 });
-const CHOSEN = STRIKES.filter(({ name }) => name.includes(process.env.COVEY_STRIKES ?? ''));
+const WORDS = (process.env.COVEY_STRIKES ?? '').split(',');
+const CHOSEN = STRIKES.filter(({ name }) => WORDS.some((words) => name.includes(words)));
 if (CHOSEN.length === 0)
   throw new Error(`--strikes: expected words of ${STRIKES.map(({ name }) => name).join('; ')}`);
 /** A round is one app under one strike. By default, each strike occurs once. */

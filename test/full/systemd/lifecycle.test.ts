@@ -157,6 +157,42 @@ it('`cluster reboot --update` fails no request, even if the CLI is killed and a 
 const untilFailoverIsReady = () =>
   expect.poll(async () => (await query('status')).risks, WAIT).toMatchObject([{ failover: 'automatic' }]);
 
+const FAULT_DROP_IN = '/run/systemd/system/docker.service.d/fault.conf';
+const BREAK_DOCKER = `mkdir -p $(dirname ${FAULT_DROP_IN})
+printf '[Service]\\nExecStartPre=false\\n' > ${FAULT_DROP_IN}; systemctl daemon-reload`;
+const REPAIR_DOCKER = `rm ${FAULT_DROP_IN}; systemctl daemon-reload; systemctl reset-failed; systemctl restart docker`;
+
+it('the watchdog kills an app whose Docker has crashed, and its slave takes over within a minute', async () => {
+  await untilFailoverIsReady();
+  const { master, slave } = await placement();
+  await shell(master, 'systemctl kill --signal KILL covey-watchdog');
+  await expect
+    .poll(() => shell(master, 'systemctl show covey-watchdog --value --property NRestarts'), WAIT)
+    .toBe('1');
+  const request = { via: addresses[slave], host: HOST, path: '/notes', ca: await siteCa() };
+  const masterOnSlave = async () => JSON.parse(await shell(slave, 'covey apps --json')).apps[0].master;
+  const crashedAt = Date.now();
+  await shell(master, `${BREAK_DOCKER}; systemctl kill --kill-who main --signal KILL docker`);
+  await expect.poll(masterOnSlave, WAIT).toBe(slave);
+  await expect.poll(() => requestSite(request), WAIT).toMatchObject({ status: 200 });
+  expect(Date.now() - crashedAt).toBeLessThan(60_000);
+  expect(await shell(master, 'cat /run/covey/watchdog/docker; pgrep -x postgres || true')).toBe('crashed');
+  await shell(master, REPAIR_DOCKER);
+  await expectHealthy();
+});
+
+it('an app does not fail over while `systemctl stop docker` is in effect', async () => {
+  await untilFailoverIsReady();
+  const before = await placement();
+  // The stop lasts longer than the failover delay for a broken master.
+  const script =
+    'systemctl stop docker.socket docker; sleep 30; cat /run/covey/watchdog/docker; systemctl start docker';
+  expect(await shell(before.master, script)).toBe('stopped');
+  await expectHealthy();
+  expect((await placement()).master).toBe(before.master);
+  expect(await shell(before.master, 'ls /run/covey/watchdog')).not.toContain('docker');
+});
+
 it('a hand-over that exceeds its time limit is undone without a failed request', async () => {
   await untilFailoverIsReady();
   const before = await placement();

@@ -12,7 +12,7 @@ import type { PastSnapshots } from './past-snapshots.ts';
 
 interface HistoryJobDeps extends HistoryFetchDeps {
   past: PastSnapshots;
-  gossip: Pick<NodeGossip, 'states' | 'members'>;
+  gossip: Pick<NodeGossip, 'states' | 'members' | 'consulHasLeader'>;
   insecure: boolean;
 }
 
@@ -100,6 +100,8 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code === 'locked' || code === 'cancelled') return 'soon';
+      // An outage of Consul is its own problem, and a long back-off would outlast it.
+      if (code === 'unavailable' && !gossip.consulHasLeader()) return 'soon';
       failures.set(name, { count: (failures.get(name)?.count ?? 0) + 1, message: singleLine(message) });
       throw thrown;
     }

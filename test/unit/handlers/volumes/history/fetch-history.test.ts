@@ -154,3 +154,16 @@ it('reports an app whose history cannot be copied, until a run succeeds', async 
   expect((await jobs.check.run(signal)).state).toBe('ok');
   expect((await listed())?.due).toBeGreaterThan(Date.now() + 60_000);
 });
+
+it('retries soon while Consul has no leader, and reports nothing about the app', async () => {
+  const { deps } = await master();
+  const jobs = historyJobs({
+    ...deps,
+    members: () => Promise.reject(new CoveyError('unavailable', 'Consul has no leader.')),
+    insecure: false,
+    gossip: { states: () => new Map(), members: () => [], consulHasLeader: () => false },
+  });
+  const [job] = await jobs.jobs(viewOfRecords(new Map([['shop', fields]])));
+  for (let attempt = 0; attempt < 3; attempt++) expect(await job?.run(signal)).toBe('soon');
+  expect((await jobs.check.run(signal)).state).toBe('ok');
+});
