@@ -1,6 +1,5 @@
 import { useState } from 'preact/hooks';
 import type { FailoverTest__Output as FailoverTest } from '../../src/generated/covey/v1/FailoverTest.ts';
-import { formatInterval } from '../../src/lib/durations.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { appTitleOf, formatRelativeTime, formatTimeSpan } from '../format.ts';
@@ -35,6 +34,15 @@ export const FailoverTestDialog = ({ app, onClose }: AppDialogProps) => (
     onClose={onClose}
   />
 );
+
+const UNIT_SECONDS = { d: 86_400, h: 3_600, m: 60 };
+
+/** Returns the value of `--every`, in the largest exact unit. */
+function formatInterval(milliseconds: number): string {
+  const seconds = Math.ceil(milliseconds / 1_000);
+  const [unit, size] = Object.entries(UNIT_SECONDS).find(([, each]) => seconds % each === 0) ?? ['s', 1];
+  return `${seconds / size}${unit}`;
+}
 
 export function FailoverTestScheduleDialog({ app, onClose }: AppDialogProps) {
   const current = useFailoverTest(app.name)?.everyMs;
