@@ -22,14 +22,6 @@ export function parseInterval(text: string): number {
   throw new CoveyError('invalid', `${JSON.stringify(text)} is not a valid interval. ${INTERVAL_FORMAT}`);
 }
 
-/** Returns a positive interval in the form that `parseInterval` accepts, with the largest exact unit. */
-export function formatInterval(milliseconds: number): string {
-  const [unit, size] = Object.entries(INTERVAL_UNITS_MS).findLast(
-    ([, each]) => milliseconds % each === 0,
-  ) ?? ['s', 1_000];
-  return `${Math.ceil(milliseconds / size)}${unit}`;
-}
-
 const AGE_UNITS_MS: Record<string, number> = {
   m: MINUTE_MS,
   h: HOUR_MS,
