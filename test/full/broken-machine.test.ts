@@ -2,9 +2,10 @@
 // alternates between node1 and node2.
 import { expect, it, onTestFinished } from 'vitest';
 import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
+import { records } from '../e2e/consul-keys.ts';
 import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
 import { fetchPage } from '../e2e/up/laptop.ts';
-import { browser } from '../real-apps/browser.ts';
+import { type Browser, bodyOf, browser } from '../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
 import * as faults from './node-loss/machine-faults.ts';
@@ -12,12 +13,15 @@ import * as faults from './node-loss/machine-faults.ts';
 const APP = 'surviving';
 const MAX_OUTAGE_MS = 60_000;
 const reader = useDeployment('miniflux', APP);
+let site: Browser;
 
 const shell = (node: NodeName, script: string) => must(node, 'sh', '-c', script);
 const status = async () => JSON.parse((await covey('node3', 'status', '--json')).stdout);
 const runsDatabase = async (node: NodeName) =>
   (await runOn(node, ['pgrep', '-x', 'postgres'])).exitCode === 0;
-const read = () => reader.client.read(AbortSignal.timeout(3_000));
+/** This queries the database, and needs no session, which a failover may lose. */
+const read = async () =>
+  bodyOf(await site.ask('node3', '/healthcheck', { signal: AbortSignal.timeout(3_000) }));
 
 /** Makes the other node the slave, and returns both once status promises an automatic failover. */
 async function protect(): Promise<{ master: NodeName; slave: NodeName }> {
@@ -55,7 +59,8 @@ async function waitUntilCleared(node: NodeName): Promise<void> {
 it('deploys the app with automatic failover', async () => {
   await reader.covey('up', '--domain', MINIFLUX_HOST, ...FIRST_PLACEMENT);
   expect(await fetchPage('node3', MINIFLUX_HOST, '/healthcheck')).toBe('OK');
-  reader.connect(await minifluxClient(await browser(MINIFLUX_HOST)));
+  site = await browser(MINIFLUX_HOST);
+  reader.connect(await minifluxClient(site));
 });
 
 it('only delays requests if the peer comes back while the app is frozen', async () => {
@@ -102,8 +107,8 @@ async function expectFailover(title: string, fault: (node: NodeName) => Promise<
   const since = Date.now();
   await fault(master);
   await eventually(
-    () => record(APP),
-    (found) => found?.master === slave,
+    () => records(slave),
+    (all) => all.get(APP)?.master === slave,
     90_000,
     1_000,
   );
