@@ -106,6 +106,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'app addresses',
     'traffic encryption',
     'proxy labels',
+    'watchdog',
     'replica rebuilds',
     'secrets',
     'cluster settings',
