@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { revokeLease } from '../../../src/engine/operations/coordinate.ts';
+import { revokeLease } from '../../../src/engine/operations/revoke-lease.ts';
 import { openLeaseFile } from '../../../src/lease/file.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../../src/lease/keeper.ts';
 import { type Lease, parseLease } from '../../../src/lease/value.ts';
@@ -91,7 +91,7 @@ it('a lease that a slave has taken cannot be renewed, and the apps stop immediat
   const holder = { node: 'node2', operation: 'deploy', requestId: 'r', since: '2026-01-02T03:04:05Z' };
   const lock = await locks.acquire('lock/app/a', holder, { wait: false, signal });
   const stopped = until(() => running.size === 0, 20_000);
-  const fence = { holder: 'node1', incarnation, counter, notBefore: 0 };
+  const fence = { app: 'a', holder: 'node1', incarnation, counter, notBefore: 0 };
   const takeover = revokeLease(
     { kv, memory: { lease: () => undefined }, node: 'node2', withdraw: async () => 0 },
     lock,
