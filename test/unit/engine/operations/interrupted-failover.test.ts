@@ -152,7 +152,10 @@ it('the tracker reads only the journal of an app whose lock has been released', 
   const { kv } = cluster();
   const value = JSON.stringify({ node: 'n1', operation: 'deploy', requestId: 'r', since: '' });
   const lock = (app: string, modifyIndex: number, session?: string) => ({
-    ...{ key: `lock/app/${app}`, value, modifyIndex, createIndex: 1 },
+    key: `lock/app/${app}`,
+    value,
+    modifyIndex,
+    createIndex: 1,
     ...(session && { session }),
   });
   const [list, get] = [vi.fn(kv.list), vi.fn(kv.get)];
