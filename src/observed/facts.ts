@@ -13,6 +13,7 @@ const MAX_SNAPSHOT_NAMES = 20;
 /** The limits for the paths of subvolumes that are nested in a volume. */
 const MAX_PATH_CHARS = 200;
 const MAX_PATHS = 4;
+const MAX_APP_NAMES = 20;
 
 const truncatedTo = (maxChars: number) =>
   z.string().transform((text) => (text.length > maxChars ? `${text.slice(0, maxChars - 1)}…` : text));
@@ -58,7 +59,12 @@ const ingressFact = z.object({
 });
 
 /** Why the node cannot run apps although its peer works. */
-const faultFact = z.object({ part: z.enum(['docker', 'store']), cause: errorText });
+const faultFact = z.object({
+  part: z.enum(['docker', 'store']),
+  cause: errorText,
+  /** The apps that the node has handed over without their last state. */
+  unsent: z.array(z.string()).transform((apps) => apps.slice(0, MAX_APP_NAMES)),
+});
 
 /** The node's part in the floating IP. `changed` identifies the settings that it has applied. */
 const floatingIpFact = z.object({

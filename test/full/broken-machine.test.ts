@@ -8,6 +8,7 @@ import { fetchPage } from '../e2e/up/laptop.ts';
 import { type Browser, bodyOf, browser } from '../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
+import { failuresDuring } from '../real-apps/traffic.ts';
 import * as faults from './node-loss/machine-faults.ts';
 
 const APP = 'surviving';
@@ -123,10 +124,15 @@ it.each<[string, (node: NodeName) => Promise<unknown>]>([
   ['Docker hangs', faults.hangDocker],
   ['the store turns read-only', faults.makeStoreReadOnly],
 ])('hands the app over with its last write if %s, and reports the node', async (title, fault) => {
-  const node = await expectFailover(title, async (master) => {
-    await reader.traffic.write();
-    await fault(master);
-  });
+  let node: NodeName | undefined;
+  const failOver = async () => {
+    node = await expectFailover(title, async (master) => {
+      await reader.traffic.write();
+      await fault(master);
+    });
+  };
+  // Writes continue until the app stops, so no regular replication has the last one. Later writes may fail.
+  await failuresDuring(failOver, reader.traffic.write);
   expect((await status()).details).toContainEqual(expect.objectContaining({ reason: 'node-broken', node }));
   expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
 });

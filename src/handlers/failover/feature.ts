@@ -52,6 +52,9 @@ export function failoverFeature(
     takeOver: (request, signal) => failOverAutomatically({ ...engine, vault }, request, signal),
   };
   let fault: NodeFault | undefined;
+  const unsent = new Set<string>();
+  const publishFault = () =>
+    gossip.publish('fault', new Map(fault && [[undefined, { ...fault, unsent: [...unsent] }]]));
   const handoverDeps: HandoverDeps = {
     ...engine,
     handovers: lease.keeper.handovers,
@@ -59,6 +62,10 @@ export function failoverFeature(
     acceptsHandovers: (node) =>
       !nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(gossip)).includes(node),
     sendLastState,
+    onUnsentState: (app) => {
+      unsent.add(app);
+      publishFault();
+    },
     time: sinceBootClock,
   };
   const tests = createWatched<FailoverTestStates>(new Map());
@@ -94,7 +101,8 @@ export function failoverFeature(
       'node faults': (signal) => {
         const onChange = (current: NodeFault | undefined) => {
           fault = current;
-          gossip.publish('fault', new Map(current && [[undefined, current]]));
+          if (!fault) unsent.clear();
+          publishFault();
         };
         const isDockerStopped = () => lease.watchdog.dockerState() === 'stopped';
         const sources = { docker, isDockerStopped, storeRoot: store.root };

@@ -24,6 +24,8 @@ export interface HandoverDeps {
   /** Returns whether the node's peer takes over the apps that a lease releases. */
   acceptsHandovers(node: string): boolean;
   sendLastState(app: RecordedApp, signal: AbortSignal): Promise<void>;
+  /** Is called if the slave takes the app over from the previous replica. */
+  onUnsentState(app: string): void;
   /** The clock of `fault`. */
   time: Clock;
   logger: Pick<Logger, 'warn' | 'error'>;
@@ -60,15 +62,18 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
     (deps.fault()?.part !== 'docker' && (await handovers.stop(app, 'docker'))) ||
     (await handovers.stop(app, 'watchdog'));
 
-  async function sendLastState(app: RecordedApp): Promise<void> {
+  /** Returns whether the slave has received the last state. */
+  async function sendLastState(app: RecordedApp): Promise<boolean> {
     const deadline = startDeadline(time, LAST_STATE_TIMEOUT_MS, signal);
     try {
       await deps.sendLastState(app, deadline.signal);
+      return true;
     } catch (thrown) {
       logger.error(
         { app: app.name },
         `Cannot send the app's last state, so its slave takes over from the previous replica: ${asCoveyError(thrown).message}`,
       );
+      return false;
     } finally {
       deadline.done();
     }
@@ -81,9 +86,11 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
     while (pendingApp() && !(await stop(name))) await pause();
     const recovery = time.sleep(deps.fault()?.part === 'docker' ? DOCKER_RECOVERY_MS : 0, signal);
     const app = pendingApp();
-    if (app) await Promise.all([sendLastState(app), recovery]);
-    const cause = app && pendingApp() && deps.fault()?.cause;
+    if (app === undefined) return;
+    const [isSent] = await Promise.all([sendLastState(app), recovery]);
+    const cause = pendingApp() && deps.fault()?.cause;
     if (cause === undefined) return;
+    if (!isSent) deps.onUnsentState(name);
     logger.warn({ app: name }, `Handing the app over to its slave because ${cause}`);
     handovers.release(name, cause);
     while (pendingApp()) await pause();

@@ -7,7 +7,7 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Fact } from '../../observed/facts.ts';
 
 /** Why this node cannot run apps although its peer works. `since` is a reading of the clock. */
-export type NodeFault = Fact<'fault'> & { since: number };
+export type NodeFault = Omit<Fact<'fault'>, 'unsent'> & { since: number };
 
 const CHECK_INTERVAL_MS = 2_000;
 

@@ -58,7 +58,7 @@ export function createClusterMemory(deps: {
     if (contact && !contact.reached && reachedBy(name).length === 0)
       return `The peer of ${name} is unreachable: ${asCoveyError(contact.error).message}`;
     const fault = factsOf(name)?.fault;
-    if (fault) return `${name} cannot run apps: ${fault.cause}`;
+    if (fault) return describeFault(name, fault);
     if (!factsOf(name) && !gossip.members())
       return `${name} has not been reached since the peer of ${node} started`;
     if (!factsOf(name)?.serving) return `The peer of ${name} has not reported its apps yet`;
@@ -155,4 +155,10 @@ export function createClusterMemory(deps: {
     failingSites: (name) => factsOf(name)?.failingSites ?? [],
     changes: changed.changes,
   };
+}
+
+function describeFault(node: string, { cause, unsent }: Fact<'fault'>): string {
+  const fault = `${node} cannot run apps: ${cause}`;
+  if (unsent.length === 0) return fault;
+  return `${fault}. It could not send the last writes of ${unsent.join(', ')} before the failover, and still has them`;
 }

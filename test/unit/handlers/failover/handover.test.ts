@@ -38,11 +38,13 @@ let fault: NodeFault | undefined;
 let handovers: Handovers;
 /** The calls that stop the app or send its data, with their times in seconds. */
 let calls: string[];
+let unsent: string[];
 
 beforeEach(() => {
   time = createVirtualTime();
   stopping = new AbortController();
   calls = [];
+  unsent = [];
 });
 afterEach(() => stopping.abort());
 
@@ -66,6 +68,7 @@ function start(state: MemoryState = {}, { inherited = [] as string[], canSend = 
     fault: () => fault,
     acceptsHandovers: () => true,
     sendLastState,
+    onUnsentState: (app: string) => void unsent.push(app),
     time,
     logger,
   };
@@ -83,17 +86,19 @@ it.each([true, false])(
     await time.runTo(12_000);
     expect(calls).toEqual(['10 stop', '10 send']);
     expect(released()).toEqual({ a: STORE.cause });
+    expect(unsent).toEqual(canSend ? [] : ['a']);
   },
 );
 
 it('does not release an app if Docker responds once the app has stopped', async () => {
   fault = DOCKER;
-  start();
+  start({}, { canSend: false });
   await time.runTo(3_000);
   expect(released()).toEqual({});
   fault = undefined;
   await time.runTo(10_000);
   expect(released()).toEqual({});
+  expect(unsent).toEqual([]);
   expect(handovers.apps()).toEqual(['a']);
   handovers.nextLease().accepted();
   expect(handovers.apps()).toEqual([]);

@@ -15,7 +15,7 @@ const state = (node: string, facts: Facts): [string, NodeState] => [
   {
     stamp: { node, incarnation: 1, version: 9, floor: 0, goneAt: 0 },
     entries: Object.entries(facts).map(([kind, fact], index) => ({
-      key: ['peer', 'serving', 'load'].includes(kind) ? kind : `${kind}/x`,
+      key: ['peer', 'serving', 'load', 'fault'].includes(kind) ? kind : `${kind}/x`,
       version: index + 1,
       value: JSON.stringify(fact),
     })),
@@ -62,6 +62,22 @@ describe('a node', () => {
     make(options)
       .nodes()
       .find(({ name }) => name === 'n2');
+
+  it.each([
+    [[], ''],
+    [
+      ['blog', 'shop'],
+      '. It could not send the last writes of blog, shop before the failover, and still has them',
+    ],
+  ])('reports its fault, and the apps %j whose last state it has not sent', (unsent, suffix) => {
+    const fault = { part: 'store', cause: 'the volume store is read-only', unsent };
+    const states = [state('n2', { ...serving, fault })];
+    expect(statusOfN2({ states, members: [member('n2')], contacts: { n2: reached } })).toMatchObject({
+      reachable: false,
+      fault: 'store',
+      error: `n2 cannot run apps: the volume store is read-only${suffix}`,
+    });
+  });
 
   it('is reachable if it responds and has published its state', () => {
     const options = {
