@@ -47,8 +47,8 @@ export async function runScheduler(
 
   const keyOf = (kind: JobKind, { key }: ScheduledJob) => `${kinds.indexOf(kind)} ${key}`;
   const versionOf = ({ version = 0 }: ScheduledJob) => version + revision;
-  const isUnblocked = ({ subject: { app }, waitsForLock = true }: ScheduledJob) =>
-    app === undefined || !waitsForLock || locks?.has(lockKey(app)) === false;
+  const isUnblocked = ({ subject: { app }, waitsForLock = true, needsNoConsul }: ScheduledJob) =>
+    app === undefined || !waitsForLock || (locks ? !locks.has(lockKey(app)) : needsNoConsul?.() === true);
 
   function warnOnce(key: string, fields: ScheduledJob['subject'], text: string): void {
     if (logFilter.isNew(text, key)) logger.warn(fields, text);

@@ -18,7 +18,7 @@ import { createIdleReplicas, newestSnapshotOn } from './jobs/idle-replicas.ts';
 import { interimPurgeJobs } from './jobs/interim-purge-jobs.ts';
 import { purgeJobs } from './jobs/purge-jobs.ts';
 import { createVolumeReplicator } from './jobs/replicate-volume.ts';
-import { replicationJobs } from './jobs/replication-jobs.ts';
+import { replicationJobs, replicationPermissionJobs } from './jobs/replication-jobs.ts';
 import { setReplicationJobs } from './jobs/set-replication-jobs.ts';
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
 import { createLastStateSender, type SendLastState } from './last-state/last-state.ts';
@@ -90,7 +90,8 @@ export async function volumesFeature({
     replicas,
     newestOn: (slave, volume) => newestSnapshotOn(gossip, slave, volume),
   });
-  const replication = { node, replicas, replicate: createVolumeReplicator(store, transfers), idle, logger };
+  const replicate = createVolumeReplicator(store, transfers);
+  const replication = { node, gate, replicas, replicate, idle, logger };
   const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, checkClock });
@@ -148,6 +149,7 @@ export async function volumesFeature({
       // Short intervals have their own slots, so that they never wait for the many other volumes.
       replicationJobs(replication, (every) => every < MINUTE_MS),
       replicationJobs(replication, (every) => every >= MINUTE_MS),
+      replicationPermissionJobs(replication),
       setReplicationJobs({ node, gate, store, sets, replicas, handOff, idle, logger }),
       snapshotJobs({
         sets,

@@ -69,6 +69,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
   expect(features.flatMap(({ jobs }) => jobs?.() ?? []).map(({ failure }) => failure)).toEqual([
     'Cannot replicate the volume',
     'Cannot replicate the volume',
+    'Cannot check whether the app may be replicated without Consul',
     "Cannot replicate the app's volumes",
     'Cannot create a scheduled snapshot',
     'Cannot purge snapshots',

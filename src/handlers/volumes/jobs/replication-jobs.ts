@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { replicationIntervalMs } from '../../../app/definition/schedules.ts';
+import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../../cluster/view.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -8,6 +9,7 @@ import { logFailedWrite } from '../../../lib/state-file.ts';
 import type { ReplicationState, ReplicationStates } from '../../../volumes/replicas.ts';
 import type { Mandate } from '../../../volumes/transfer/send.ts';
 import type { JobKind } from '../../job.ts';
+import type { ReplicationGate } from '../sets/replication-gate.ts';
 import type { IdleReplicas } from './idle-replicas.ts';
 
 /** A volume that this node periodically replicates to another node. */
@@ -38,6 +40,8 @@ export interface ReplicationJobDeps {
   replicate: ReplicateIfChanged;
   /** If absent, every round contacts the slave. */
   idle?: IdleReplicas;
+  /** If absent, every round waits for Consul. */
+  gate?: Pick<ReplicationGate, 'needsNoConsul'>;
   logger: Logger;
 }
 
@@ -55,7 +59,7 @@ const CLOCK_TOLERANCE_MS = 2_000;
  * @param includes selects the volumes by their interval in milliseconds
  */
 export function replicationJobs(
-  { node, replicas, replicate, idle, logger }: ReplicationJobDeps,
+  { node, replicas, replicate, idle, gate, logger }: ReplicationJobDeps,
   includes: (every: number) => boolean = () => true,
 ): JobKind {
   /** The start times for volumes that were never replicated. */
@@ -118,10 +122,33 @@ export function replicationJobs(
             const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
             const subject = { app, volume, to };
             const run = (signal: AbortSignal) => replicateOnce(job, signal);
-            return { key, subject, version: index, due: await dueAt(job, key), retry, run };
+            const needsNoConsul = () => gate?.needsNoConsul(app) ?? false;
+            return { key, subject, version: index, due: await dueAt(job, key), retry, run, needsNoConsul };
           }),
       );
     },
+  };
+}
+
+/**
+ * Passes the gate once after each operation on an app with automatic failover, so that `replicationJobs`
+ * can continue if Consul fails later.
+ */
+export function replicationPermissionJobs({ node, gate }: { node: string; gate: ReplicationGate }): JobKind {
+  return {
+    failure: 'Cannot check whether the app may be replicated without Consul',
+    concurrency: 1,
+    jobs: (view) =>
+      recordedAppsIn(view)
+        .filter(({ record }) => record.master === node && !record.settings && automaticFailoverOf(record))
+        .filter(({ name }) => !gate.isSettled(name))
+        .map(({ name: app }) => ({
+          key: app,
+          subject: { app },
+          due: 0,
+          retry: RETRY_MS,
+          run: async (signal) => ((await gate.isOpen(app, signal)) ? 'done' : 'later'),
+        })),
   };
 }
 

@@ -32,12 +32,14 @@ export interface ReplicationGate {
    * Returns whether the live volumes on this node are the app's data. That is also the case while an
    * operation holds the lock and is still preparing, such as during a build. From its first change until
    * the commit, the data may be undone and must not be replicated. While Consul is unavailable, its last
-   * positive response applies if the app `isSettled` and its lease is valid.
+   * positive response applies if the app `needsNoConsul`.
    * Errors: those of `Kv`, and `invalid` for an unreadable record or journal.
    */
   isOpen(app: string, signal: AbortSignal): Promise<boolean>;
   /** Whether Consul has allowed the replication, and no operation has run a step here since. */
   isSettled(app: string): boolean;
+  /** Whether the app `isSettled` and its lease is valid. */
+  needsNoConsul(app: string): boolean;
 }
 
 interface ReplicationGateDeps {
@@ -57,6 +59,7 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
   const needsNoConsul = (app: string) => isSettled(app) && lease.covers(app) && !lease.forbids(app);
   return {
     isSettled,
+    needsNoConsul,
     isOpen: async (app, signal) => {
       // Without a leader, each read would wait for its timeout.
       if (deps.consulHasLeader() === false && needsNoConsul(app)) return true;

@@ -7,8 +7,10 @@ import type { ClusterView, ViewedApp } from '../../../../../src/cluster/view.ts'
 import {
   type ReplicateIfChanged,
   replicationJobs,
+  replicationPermissionJobs,
   volumesToReplicate,
 } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
+import { createReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import { openReplicationStates } from '../../../../../src/volumes/replicas.ts';
@@ -96,6 +98,7 @@ async function setUp(view: ClusterView | undefined, directory?: string) {
   const replicas = await openReplicationStates(state, createLogger({ level: 'silent' }));
   const sent: Parameters<ReplicateIfChanged>[0][] = [];
   const world = {
+    steps: 0,
     replicate: (async () => {
       const at = Date.now();
       return { at, snapshot: `db@${at}`, bytes: 1, parent: null, durationMs: 1 };
@@ -107,11 +110,43 @@ async function setUp(view: ClusterView | undefined, directory?: string) {
   };
   const logger = createLogger({ level: 'silent' });
   onTestFinished(() => rm(state, { recursive: true, force: true }));
-  const schedule = startSchedule([replicationJobs({ node: 'node1', replicas, replicate, logger })], view);
-  return { state, replicas, world, sent, ...schedule };
+  const value = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1' });
+  const gate = createReplicationGate({
+    node: 'node1',
+    kv: {
+      get: async (key) =>
+        key.startsWith('app/') ? { key, value, modifyIndex: 1, createIndex: 1 } : undefined,
+    },
+    fences: { passCount: (app) => (app === 'blog' ? world.steps : 0) },
+    lease: { covers: () => true, forbids: () => false },
+    consulHasLeader: () => undefined,
+  });
+  const deps = { node: 'node1', gate, replicas, replicate, logger };
+  const schedule = startSchedule([replicationJobs(deps), replicationPermissionJobs(deps)], view);
+  return { state, replicas, world, sent, gate, ...schedule };
 }
 
 describe('scheduled replication', () => {
+  it('continues without Consul only for an app with automatic failover that no operation has changed', async () => {
+    const takeover = { after: '10s', max_age: '1h' };
+    const appWith = (name: string, more: Partial<AppRecord>): ViewedApp => ({
+      name,
+      index: 1,
+      record: record({ volumes: [name], schedules: [{ volume: name, replicate: '1s' }], ...more }),
+    });
+    const { sent, world, gate, isConsulReachable } = await setUp(
+      viewWith(appWith('shop', { takeover }), appWith('blog', { takeover }), appWith('wiki', {})),
+    );
+    await expect
+      .poll(() => [sent.length, gate.isSettled('shop'), gate.isSettled('blog')])
+      .toEqual([3, true, true]);
+    isConsulReachable(false);
+    world.steps += 1;
+    await expect
+      .poll(() => sent.slice(3).map(({ volume }) => volume), { timeout: 5_000 })
+      .toEqual(['shop', 'shop']);
+  });
+
   it('sends a new volume immediately and without a fencing number, then at its interval', async () => {
     const { sent, replicas } = await setUp(viewWith(shop()));
     await expect.poll(() => sent.length).toBe(1);
