@@ -14,6 +14,9 @@ const EX_CONFIG = 78;
 /** Matches `stop_grace_period` in docker-compose.yml. */
 const STOP_TIMEOUT_MS = 30_000;
 
+/** Leaves time to write the log. */
+const FAILURE_EXIT_MS = 1_000;
+
 /** Runs the daemon: loads the settings, starts the peer, and stops it on SIGTERM or SIGINT. */
 async function main(): Promise<void> {
   const nodeConfig = await configOrExit();
@@ -45,6 +48,8 @@ async function main(): Promise<void> {
     const error = asCoveyError(thrown);
     logger.fatal({ err: error, hint: error.hint }, error.message);
     process.exitCode = 1;
+    // The servers that have started would keep the process alive, and it would keep renewing the lease.
+    exitWithin(FAILURE_EXIT_MS);
   } finally {
     finished.abort();
   }

@@ -1,8 +1,9 @@
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { makeBtrfs } from '../../support/btrfs.ts';
 import { freePort } from '../../support/free-port.ts';
 import { covey, useCertificates } from './run-cli.ts';
 
@@ -32,7 +33,14 @@ async function failToStart(overrides: object): Promise<number | undefined> {
   };
   await writeFile(file, JSON.stringify(settings));
   const env = { COVEY_CONFIG: file, COVEY_STATE: state };
-  return (await execa(process.execPath, ['src/peer/main.ts'], { env, reject: false })).exitCode;
+  return (
+    await execa(process.execPath, ['src/peer/main.ts'], {
+      env,
+      reject: false,
+      timeout: 30_000,
+      killSignal: 'SIGKILL',
+    })
+  ).exitCode;
 }
 
 const doctor = async (host = '127.0.0.1') =>
@@ -56,4 +64,14 @@ it('doctor reports that the peer cannot start because its settings are invalid',
   expect(await failToStart({ certificates: 'neither' })).toBe(78);
   expect(await readdir(state)).toContain('start-failure.json');
   expect((await doctor()).stderr).toMatch(/failed to start.*configuration is invalid.*certificates/s);
+}, 60_000);
+
+it('a peer that fails late in its start exits, so that it stops renewing its lease and Docker restarts it', async () => {
+  const store = await makeBtrfs();
+  onTestFinished(store.dispose);
+  const pluginDir = join(state, 'not-a-directory');
+  await writeFile(pluginDir, '');
+  const exitCode = await failToStart({ store: store.path, driver: { pluginDir }, caddyStorage: state });
+  expect(await readFile(join(state, 'start-failure.json'), 'utf8')).toContain(pluginDir);
+  expect(exitCode).toBe(1);
 }, 60_000);
