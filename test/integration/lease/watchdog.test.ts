@@ -1,10 +1,11 @@
 // Runs the host's watchdog against real containers. It stops only the projects in its own directory.
 import { type ChildProcess, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   type FreezerCgroup,
   findFreezerCgroups,
@@ -39,9 +40,9 @@ async function isFrozen(): Promise<boolean> {
   return ['FROZEN', '1'].includes((await readFile(file, 'utf8')).trim());
 }
 
-function startWatchdog(env: Record<string, string> = {}): void {
+function startWatchdog(env: Record<string, string> = {}, run = directory): void {
   const script = path.join(import.meta.dirname, '../../../node/watchdog');
-  child = spawn(script, [directory, directory], { env: { ...process.env, ...env }, stdio: 'ignore' });
+  child = spawn(script, [run, directory], { env: { ...process.env, ...env }, stdio: 'ignore' });
 }
 
 /** Waits for a round that has begun after the call. */
@@ -120,6 +121,25 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
     watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: 0 }]);
     startWatchdog({ DOCKER_HOST: `unix://${directory}/missing.sock` });
     await until(async () => expect(await readIfExists(`/proc/${pid}/cmdline`)).toBeFalsy());
+  });
+
+  it("finds the containers if Docker's command line sets its data directory", async () => {
+    const root = path.join(directory, 'docker data');
+    const other = randomBytes(32).toString('hex');
+    const moved = path.join(path.dirname(cgroup.directory), other);
+    await mkdir(path.join(root, 'containers', other), { recursive: true });
+    const config = { Labels: { 'com.docker.compose.project': `${PROJECT}moved` } };
+    await writeFile(path.join(root, 'containers', other, 'config.v2.json'), JSON.stringify(config));
+    await mkdir(moved);
+    onTestFinished(() => rmdir(moved));
+    const daemon = spawn('perl', ['-e', 'sleep 60', '--', '--data-root', root], { stdio: 'ignore' });
+    onTestFinished(() => void daemon.kill());
+    await writeFile(path.join(directory, 'docker.pid'), `${daemon.pid}`);
+    const run = path.join(directory, 'covey');
+    const ofRun = openWatchdog(run, sinceBootClock, logger);
+    ofRun.setDeadlines([{ app: `${APP}-moved`, freezeAt: 0, killAt: now() + 60_000 }]);
+    startWatchdog({}, run);
+    await vi.waitFor(() => expect(ofRun.hasFrozen(other)).toBe(true), 10_000);
   });
 
   it('ignores the deadlines once an older peer has stored its lease', async () => {
