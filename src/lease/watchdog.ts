@@ -19,7 +19,7 @@ import { ignoreMissing } from '../lib/files.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 
-/** The watchdog reports four times a second. */
+/** The watchdog reports four times a second, or once a second if it has no deadlines. */
 const MAX_REPORT_AGE_MS = 2_000;
 
 export interface AppDeadline {
@@ -83,6 +83,8 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
       renameSync(join(directory, `${name}.new`), join(directory, name));
       return true;
     }) ?? false;
+  const killedFiles = () =>
+    (ifPresent(() => readdirSync(directory)) ?? []).filter((name) => /^killed\.[a-z0-9]+$/.test(name));
 
   return {
     setDeadlines(deadlines) {
@@ -91,6 +93,8 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
         .map(({ app, freezeAt, killAt }) => `${projectOf(app)} ${format(freezeAt)} ${format(killAt)}\n`)
         .join('');
       if (text === written) return;
+      // `takeKilled` has ignored these reports, and a new app may have the name of a killed one.
+      if (written === '') for (const name of killedFiles()) remove(name);
       isOutdated = !write('deadlines', text);
       written = isOutdated ? undefined : text;
       // The old deadlines would stop apps whose lease is valid.
@@ -101,10 +105,8 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
       return !isOutdated && Math.abs(time.now() - at) <= MAX_REPORT_AGE_MS ? at : undefined;
     },
     takeKilled(apps) {
-      const names = (ifPresent(() => readdirSync(directory)) ?? []).filter((name) =>
-        /^killed\.[a-z0-9]+$/.test(name),
-      );
-      return names.flatMap((name) => {
+      if (written === '') return [];
+      return killedFiles().flatMap((name) => {
         const at = Number(read(name));
         if (at > time.now()) return [];
         remove(name);
