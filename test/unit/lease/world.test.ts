@@ -3,6 +3,7 @@ import { seededRandom } from '../../support/gossip-simulation.ts';
 import { type SimulatedFault, simulateTakeover } from '../../support/takeover-simulation.ts';
 
 const RUNS = Number(process.env.COVEY_TAKEOVER_RUNS ?? 500);
+const TIMEOUT_MS = Math.max(600_000, RUNS * 1_200);
 
 const seeds = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
 
@@ -93,7 +94,7 @@ const faultAt = (
 });
 
 describe('two nodes never run the app at the same time', () => {
-  it('under random faults', { timeout: 600_000 }, async () => {
+  it('under random faults', { timeout: TIMEOUT_MS }, async () => {
     let takeovers = 0;
     for (const seed of seeds(RUNS)) {
       const faults = randomFaults(seed);
@@ -106,7 +107,7 @@ describe('two nodes never run the app at the same time', () => {
   });
 
   it("with a watchdog, if the master's peer or Docker fails, or it hands the app over", {
-    timeout: 600_000,
+    timeout: TIMEOUT_MS,
   }, async () => {
     const runs = Math.ceil(RUNS / 2);
     let takeovers = 0;
@@ -122,7 +123,7 @@ describe('two nodes never run the app at the same time', () => {
   });
 
   it('if the slave confirms the lease during a change of the slave or a manual failover', {
-    timeout: 600_000,
+    timeout: TIMEOUT_MS,
   }, async () => {
     const runs = Math.ceil(RUNS / 4);
     let takeovers = 0;
@@ -136,7 +137,7 @@ describe('two nodes never run the app at the same time', () => {
   });
 
   it('if Consul is restored from a backup with the lease of an earlier peer', {
-    timeout: 600_000,
+    timeout: TIMEOUT_MS,
   }, async () => {
     const runs = Math.ceil(RUNS / 4);
     let takeovers = 0;
