@@ -52,6 +52,8 @@ export function createLeaseEnforcer(stop: StopApps, logger: Pick<Logger, 'error'
   }
 
   return {
+    /** Returns whether the app has been stopped, and not started again. */
+    hasStopped: (app: string): boolean => toRestart.has(app),
     /** Records that the watchdog has stopped an app, at a time in Unix milliseconds. */
     noteStopped: (app: string, at: number): void => void stoppedAt.set(app, stoppedAt.get(app) ?? at),
     /**

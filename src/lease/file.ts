@@ -20,6 +20,8 @@ const storedLeaseSchema = z.object({
   slaves: z.record(z.string(), z.array(z.string())).optional(),
   confirmations: confirmationsSchema.optional(),
   guarded: z.boolean(),
+  /** The apps whose master this node is known to be, and that the lease has not stopped. */
+  running: z.array(z.string()).optional(),
   /** The apps with a handover. */
   handovers: z.array(z.string()).optional(),
   /** The projects that the watchdog stops after a boot. Without this field, it stops nothing. */

@@ -71,7 +71,7 @@ export interface LeaseKeeper {
   covers(app: string): boolean;
   /**
    * Returns true if the app must not start here, because the lease may have expired or the app's
-   * master is not known yet.
+   * master is not known yet. It is known for an app that has kept running since the previous peer.
    */
   forbids(app: string): boolean;
   handovers: Pick<Handovers, 'apps' | 'release' | 'end'> & {
@@ -149,6 +149,11 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   const mayRun = (app: string) => !isHandedOver(app) && isRecent(validAt(app));
   const expiredApps = () => (isHeld() ? [] : [...covered.keys()].filter((app) => !mayRun(app)));
   const watchedApps = () => [...new Set([...(isGuarded ? covered.keys() : []), ...handovers.apps()])];
+  /** The apps that the previous peer has just left running. Restarting one of their containers adds no writer. */
+  const inherited = (isSameBoot ? (previous?.running ?? []) : []).filter(
+    (app) => time.now() - validAt(app) < WATCHDOG_KILL_AFTER_MS,
+  );
+  const runningApps = () => (desiredApps() ?? inherited).filter((app) => !enforcer.hasStopped(app));
 
   /** The watchdog kills an app at once if this peer is stopping it, because it will not be thawed. */
   function deadlineOf(app: string): AppDeadline {
@@ -157,7 +162,9 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       handovers.killAt(app) ?? Number.POSITIVE_INFINITY,
     );
     const isStopping = isHandedOver(app) || (!mayRun(app) && time.now() >= graceUntil);
-    return { app, freezeAt, killAt: isStopping ? freezeAt : validAt(app) + WATCHDOG_KILL_AFTER_MS };
+    // On a full disk, a starting peer has read an outdated `renewedAt`.
+    const killAt = Math.max(validAt(app) + WATCHDOG_KILL_AFTER_MS, graceUntil);
+    return { app, freezeAt, killAt: isStopping ? freezeAt : killAt };
   }
   const updateWatchdog = () => watchdog?.setDeadlines(watchedApps().map(deadlineOf));
 
@@ -185,6 +192,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         apps: [...covered.keys()].toSorted(),
         slaves: Object.fromEntries(covered),
         confirmations: confirmations?.stored(),
+        running: runningApps(),
         handovers: handovers.apps(),
         watched: watchedApps().map(projectOf),
         renewedAt: Number.isFinite(renewedAt) ? renewedAt : null,
@@ -393,7 +401,8 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       if (isHandedOver(app)) return true;
       const desired = desiredApps();
       if (isStateUnknown && desired?.includes(app)) return !isHeld();
-      return covered.has(app) && (desired === undefined || !mayRun(app));
+      const isKnown = desired !== undefined || runningApps().includes(app);
+      return covered.has(app) && (!isKnown || !mayRun(app));
     },
     run: async () => {
       if (delayMs > 0) await time.sleep(delayMs, signal);

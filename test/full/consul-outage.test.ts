@@ -60,6 +60,17 @@ async function expectReplication(name: string): Promise<void> {
   );
 }
 
+/** Kills the main process of the container that has a replicated volume, as the kernel would. */
+async function expectRestartAfterCrash(): Promise<void> {
+  const filters = ['--filter', `name=${APP}-`, '--filter', 'volume=/var/lib/postgresql/data'];
+  const id = (await must('node1', 'docker', 'ps', '--quiet', ...filters)).trim();
+  const pidOf = async () => (await must('node1', 'docker', 'inspect', '-f', '{{.State.Pid}}', id)).trim();
+  const before = await pidOf();
+  await must('node1', 'sh', '-c', 'kill -KILL "$0"', before);
+  await eventually(pidOf, (pid) => pid !== before && pid !== '0');
+  expect(await fetchPage('node3', MINIFLUX_HOST, '/healthcheck')).toBe('OK');
+}
+
 async function expectServedDuring(nodes: readonly NodeName[], fault: () => Promise<void>): Promise<void> {
   await waitUntilProtected();
   const before = await containers();
@@ -96,6 +107,23 @@ it("fails no request without a majority, also if the master's peer restarts", ()
     await expectReplication('without-majority');
     await must('node1', 'docker', 'restart', 'covey-peer');
   }));
+
+it("restarts a crashed database without a majority, also after a restart of the master's peer", async () => {
+  await waitUntilProtected();
+  await killAgents(['node2', 'node3']);
+  await expectRestartAfterCrash();
+  await must('node1', 'docker', 'restart', 'covey-peer');
+  await eventually(
+    () =>
+      runOn('node1', [
+        'sh',
+        '-c',
+        'docker logs --since "$(docker inspect -f {{.State.StartedAt}} covey-peer)" covey-peer 2>&1',
+      ]),
+    ({ stdout }) => stdout.includes('The peer is listening'),
+  );
+  await expectRestartAfterCrash();
+});
 
 it('stops the app if its master reaches neither its slave nor a majority, and records that', async () => {
   await waitUntilProtected();

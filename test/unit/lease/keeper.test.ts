@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { StoredLease } from '../../../src/lease/file.ts';
-import { createLeaseKeeper, type LeaseKeeper } from '../../../src/lease/keeper.ts';
+import { createLeaseKeeper, type LeaseKeeper, type LeaseKeeperDeps } from '../../../src/lease/keeper.ts';
 import { LEASE_STOP_TIMEOUT_MS } from '../../../src/lease/timing.ts';
 import { formatLease, type Lease, parseLease } from '../../../src/lease/value.ts';
+import type { AppDeadline } from '../../../src/lease/watchdog.ts';
 import { createVirtualConsul, type VirtualConsul } from '../../support/virtual-consul.ts';
 import { createVirtualTime, type VirtualTime } from '../../support/virtual-time.ts';
 
@@ -38,7 +39,11 @@ beforeEach(() => {
 const seconds = () => Math.floor(time.now() / 1000);
 
 /** Starts a new incarnation of the peer. */
-function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): LeaseKeeper {
+function startPeer(
+  apps: readonly string[] | undefined,
+  boot = 'boot 1',
+  more: Partial<LeaseKeeperDeps> = {},
+): LeaseKeeper {
   incarnations += 1;
   const ownIncarnation = incarnations;
   const isDead = () => ownIncarnation !== incarnations;
@@ -69,6 +74,7 @@ function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): LeaseK
       if (failed.length > 0) await time.sleep(LEASE_STOP_TIMEOUT_MS, new AbortController().signal);
       return { ran, failed };
     },
+    ...more,
   });
   if (apps)
     keeper.trackApps(
@@ -79,6 +85,7 @@ function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): LeaseK
         running.add(app);
         return true;
       },
+      () => 'node2',
     );
   void keeper.run();
   return keeper;
@@ -227,6 +234,72 @@ describe('a restarted peer', () => {
     expect(keeper.forbids('a')).toBe(true);
     await time.runTo(5_000);
     expect(running.size).toBe(0);
+  });
+});
+
+describe('a peer that has not read the records', () => {
+  const confirm = async () => 'epoch';
+
+  async function runFirstPeer(): Promise<void> {
+    running.add('a');
+    startPeer(['a'], 'boot 1', { confirm });
+    await time.runTo(10_000);
+  }
+
+  /** Starts a peer, and returns whether it forbids the app once its lease is valid. */
+  async function forbidsAfterRestart(boot = 'boot 1'): Promise<boolean> {
+    const keeper = startPeer(undefined, boot, { confirm });
+    await time.runTo(time.now() + 4_000);
+    return keeper.forbids('a');
+  }
+
+  it.each([
+    ['Consul accepts its lease', false],
+    ['only the slave confirms its lease', true],
+  ])('lets the containers of a running app restart if %s', async (_, isDown) => {
+    await runFirstPeer();
+    isPartitioned = isDown;
+    await time.runTo(20_000);
+    expect([await forbidsAfterRestart(), await forbidsAfterRestart()]).toEqual([false, false]);
+    expect(actions).toEqual([]);
+  });
+
+  it('forbids the app after a reboot, and after the next restart', async () => {
+    await runFirstPeer();
+    expect([await forbidsAfterRestart('boot 2'), await forbidsAfterRestart('boot 2')]).toEqual([true, true]);
+  });
+
+  it('forbids the app after another node has taken the lease, and after the next restart', async () => {
+    await runFirstPeer();
+    incarnations += 1;
+    await time.runTo(20_000);
+    await put({ ...(lease() as Lease), taken_by: 'node2', takes: 1 });
+    expect([await forbidsAfterRestart(), await forbidsAfterRestart()]).toEqual([true, true]);
+  });
+
+  it('forbids the app if no peer has run for long enough to allow a manual failover', async () => {
+    await runFirstPeer();
+    incarnations += 1;
+    await time.runTo(30_000);
+    expect([await forbidsAfterRestart(), await forbidsAfterRestart()]).toEqual([true, true]);
+  });
+
+  it('does not have the app killed if a full disk has left its stored lease outdated', async () => {
+    await runFirstPeer();
+    const outdated = stored;
+    await time.runTo(60_000);
+    stored = outdated;
+    const passed: AppDeadline[] = [];
+    startPeer(undefined, 'boot 1', {
+      confirm,
+      watchdog: {
+        setDeadlines: (all) => void passed.push(...all.filter(({ killAt }) => killAt <= time.now())),
+        appliedAt: time.now,
+        takeKilled: () => [],
+      },
+    });
+    await time.runTo(70_000);
+    expect([passed, actions]).toEqual([[], []]);
   });
 });
 
