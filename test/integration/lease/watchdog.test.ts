@@ -132,7 +132,7 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
     await writeFile(path.join(root, 'containers', other, 'config.v2.json'), JSON.stringify(config));
     await mkdir(moved);
     onTestFinished(() => rmdir(moved));
-    const daemon = spawn('perl', ['-e', 'sleep 60', '--', '--data-root', root], { stdio: 'ignore' });
+    const daemon = spawn('sh', ['-c', 'read -r line', 'dockerd', '--data-root', root]);
     onTestFinished(() => void daemon.kill());
     await writeFile(path.join(directory, 'docker.pid'), `${daemon.pid}`);
     const run = path.join(directory, 'covey');
