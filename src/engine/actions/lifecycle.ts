@@ -13,6 +13,7 @@ import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
 import { serviceContainers } from './service-containers.ts';
+import { restartRelease } from './start-dependents.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
 import { preStopWarningsOf, stopGracefully, stopInDependencyOrder } from './stop-containers.ts';
 
@@ -117,7 +118,7 @@ export const restartStep = defineNodeStep({
     );
     try {
       const keepSecretFiles = saved !== undefined;
-      await startRelease(deps, selection, { signal, onLine: createLineReporter(report), keepSecretFiles });
+      await restartRelease(deps, selection, { signal, onLine: createLineReporter(report), keepSecretFiles });
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code === 'unavailable' || signal.aborted) throw thrown;

@@ -7,7 +7,12 @@ import { sleepOrThrow } from '../../lib/sleep.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
-import { createContainerStarter, type ExistingRelease, type StartInOrderDeps } from './start-in-order.ts';
+import {
+  createContainerStarter,
+  type ExistingRelease,
+  type StartInOrderDeps,
+  type StartInOrderOptions,
+} from './start-in-order.ts';
 import { type StartReleaseDeps, startRelease } from './start-release.ts';
 
 const POLL_INTERVAL_MS = 100;
@@ -16,9 +21,7 @@ const LOOP_CHECK_INTERVAL_MS = 1_000;
 /** A task that Docker has restarted this often is treated as failed. */
 const MAX_TASK_RETRIES = 3;
 
-interface UnblockedStartOptions {
-  signal: AbortSignal;
-  onLine?: (line: string) => void;
+interface UnblockedStartOptions extends StartInOrderOptions {
   /** How long to wait for conditions that are not met yet, in milliseconds. */
   waitMs: number;
   /** Selects the containers to start. */
@@ -105,21 +108,33 @@ const hasNotRunSince = (before: readonly Container[], { id, state, startedAt }: 
       (each) => each.id === id && each.state === state && each.startedAt.getTime() === startedAt.getTime(),
     ));
 
-/**
- * Like `startRelease`, for a release that has run on this node before. As in a failover, a task that
- * fails does not keep its dependents down.
- */
-export async function restartRelease(
+/** Like `startRelease`, for a release that has run on this node before. See `startDespiteFailedTasks`. */
+export function restartRelease(
   deps: StartReleaseDeps,
   release: Parameters<typeof startRelease>[1],
-  options: Pick<UnblockedStartOptions, 'signal' | 'onLine'>,
+  options: StartInOrderOptions,
+): Promise<void> {
+  const selected = { ...release, only: release.only ?? release.services };
+  return startDespiteFailedTasks(deps, selected, options, (signal) =>
+    startRelease(deps, release, { ...options, signal }),
+  );
+}
+
+/**
+ * Runs `start`, which starts services that have run before. As in a failover, a task that fails does not
+ * keep its dependents down.
+ */
+export async function startDespiteFailedTasks(
+  deps: StartInOrderDeps,
+  selected: ExistingRelease,
+  options: StartInOrderOptions,
+  start: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const { signal, onLine } = options;
-  const tasks = [...startConditionsOf(await readPinnedModel(release.folder)).values()]
+  const tasks = [...startConditionsOf(await readPinnedModel(selected.folder)).values()]
     .flat()
     .flatMap(({ service, condition }) => (condition === 'service_completed_successfully' ? [service] : []));
-  if (tasks.length === 0) return startRelease(deps, release, options);
-  const selected = { ...release, only: release.only ?? release.services };
+  if (tasks.length === 0) return start(signal);
   const before = await serviceContainers(deps.engine, selected, signal);
   const attempt = new AbortController();
   const until = AbortSignal.any([signal, attempt.signal]);
@@ -135,7 +150,7 @@ export async function restartRelease(
   // The start itself reports the errors of Docker.
   const timer = setInterval(() => abortIfLooping().catch(() => undefined), LOOP_CHECK_INTERVAL_MS);
   try {
-    await startRelease(deps, release, { ...options, signal: until }).finally(() => clearInterval(timer));
+    await start(until).finally(() => clearInterval(timer));
   } catch (thrown) {
     if (signal.aborted) throw thrown;
     const isWaiting = (container: Container) => hasNotRunSince(before, container);

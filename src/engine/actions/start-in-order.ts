@@ -19,7 +19,7 @@ export interface ExistingRelease {
   only?: readonly string[] | undefined;
 }
 
-type StartOptions = { signal: AbortSignal; onLine?: (line: string) => void } & Pick<
+export type StartInOrderOptions = { signal: AbortSignal; onLine?: (line: string) => void } & Pick<
   UpOptions,
   'keepSecretFiles'
 >;
@@ -32,7 +32,7 @@ type StartOptions = { signal: AbortSignal; onLine?: (line: string) => void } & P
 export async function startInOrder(
   deps: StartInOrderDeps,
   release: ExistingRelease,
-  options: StartOptions,
+  options: StartInOrderOptions,
 ): Promise<void> {
   const { folder, project, only } = release;
   const model = await readPinnedModel(folder);
@@ -50,7 +50,7 @@ export function createContainerStarter(
   { compose, engine }: StartInOrderDeps,
   { folder, project, underscores }: ExistingRelease,
   pinnedModel: unknown,
-  { signal, onLine, keepSecretFiles }: StartOptions,
+  { signal, onLine, keepSecretFiles }: StartInOrderOptions,
 ): (containers: readonly Container[]) => Promise<void> {
   const withActions = servicesWithStartActions(pinnedModel);
   return async (containers) => {

@@ -7,6 +7,7 @@ import { withFailedContainerLogs } from '../../../docker/start-failure.ts';
 import { type ActionOptions, createLineReporter } from '../action.ts';
 import { normalizeContainerNames } from '../container-names.ts';
 import { serviceContainers } from '../service-containers.ts';
+import { startDespiteFailedTasks } from '../start-dependents.ts';
 import { startInOrder } from '../start-in-order.ts';
 import { createContainers, type StartReleaseDeps } from '../start-release.ts';
 import { stopGracefully, stopInDependencyOrder, UNDO_GRACE_SECONDS } from '../stop-containers.ts';
@@ -78,7 +79,7 @@ export async function startReplacements(
   if (!isCreated && replaced.length > 0)
     await createContainers(deps, { ...release, only: replaced }, { ...options, forceRecreate: true });
   await normalizeContainerNames(engine, project, signal);
-  await startMissing(deps, release, { starts, replaced }, { signal, report });
+  await startMissing(deps, release, { starts, replaced, isUndo: false }, { signal, report });
 }
 
 /** Brings back the services that `stopReplaced` has stopped, and any kept ones that have stopped since. */
@@ -106,14 +107,14 @@ export async function restoreReplaced(
       { signal, onLine: createLineReporter(report) },
     );
   await normalizeContainerNames(engine, project, signal);
-  await startMissing(deps, release, { starts: restarts, replaced }, { signal, report });
+  await startMissing(deps, release, { starts: restarts, replaced, isUndo: true }, { signal, report });
 }
 
 /** Starts the containers of `starts` that are not running. Kept ones then resolve the new addresses. */
 async function startMissing(
   deps: ReplacementDeps,
   release: ReleaseLocation,
-  { starts, replaced }: { starts: readonly string[]; replaced: readonly string[] },
+  { starts, replaced, isUndo }: { starts: readonly string[]; replaced: readonly string[]; isUndo: boolean },
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
   const { engine } = deps;
@@ -122,8 +123,11 @@ async function startMissing(
   const only = starts.filter((name) =>
     containers.some(({ service, state }) => service === name && state !== 'running'),
   );
+  const selected = { ...release, only };
+  const onLine = createLineReporter(report);
+  const start = (until: AbortSignal) => startInOrder(deps, selected, { signal: until, onLine });
   await withFailedContainerLogs(engine, { project, signal }, () =>
-    startInOrder(deps, { ...release, only }, { signal, onLine: createLineReporter(report) }),
+    isUndo ? startDespiteFailedTasks(deps, selected, { signal, onLine }, start) : start(signal),
   );
   const kept = containers.filter(({ service }) => !replaced.includes(service));
   await refreshAddresses(engine, kept, { signal, report });
