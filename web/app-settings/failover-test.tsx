@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { FailoverTest__Output as FailoverTest } from '../../src/generated/covey/v1/FailoverTest.ts';
 import { callApi } from '../api.ts';
+import { isScheduleValueValid } from '../backups/schedule.ts';
 import { useUi } from '../context.ts';
 import { appTitleOf, formatRelativeTime, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
@@ -35,19 +36,10 @@ export const FailoverTestDialog = ({ app, onClose }: AppDialogProps) => (
   />
 );
 
-const UNIT_SECONDS = { d: 86_400, h: 3_600, m: 60 };
-
-/** Returns the value of `--every`, in the largest exact unit. */
-function formatInterval(milliseconds: number): string {
-  const seconds = Math.ceil(milliseconds / 1_000);
-  const [unit, size] = Object.entries(UNIT_SECONDS).find(([, each]) => seconds % each === 0) ?? ['s', 1];
-  return `${seconds / size}${unit}`;
-}
-
 export function FailoverTestScheduleDialog({ app, onClose }: AppDialogProps) {
   const current = useFailoverTest(app.name)?.everyMs;
-  const [every, setEvery] = useState(current ? formatInterval(current) : '7d');
-  const isValid = /^(off|[1-9]\d{0,5}[smhd])$/i.test(every);
+  const [every, setEvery] = useState(current ? '' : '7d');
+  const isValid = isScheduleValueValid('every', every);
   const hint = t('Such as 7d, or off.');
   const save = async () => {
     await callApi('ScheduleFailoverTest', { app: app.name, every });
@@ -66,7 +58,8 @@ export function FailoverTestScheduleDialog({ app, onClose }: AppDialogProps) {
       <TextField
         label={t('Time between two tests')}
         hint={hint}
-        error={isValid ? undefined : hint}
+        example={current ? t('Unchanged: {}', formatTimeSpan(current)) : ''}
+        error={isValid || every === '' ? undefined : hint}
         value={every}
         onChange={(value) => setEvery(value.trim())}
       />

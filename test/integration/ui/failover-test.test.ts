@@ -31,7 +31,9 @@ test("an app's pages show its last failover test, and start and schedule one", a
   result.error = 'Container <b>web</b> exited.';
   await click('Schedule failover tests');
   await page.waitForSelector('dialog[open] input');
-  expect(await page.evaluate("document.querySelector('dialog[open] input').value")).toBe('12h');
+  expect(await page.evaluate("document.querySelector('dialog[open] input').placeholder")).toBe(
+    'Unchanged: 12 h',
+  );
   await fill('Time between two tests', '1d');
   await submit('Save');
   await shows('Container <b>web</b> exited.');
