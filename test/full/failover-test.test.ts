@@ -1,8 +1,10 @@
 // `covey failover test` and `covey failover now` with Miniflux on PostgreSQL.
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { eventually, must, mustAll } from '../e2e/support.ts';
-import { fetchPage } from '../e2e/up/laptop.ts';
+import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
+import { covey, eventually, must, mustAll, runOn } from '../e2e/support.ts';
+import { fetchPage, removeApp } from '../e2e/up/laptop.ts';
+import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../e2e/up/notes-project.ts';
 import { GATEWAY } from '../real-apps/client.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { MINIFLUX_HOST } from '../real-apps/miniflux/client.ts';
@@ -85,6 +87,71 @@ it.each([
   expect((await cli).exitCode).not.toBe(0);
   await copyIsRemoved();
   expect(await lastTest()).toEqual(before);
+});
+
+describe("a tenant's app", () => {
+  const [TENANT, SHOP] = ['tested-agency', 'testedshop'];
+  const BASE = `${REGISTRY}/debian:1`;
+  const COMPOSE = `services:
+  web: { build: ., init: true, ports: ["80:8000"], volumes: ["data:/data"] }
+  gate:
+    build: .
+    init: true
+    command: sleep infinity
+    volumes: ["data:/data"]
+    healthcheck: { test: "! grep 198.18.254 /etc/hosts", interval: 1s, start_period: 5m }
+volumes:
+  data:
+`;
+  let token = '';
+  const asTenant = (...args: string[]) => feeds.laptop.attempt(SHOP, args, { COVEY_TOKEN: token });
+  async function mustAsTenant(...args: string[]): Promise<string> {
+    const { exitCode, all } = await asTenant(...args);
+    expect(exitCode, all).toBe(0);
+    return all;
+  }
+
+  beforeAll(async () => {
+    await removeApp(SHOP);
+    await covey('node1', 'user', 'remove', TENANT);
+    await startRegistry('node1');
+    await push('node1', 'debian:trixie-slim', BASE);
+    const limits = ['--repo', 'covey:*', '--domain', '*.tested.lab', '--disk', '20M'];
+    await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
+    token = (await must('node1', 'covey', 'token', 'add', TENANT)).trim();
+    const Dockerfile = NOTES_DOCKERFILE.replace('debian:trixie-slim', BASE);
+    await feeds.laptop.write(SHOP, { 'compose.yaml': COMPOSE, Dockerfile, release: 'one\n' }, NOTES_TEMPLATE);
+    await mustAsTenant('up', '--domain', 'shop.tested.lab', ...FIRST_PLACEMENT);
+    await eventually(
+      () => covey('node1', 'status'),
+      ({ stdout }) => new RegExp(`${SHOP} .* automatic$`, 'm').test(stdout),
+    );
+  });
+  afterAll(async () => {
+    await removeApp(SHOP);
+    await covey('node1', 'user', 'remove', TENANT);
+    await stopRegistry('node1');
+  });
+
+  it('passes a test within the disk limit', async () => {
+    await mustAsTenant('stop', SHOP, 'gate');
+    onTestFinished(async () => void (await mustAsTenant('start', SHOP, 'gate')));
+    expect(await mustAsTenant('failover', 'test', SHOP)).toContain('web:8000 responds with');
+  });
+
+  it('has its copy stopped when a volume and a container together exceed the limit', async () => {
+    const cli = asTenant('failover', 'test', SHOP);
+    onTestFinished(() => void cli.kill('SIGINT'));
+    const id = (await copyHasStarted()).trim();
+    const inCopy = (script: string) => ['docker', 'exec', id, 'sh', '-c', script];
+    await must('node2', ...inCopy('head -c 14M /dev/urandom > /data/large'));
+    // The copy may be removed before this command has finished.
+    await runOn('node2', inCopy('head -c 8M /dev/urandom > /large'));
+    const { exitCode, all } = await cli;
+    expect(all).toMatch(new RegExp(`its 2[0-2]([.]\\d)?M exceed the disk limit of ${TENANT}`));
+    expect(exitCode).not.toBe(0);
+    await copyIsRemoved();
+  }, 90_000);
 });
 
 it('`covey failover now` refuses while the master is alive', async () => {

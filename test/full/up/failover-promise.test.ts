@@ -2,7 +2,8 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import type { StatusReply__Output as StatusReply } from '../../../src/generated/covey/v1/StatusReply.ts';
-import { covey, eventually, must, runOn } from '../../e2e/support.ts';
+import { waitForPeer } from '../../e2e/peer-settings.ts';
+import { covey, must, NODES, runOn } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 
@@ -10,7 +11,10 @@ const APP = 'promised';
 const HOST = 'promised.up.lab';
 const FAULT = '/var/lib/covey/faults/begin:start@node1';
 const POLL = { timeout: 90_000, interval: 1_000 };
-/** The file `broken` makes the task fail, the worker crash and the database unhealthy. */
+/**
+ * The file `broken` makes the task fail, the worker crash and the database unhealthy. The file
+ * `migrated` only makes the task fail.
+ */
 const COMPOSE = `x-service: &service
   build: .
   init: true
@@ -22,7 +26,7 @@ services:
     healthcheck: { test: "test ! -e /data/broken", interval: 1s, retries: 2 }
   task:
     <<: *service
-    command: test ! -e /data/broken
+    command: test ! -e /data/broken -a ! -e /data/migrated
   worker:
     <<: *service
     restart: unless-stopped
@@ -38,7 +42,7 @@ volumes:
   data:
 `;
 let laptop: Laptop;
-let isNode1Off = false;
+let offNode: string | undefined;
 let deploying: ReturnType<Laptop['attempt']> | undefined;
 
 const status = async () => JSON.parse((await covey('node3', 'status', '--json')).stdout) as StatusReply;
@@ -68,12 +72,8 @@ afterEach(async ({ task }) => {
   console.log((await runOn('node2', ['sh', '-c', script])).stdout);
 });
 afterAll(async () => {
-  if (isNode1Off) await lab.start('node1');
-  await eventually(
-    () => covey('node1', 'health'),
-    ({ exitCode }) => exitCode === 0,
-    120_000,
-  );
+  if (offNode) await lab.start(offNode);
+  await Promise.all(NODES.map(waitForPeer));
   await must('node1', 'rm', '-f', FAULT, `${FAULT}.reached`);
   await removeApp(APP);
   await laptop.remove();
@@ -103,7 +103,7 @@ it('the status reports an unhealthy service, except during an operation', async 
 });
 
 it('the app fails over in the middle of that operation, although its services are broken', async () => {
-  isNode1Off = true;
+  offNode = 'node1';
   await lab.kill('node1');
   deploying?.kill();
   await expect.poll(async () => (await risk())?.master, POLL).toBe('node2');
@@ -127,7 +127,39 @@ it('the site starts as soon as its database has recovered', async () => {
 
 it('the old master removes its half-deployed copy when it returns', async () => {
   await lab.start('node1');
-  isNode1Off = false;
+  offNode = undefined;
   const containers = () => must('node1', 'docker', 'ps', '-aq', '--filter', `name=${APP}`);
   await expect.poll(containers, POLL).toBe('');
+});
+
+it('the site starts after a reboot, although its task fails', async () => {
+  await waitForPeer('node1');
+  await expect.poll(async () => (await risk())?.failover, POLL).toBe('automatic');
+  await laptop.covey(APP, 'failover', APP, 'on', '--after', '5m', '--wait');
+  await inDatabase('node2', 'sh', '-c', 'touch /data/migrated && sync -f /data');
+  offNode = 'node2';
+  await lab.kill('node2');
+  await lab.start('node2');
+  offNode = undefined;
+  await waitForPeer('node2');
+  await expect.poll(() => fetchPage('node3', HOST, '/notes'), POLL).toBe('text=last\n');
+  await expect.poll(problems, POLL).toContain('service-down task');
+  expect((await risk())?.master).toBe('node2');
+});
+
+it('the site is back after a restart that its task has made fail', async () => {
+  const { exitCode, all } = await laptop.attempt(APP, ['restart', APP, '--wait']);
+  expect([exitCode === 0, all]).toEqual([false, expect.stringMatching(/task.* exited with/)]);
+  expect(await fetchPage('node3', HOST, '/notes')).toBe('text=last\n');
+});
+
+it('the site is back after a partial deploy that its task has made fail', async () => {
+  const worker = () => must('node2', 'docker', 'ps', '-q', '--filter', `name=${APP}-worker-1`);
+  const before = await worker();
+  const change = '{ environment: { ROUND: "3" } }';
+  await laptop.write(APP, { 'compose.override.yaml': `services: { task: ${change}, web: ${change} }\n` });
+  const { exitCode, all } = await laptop.attempt(APP, ['up', '--yes', '--wait']);
+  expect([exitCode === 0, all]).toEqual([false, expect.stringMatching(/task.* exited with/)]);
+  expect(await fetchPage('node3', HOST, '/round')).toBe('1');
+  expect(await worker()).toBe(before);
 });

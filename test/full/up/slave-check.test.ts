@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
+import { changePeerSettings, restorePeerSettings } from '../../e2e/peer-settings.ts';
 import { covey, eventually, must, NODES, record, runOn } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
@@ -41,6 +42,12 @@ async function clean(): Promise<void> {
 
 beforeAll(async () => {
   await clean();
+  // If node2 could start the app, its zone would make it the best slave.
+  await changePeerSettings((node) => ({ zone: node === 'node2' ? 'lyon' : 'paris' }));
+  await eventually(
+    () => must('node1', 'covey', 'nodes'),
+    (table) => table.match(/paris|lyon/g)?.length === 3,
+  );
   laptop = await createLaptop();
   await laptop.write(APP, { 'compose.yaml': COMPOSE, '.env': `SUBNET=${SUBNET}\n` }, NOTES_TEMPLATE);
   for (const node of ['node1', 'node3']) await must(node, 'mkdir', HOST_PATH);
@@ -54,6 +61,12 @@ afterAll(async () => {
   );
   await clean();
   await laptop.remove();
+  await restorePeerSettings();
+});
+
+it('the plan of a new app warns about a named slave that lacks its host path', async () => {
+  const plan = await laptop.covey(APP, 'up', '--plan', '--master', 'node1', '--slave', 'node2');
+  expect(plan).toContain(`the slave node2 cannot start the app: host path ${HOST_PATH} does not exist`);
 });
 
 it('a new app gets the slave that has its host path', async () => {
@@ -63,10 +76,22 @@ it('a new app gets the slave that has its host path', async () => {
   await failoverIs('automatic');
 });
 
+it('a drain chooses a new slave only if that node has the host path', async () => {
+  const plannedNodes = async () => {
+    const { moves } = JSON.parse((await covey('node1', 'drain', 'node1', '--plan', '--json')).stdout);
+    return moves.find(({ app }: { app: string }) => app === APP)?.to;
+  };
+  expect(await plannedNodes()).toEqual({ master: 'node3', slave: 'node1' });
+  await must('node2', 'mkdir', HOST_PATH);
+  onTestFinished(async () => void (await must('node2', 'rmdir', HOST_PATH)));
+  expect(await plannedNodes()).toEqual({ master: 'node3', slave: 'node2' });
+});
+
 it('a deploy warns about a slave that lacks the path, and status reports it until it is fixed', async () => {
   await must('node3', 'rmdir', HOST_PATH);
   await laptop.write(APP, { release: 'second' });
   const cause = `the slave node3 cannot start the app: host path ${HOST_PATH} does not exist`;
+  expect.soft(await laptop.covey(APP, 'up', '--plan')).toContain(cause);
   expect(await laptop.covey(APP, 'up', '--yes')).toContain(cause);
   await failoverIs('none');
   expect((await status()).details).toContainEqual(
@@ -89,8 +114,10 @@ it('a subnet that is taken on the slave later is found without a deploy', async 
 });
 
 it('a change to a slave that would refuse the failover warns', async () => {
-  const output = await laptop.covey(APP, 'move', APP, '--to', 'node1', '--slave', 'node2', '--same-commit');
-  expect(output).toContain('the slave node2 cannot start the app');
+  const move = ['move', APP, '--to', 'node1', '--slave', 'node2', '--same-commit'];
+  const cause = 'the slave node2 cannot start the app';
+  expect.soft(await laptop.covey(APP, ...move, '--plan')).toContain(cause);
+  expect(await laptop.covey(APP, ...move)).toContain(cause);
 });
 
 it('the slave refuses the failover for the reported cause, and takes over once that is fixed', async () => {
