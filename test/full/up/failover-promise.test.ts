@@ -154,12 +154,11 @@ it('the site is back after a restart that its task has made fail', async () => {
 });
 
 it('the site is back after a partial deploy that its task has made fail', async () => {
-  const worker = () => must('node2', 'docker', 'ps', '-q', '--filter', `name=${APP}-worker-1`);
-  const before = await worker();
   const change = '{ environment: { ROUND: "3" } }';
   await laptop.write(APP, { 'compose.override.yaml': `services: { task: ${change}, web: ${change} }\n` });
   const { exitCode, all } = await laptop.attempt(APP, ['up', '--yes', '--wait']);
   expect([exitCode === 0, all]).toEqual([false, expect.stringMatching(/task.* exited with/)]);
   expect(await fetchPage('node3', HOST, '/round')).toBe('1');
-  expect(await worker()).toBe(before);
+  // Only the start step of a partial deploy names its services.
+  expect(all).toMatch(/The step "start .*task, web.*" failed/);
 });
