@@ -181,9 +181,23 @@ it('the watchdog kills an app whose Docker has crashed, and its slave takes over
   await expectHealthy();
 });
 
+/** Restarts the agent of Consul's leader until the server wins an election. */
+async function electLeader(server: string): Promise<void> {
+  const script = `docker exec covey-consul consul info | grep -q 'leader = true' || exit 0`;
+  const challenge = async () => {
+    for (const other of SERVERS.filter((each) => each !== server))
+      await shell(other, `${script}; docker restart covey-consul`);
+    await expectHealthy();
+    return shell(server, `${script}; echo leader`);
+  };
+  await expect.poll(challenge, WAIT).toBe('leader');
+}
+
 it('an app does not fail over while `systemctl stop docker` is in effect', async () => {
   await untilFailoverIsReady();
   const before = await placement();
+  // Without its leader, Consul accepts no write for a few seconds, so the peer must stop before the agent.
+  await electLeader(before.master);
   // The stop lasts longer than the failover delay for a broken master.
   const script =
     'systemctl stop docker.socket docker; sleep 30; cat /run/covey/watchdog/docker; systemctl start docker';
