@@ -3,10 +3,12 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type DnsServer, startDnsServer } from '../../lab/dns-server.ts';
 import { requestSite } from '../../lab/http-client.ts';
 import * as lab from '../../lab/lab.ts';
+import { waitUntilAlive } from '../e2e/automatic-takeover-app.ts';
 import { covey, must, NODES, runOn } from '../e2e/support.ts';
 
 const WAIT = { timeout: 60_000, interval: 250 };
 const TTL_SECONDS = 5;
+const OUTAGE_MS = Number(process.env.COVEY_OUTAGE_SECONDS ?? 20) * 1_000;
 const resolver = new Resolver({ timeout: 1_000, tries: 1 });
 const nodeByAddress = new Map<string, string>();
 let dns: DnsServer;
@@ -76,6 +78,26 @@ it('publishes all nodes, and assigns the floating IP to one', async () => {
   const output = await must('node1', 'covey', 'floating-ip', 'set', floatingIp);
   expect(output).toContain(`Holder: ${await holders()}\n`);
   await expectFloatingIpServes();
+});
+
+it.each([
+  ["the holder's Consul agent", (holder: string) => [holder]],
+  ['a Consul majority', without],
+])('the floating IP stays on its holder and serves without %s', async (_, agentsToKill) => {
+  const [holder = ''] = await holders();
+  const killed = agentsToKill(holder);
+  for (const node of killed) await must(node, 'docker', 'kill', 'covey-consul');
+  try {
+    for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt; ) {
+      expect(await holders()).toEqual([holder]);
+      expect((await requestSite({ via: floatingIp, host: 'none.lab', within: 2_000 })).status).toBe(503);
+    }
+  } finally {
+    for (const node of killed) await must(node, 'docker', 'start', 'covey-consul');
+  }
+  for (const node of NODES) await waitUntilAlive(holder, node);
+  await expect.poll(async () => (await show(holder, 'floating-ip')).standby, WAIT).toHaveLength(2);
+  expect(await holders()).toEqual([holder]);
 });
 
 it('a killed peer loses the floating IP, but its node stays in DNS', async () => {

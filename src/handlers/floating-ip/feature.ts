@@ -8,6 +8,7 @@ import type { IngressFeature } from '../ingress/feature.ts';
 import { runHook } from '../ingress/hook.ts';
 import { runForEachSetting } from '../ingress/run-for-each.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
+import { createHolderConfirmations } from './confirmations.ts';
 import { loadFloatingIp, setFloatingIpHandler } from './handlers.ts';
 import { type FloatingIpNode, type HolderDeps, runFloatingIpHolder } from './holder.ts';
 import { createHostNetwork } from './network.ts';
@@ -31,7 +32,7 @@ export interface FloatingIpFeature extends Feature {
 
 /** Keeps a floating IP on one serving node. */
 export function floatingIpFeature(
-  { config, consul: { kv }, gossip, watched, cluster: { node, members, logger } }: Core,
+  { config, consul: { kv }, gossip, watched, cluster: { node, members, logger, peer } }: Core,
   { vault }: SecretsFeature,
   ingress: IngressFeature,
 ): FloatingIpFeature {
@@ -39,6 +40,11 @@ export function floatingIpFeature(
   /** Has at most one element. */
   const stored = createWatched<readonly StoredFloatingIp[]>([]);
   let isOverdue = false;
+  const confirmations = createHolderConfirmations({
+    node,
+    candidates: () => ingress.nodes().map(({ name }) => name),
+    requestPromise: (other, candidates, signal) => peer(other).ConfirmFloatingIp({ candidates }, { signal }),
+  });
 
   const nodesFor = (settings: FloatingIpSettings | undefined): FloatingIpNode[] =>
     ingress.nodes().map((each) => {
@@ -64,7 +70,7 @@ export function floatingIpFeature(
     const publish: HolderDeps['publish'] = (report) =>
       gossip.publish('floating', new Map([[undefined, report]]));
     await runFloatingIpHolder(
-      { node, kv, logger, network, nodes: () => nodesFor(settings), publish, assign },
+      { node, kv, logger, network, confirmations, nodes: () => nodesFor(settings), publish, assign },
       settings,
       signal,
     );
@@ -100,6 +106,12 @@ export function floatingIpFeature(
           return describeFloatingIp(current, nodesFor(current?.settings));
         },
         SetFloatingIp: setFloatingIpHandler({ node, kv, vault, members, logger, network, ingress, nodesFor }),
+      },
+      Peer: {
+        ConfirmFloatingIp: async ({ candidates }) => {
+          confirmations.promise(candidates);
+          return {};
+        },
       },
     },
     tasks: {

@@ -6,7 +6,7 @@ import { singleLine } from '../../lib/output-block.ts';
 import { backoffDelay, poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { Fact } from '../../observed/facts.ts';
-import { competeForRole, type RoleTerm } from '../ingress/role-lease.ts';
+import { competeForRole, type RoleConfirmations, type RoleTerm } from '../ingress/role-lease.ts';
 import type { IngressNode } from '../ingress/serving-nodes.ts';
 import type { AddressBinding, HostNetwork } from './network.ts';
 import type { FloatingIpSettings } from './settings.ts';
@@ -29,6 +29,7 @@ export interface HolderDeps {
   kv: Kv;
   logger: Logger;
   network: HostNetwork;
+  confirmations: RoleConfirmations;
   nodes(): FloatingIpNode[];
   publish(report: Fact<'floating'>): void;
   /** Runs the hook's `assign` action for every address. */
@@ -54,7 +55,7 @@ export async function runFloatingIpHolder(
   settings: FloatingIpSettings,
   signal: AbortSignal,
 ): Promise<void> {
-  const { node, network, logger } = deps;
+  const { node, network, logger, confirmations } = deps;
   let bindings: AddressBinding[] | undefined;
   let interfaceError = '';
   let failure = { count: 0, error: '', retryAt: 0 };
@@ -143,6 +144,6 @@ export async function runFloatingIpHolder(
   const isCandidate = (): boolean => isAble() && self()?.health !== 'uncertain' && !hasBetterNode();
   await Promise.all([
     poll(checkInterfaces, { intervalMs: INTERFACE_CHECK_INTERVAL_MS, onError }, signal),
-    competeForRole(deps, { name: 'floating-ip', isCandidate, perform }, signal),
+    competeForRole(deps, { name: 'floating-ip', confirmations, isCandidate, perform }, signal),
   ]);
 }

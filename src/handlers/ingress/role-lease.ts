@@ -20,7 +20,7 @@ import { sleep } from '../../lib/sleep.ts';
 
 const VALID_MS = 6_000;
 /** The margin after `VALID_MS` lets programs exit and the kernel remove an expired address. */
-const TAKEOVER_AFTER_MS = 8_000;
+export const ROLE_TAKEOVER_AFTER_MS = 8_000;
 const CANDIDATE_POLL_MS = 500;
 
 /** One node's uninterrupted time in a role. */
@@ -31,8 +31,18 @@ export interface RoleTerm {
   remainingMs(): number;
 }
 
+/** Replaces a renewal that Consul did not answer. */
+export interface RoleConfirmations {
+  /** Resolves once every other candidate has promised not to acquire the role. Throws otherwise. */
+  request(signal: AbortSignal): Promise<void>;
+  /** Skips `acquire` while a promise of this node is valid, and makes no promise while it runs. */
+  unlessPromised(acquire: () => Promise<void>): Promise<void>;
+}
+
 interface Role {
   name: string;
+  /** Omit this if the role is useless without Consul. */
+  confirmations?: RoleConfirmations;
   /** Returns whether this node may acquire the role now. */
   isCandidate(): boolean;
   /** Returning releases the role at once. After an error, other nodes must wait for the expiry. */
@@ -65,12 +75,16 @@ export async function competeForRole(
     return written !== undefined;
   }
 
-  async function acquire(): Promise<boolean> {
+  async function compete(): Promise<void> {
     const entry = await read(signal);
     const index = entry?.modifyIndex ?? 0;
     if (index !== observed.index) observed = { index, since: whileAwakeClock.now() };
-    const isFree = !entry || isOwn(entry) || whileAwakeClock.now() - observed.since >= TAKEOVER_AFTER_MS;
-    return isFree && role.isCandidate() && (await write(index, signal));
+    const isFree = !entry || isOwn(entry) || whileAwakeClock.now() - observed.since >= ROLE_TAKEOVER_AFTER_MS;
+    if (!isFree || !role.isCandidate()) return;
+    const acquire = async (): Promise<void> => {
+      if (await write(index, signal)) await runTerm();
+    };
+    await (role.confirmations ? role.confirmations.unlessPromised(acquire) : acquire());
   }
 
   /** Returns false if another node has the lease. */
@@ -79,6 +93,18 @@ export async function competeForRole(
     // An earlier renewal may have been applied although its response was lost.
     const entry = await read(until);
     return entry !== undefined && isOwn(entry) && (await write(entry.modifyIndex, until));
+  }
+
+  async function renewOrConfirm(until: AbortSignal): Promise<boolean> {
+    try {
+      return await renew(until);
+    } catch (thrown) {
+      if (!role.confirmations) throw thrown;
+      const sentAt = sinceBootClock.now();
+      await role.confirmations.request(withTimeout(until));
+      held.until = sentAt + VALID_MS;
+      return true;
+    }
   }
 
   async function runTerm(): Promise<void> {
@@ -93,7 +119,7 @@ export async function competeForRole(
       end();
     };
     const upkeep = Promise.all([
-      poll(async () => (await renew(term)) || end(), options, term),
+      poll(async () => (await renewOrConfirm(term)) || end(), options, term),
       endOnExpiry(),
     ]);
     logger.info({ role: role.name }, 'This node has acquired the role');
@@ -111,5 +137,5 @@ export async function competeForRole(
 
   const onError = ({ message }: Error): void =>
     logger.warn({ role: role.name }, `Cannot hold the role: ${message}`);
-  await poll(async () => (await acquire()) && runTerm(), { intervalMs: CANDIDATE_POLL_MS, onError }, signal);
+  await poll(compete, { intervalMs: CANDIDATE_POLL_MS, onError }, signal);
 }

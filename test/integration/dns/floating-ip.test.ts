@@ -1,5 +1,10 @@
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
+import {
+  createHolderConfirmations,
+  type HolderConfirmations,
+} from '../../../src/handlers/floating-ip/confirmations.ts';
 import {
   type FloatingIpNode,
   type HolderDeps,
@@ -38,6 +43,8 @@ async function heldBy(number: number): Promise<string[]> {
 
 let nodes: FloatingIpNode[];
 let stop: AbortController;
+/** The nodes that accept calls from other nodes. */
+let reachable: Map<string, HolderConfirmations>;
 const running: Promise<void>[] = [];
 const holder = () => floatingIpHolder(nodes)?.name;
 
@@ -57,6 +64,7 @@ afterAll(async () => {
 });
 beforeEach(() => {
   nodes = [];
+  reachable = new Map();
   stop = new AbortController();
 });
 afterEach(async () => {
@@ -69,7 +77,17 @@ function startNode(number: number, deps: Partial<HolderDeps> = {}, hook = ''): F
   const self: FloatingIpNode = { ...ingressNode(number), report: undefined };
   nodes.push(self);
   const publish: HolderDeps['publish'] = (report) => Object.assign(self, { report });
+  const confirmations = createHolderConfirmations({
+    node: self.name,
+    candidates: () => nodes.map(({ name }) => name),
+    requestPromise: async (other, candidates) => {
+      if (!reachable.has(other)) throw new Error(`${other} is unreachable.`);
+      reachable.get(other).promise(candidates);
+    },
+  });
+  reachable.set(self.name, confirmations);
   const defaults = {
+    confirmations,
     node: self.name,
     kv,
     logger,
@@ -96,12 +114,20 @@ test('the holder updates neighbor caches, and hands over after a drain once it h
   expect([await heldBy(1), await heldBy(2)]).toEqual([[], BOTH]);
 }, 60_000);
 
-test('the kernel removes the addresses of a holder that cannot, before another node adds them', async () => {
+test('a holder without Consul keeps the addresses until it is cut off, and then loses them before another node adds them', async () => {
   const link = partitionableKv(kv);
   startNode(1, { kv: link.kv, network: { ...networkOf(1), drop: async () => undefined } });
   await expect.poll(holder, WAIT).toBe('n1');
   startNode(2);
   link.isPartitioned = true;
+  // Twelve renewals take longer than the takeover delay.
+  while (link.rejected.length < 12) {
+    expect([await heldBy(1), await heldBy(2)]).toEqual([BOTH, []]);
+    await setTimeout(WAIT.interval); // The sampling interval.
+  }
+  expect(() => reachable.get('n1').promise(['n1', 'n2'])).toThrow('holding the floating IP');
+  expect(() => reachable.get('n2').promise(['n2'])).toThrow('n1 could also acquire');
+  reachable.clear();
   await expect.poll(() => heldBy(2), WAIT).not.toEqual([]);
   expect(await heldBy(1)).toEqual([]);
 }, 60_000);
