@@ -1,6 +1,7 @@
 import { access, constants, open, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { aptInstall } from '../../../../../lab/host/apt.ts';
 import { createLastStateSender } from '../../../../../src/handlers/volumes/last-state/last-state.ts';
 import { runCommand } from '../../../../../src/lib/command.ts';
 import { volumeProtocol } from '../../../../../src/rpc/streams.ts';
@@ -14,6 +15,7 @@ import { cleanup, MB, openVolumes, POLL_OPTIONS, startSlave, useNodes } from './
 import { SET_VOLUMES, setUpSetReplication } from './set-nodes.ts';
 
 useNodes();
+beforeAll(() => aptInstall(['rsync']));
 
 const shell = async (directory: string, script: string) =>
   (await runCommand('bash', ['-ec', script], { cwd: directory, encoding: 'latin1' })).stdout;
