@@ -2,6 +2,7 @@ import { FLOATING_IP_KEY } from '../../app/keys.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
+import { createPeerClients } from '../../rpc/peer-client.ts';
 import type { Core, Feature } from '../feature.ts';
 import { loadCredentials } from '../ingress/credentials.ts';
 import type { IngressFeature } from '../ingress/feature.ts';
@@ -32,7 +33,7 @@ export interface FloatingIpFeature extends Feature {
 
 /** Keeps a floating IP on one serving node. */
 export function floatingIpFeature(
-  { config, consul: { kv }, gossip, watched, cluster: { node, members, logger, peer } }: Core,
+  { config, consul: { kv }, gossip, peers, watched, cluster: { node, members, logger } }: Core,
   { vault }: SecretsFeature,
   ingress: IngressFeature,
 ): FloatingIpFeature {
@@ -40,6 +41,11 @@ export function floatingIpFeature(
   /** Has at most one element. */
   const stored = createWatched<readonly StoredFloatingIp[]>([]);
   let isOverdue = false;
+  // The default clients query Consul for the address, which a restarting agent rejects or delays.
+  const peer = createPeerClients({
+    ...peers,
+    address: async (other) => gossip.members()?.find(({ name }) => name === other)?.address,
+  });
   const confirmations = createHolderConfirmations({
     node,
     candidates: () => ingress.nodes().map(({ name }) => name),
