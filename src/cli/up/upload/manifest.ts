@@ -12,6 +12,8 @@ interface ManifestOptions {
   data: readonly BytePath[];
   /** The result of `ownersApplyIn`. */
   ownersApply: boolean;
+  /** The result of `isOnWindowsDrive`. */
+  isWindowsDrive: boolean;
 }
 
 /**
@@ -20,8 +22,10 @@ interface ManifestOptions {
  */
 export function manifestOf(
   entries: readonly SourceEntry[],
-  { rootStats, writable, data, ownersApply }: ManifestOptions,
+  { rootStats, writable, data, ownersApply, isWindowsDrive }: ManifestOptions,
 ): UploadManifest {
+  // Mode 777 is only the default of a Windows drive. Files stay executable, because any of them may be a script.
+  const modeOf = ({ mode }: Stats) => mode & (isWindowsDrive ? 0o7755 : 0o7777);
   const parents = new Set(entries.map(({ path }) => path.slice(0, Math.max(path.lastIndexOf('/'), 0))));
   // A volume covers its data in an outer mount. Only an import uploads a mount of the release as data.
   const inData = writable.filter(({ path }) => data.some((directory) => isWithin(path, directory)));
@@ -29,7 +33,7 @@ export function manifestOf(
     const found = {
       path,
       owner: ownerOf(stats),
-      mode: stats.mode & 0o7777,
+      mode: modeOf(stats),
       isDirectory: stats.isDirectory(),
     };
     const access = writableAccessOf(found, mounts, ownersApply);
@@ -39,7 +43,7 @@ export function manifestOf(
   const listed = entries.flatMap((entry): ManifestEntry[] => {
     const { path, stats, isData } = entry;
     const owner = ownersApply && ownerOf(stats);
-    const described = describeEntry(entry);
+    const described = describeEntry(entry, modeOf(stats));
     const access = stats.isSymbolicLink() ? undefined : accessOf(path, stats, isData ? inData : writable);
     if (isData) return [{ ...described, ...owner, ...access, modified: Math.floor(stats.mtimeMs) }];
     if (stats.isSymbolicLink()) return [];
@@ -56,13 +60,13 @@ export function manifestOf(
 
 const ownerOf = ({ uid, gid }: Stats): FileOwner => ({ uid, gid });
 
-function describeEntry({ path, stats }: SourceEntry): ManifestEntry {
+function describeEntry({ path, stats }: SourceEntry, mode: number): ManifestEntry {
   const text = fromBytePath(path);
   const kind = stats.isDirectory() ? 'directory' : stats.isFile() ? 'file' : 'symlink';
   return {
     path: text,
     ...(toBytePath(text) !== path && { bytes: Buffer.from(path, 'latin1').toString('base64') }),
     kind,
-    mode: stats.mode & 0o7777,
+    mode,
   };
 }

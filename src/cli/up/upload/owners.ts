@@ -1,4 +1,5 @@
 import { statfs } from 'node:fs/promises';
+import { release } from 'node:os';
 import { type BytePath, isWithin, lastSegment } from './byte-path.ts';
 
 /** A path of the source that a service mounts writable, and that stays part of the release. */
@@ -19,12 +20,22 @@ export interface FileOwner {
 /** The types of the file systems through which WSL 1 and WSL 2 show Windows drives. */
 const WINDOWS_DRIVE_TYPES = [0x53464846, 0x01021997];
 
+/** WSL can also use virtiofs, which has this type like many file systems with real modes. */
+const FUSE_TYPE = 0x65735546;
+
+/** Whether a directory is on a Windows drive, on which WSL shows every file with mode 777. */
+export async function isOnWindowsDrive(directory: string): Promise<boolean> {
+  if (process.platform !== 'linux') return false;
+  const { type } = await statfs(directory);
+  return WINDOWS_DRIVE_TYPES.includes(type) || (type === FUSE_TYPE && /microsoft/i.test(release()));
+}
+
 /**
  * Whether containers on this machine are bound by the owners of a directory's files. Docker on macOS
  * and on a Windows drive lets every user of a container read and write them.
  */
 export async function ownersApplyIn(directory: string): Promise<boolean> {
-  return process.platform === 'linux' && !WINDOWS_DRIVE_TYPES.includes((await statfs(directory)).type);
+  return process.platform === 'linux' && !(await isOnWindowsDrive(directory));
 }
 
 /** MySQL, cron, logrotate, sshd and Elastic's Beats reject configuration that everyone can write to. */

@@ -11,7 +11,7 @@ import { readLocalGitState } from './git-state.ts';
 import { bytesOfEntry, UPLOAD_LIMITS, type UploadLimits } from './limits.ts';
 import { assertLinksStayInside } from './links.ts';
 import { manifestOf } from './manifest.ts';
-import { ownersApplyIn } from './owners.ts';
+import { isOnWindowsDrive, ownersApplyIn } from './owners.ts';
 import { type ProjectNeeds, resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
 import { type SourceEntry, sourceReadError } from './read-source.ts';
 import { type SourceScan, scanSource } from './scan.ts';
@@ -60,6 +60,7 @@ export async function prepareUpload(
     writable: needs.writable,
     data: needs.data,
     ownersApply: paths.ownersApply ?? (await ownersApplyIn(root)),
+    isWindowsDrive: await isOnWindowsDrive(root),
   });
   // Most projects need no manifest, and a web server that mounts the root would serve it.
   if (manifest.entries.length > 0 || manifest.root) {
