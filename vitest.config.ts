@@ -99,6 +99,7 @@ const LONG = [
   'handlers/follow/follow-hooks',
   'peer/image',
   'handlers/images/image-transfers',
+  'handlers/images/skipped-layers',
   'handlers/import/data',
   'handlers/import/image-stores',
   'handlers/containers/logs',

@@ -38,10 +38,20 @@ export const canReadImageStore = async (storage: DockerStorage): Promise<boolean
 export async function readStoredImage(storage: DockerStorage, target: ImageLayers): Promise<StoredImage> {
   const { id } = target;
   const { root, driver, isContainerd } = storage;
+  let isIncomplete = false;
   for (const dir of imageDirsOf(storage)) {
     if (!(await isAccessible(isContainerd ? join(dir, id.replace(':', '/')) : dir))) continue;
     const image = await (isContainerd ? readContainerdImage(dir, target) : readOverlayImage(root, id));
     if (image) return image;
+    isIncomplete = true;
+  }
+  if (isIncomplete) {
+    throw new CoveyError(
+      'not-found',
+      `Cannot read image ${id}: some of its layers are missing from containerd's store. ` +
+        'Docker before 29.9 does not download a layer that it has already unpacked for another image.',
+      { hint: 'Upgrade Docker on that node to 29.9 or later. Then pull or build the image again.' },
+    );
   }
   const hint =
     "Check that the peer's container mounts Docker's data directories, as in covey's docker-compose.yml.";
@@ -83,6 +93,7 @@ export async function listLocalLayers(
 
 const digest = z.string().regex(/^sha256:[0-9a-f]{64}$/);
 const descriptor = z.object({ mediaType: z.string(), digest, size: z.int().positive() });
+type Descriptor = z.infer<typeof descriptor>;
 /** Either the manifest of one platform, or an index of manifests and related artifacts. */
 const manifest = z.union([
   z.object({ config: descriptor, layers: z.array(descriptor) }),
@@ -119,21 +130,31 @@ interface PlatformImage {
 /** Yields the platform variants of an image that are completely stored. */
 async function* platformImagesOf(blobs: string, id: string): AsyncGenerator<PlatformImage> {
   const fileOf = (blobDigest: string) => join(blobs, blobDigest.replace(':', '/'));
-  const isStored = async ({ digest: blobDigest, size }: z.infer<typeof descriptor>) =>
-    (await stat(fileOf(blobDigest)).catch(() => undefined))?.size === size; // A missing file has no size.
+  const sizeOf = async (blobDigest: string) => (await stat(fileOf(blobDigest)).catch(() => undefined))?.size; // A missing file has no size.
+  const isStored = async (blob: Descriptor) => (await sizeOf(blob.digest)) === blob.size;
+  /** Docker may have skipped the download of a layer that it had loaded uncompressed, as in an import. */
+  const storedFormOf = async (layer: Descriptor, diffId: string): Promise<Descriptor | undefined> => {
+    if (await isStored(layer)) return layer;
+    const size = diffId === layer.digest ? undefined : await sizeOf(diffId);
+    return size ? { mediaType: UNCOMPRESSED_LAYER_TYPE, digest: diffId, size } : undefined;
+  };
   const { data } = manifest.safeParse(JSON.parse(await readFile(fileOf(id), 'utf8')));
   if (data === undefined) return;
   if ('manifests' in data) {
     for (const each of data.manifests) if (await isStored(each)) yield* platformImagesOf(blobs, each.digest);
     return;
   }
-  for (const each of [data.config, ...data.layers]) if (!(await isStored(each))) return;
+  if (!(await isStored(data.config))) return;
   const config = await readFile(fileOf(data.config.digest));
   const parsedConfig = configuration.safeParse(JSON.parse(config.toString('utf8'))).data;
   const diffIds = parsedConfig?.rootfs.diff_ids;
   // Signatures and similar artifacts have the format of an image, but no file system layers.
   if (diffIds?.length !== data.layers.length) return;
-  const layers = data.layers.map(({ mediaType, digest: blobDigest, size }, index) => ({
+  const stored = await Promise.all(
+    data.layers.map((each, index) => storedFormOf(each, diffIds[index] as string)),
+  );
+  if (!stored.every((each) => each !== undefined)) return;
+  const layers = stored.map(({ mediaType, digest: blobDigest, size }, index) => ({
     diffId: diffIds[index] as string,
     digest: blobDigest,
     type: mediaType,

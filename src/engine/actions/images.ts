@@ -12,7 +12,9 @@ import {
   repositoryDigestsOf,
   retainedImageName,
   retainedImageRepository,
+  splitImageName,
 } from '../../docker/images/image-name.ts';
+import type { ImageRegistry } from '../../docker/images/registry.ts';
 import { isOtherArchitecture, NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -52,6 +54,7 @@ export interface BuildDeps {
   tenants: Pick<NodeTenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
   /** Undefined if the peers have no certificates, which image transfers require. */
   copyImagesFromNode: CopyImagesFromNode | undefined;
+  registry: Pick<ImageRegistry, 'has' | 'pull'>;
   trackPull?: TrackPull;
   /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
   logLimits: ContainerLogLimits | undefined;
@@ -152,7 +155,8 @@ export const buildStep = defineNodeStep({
       if (await retainImage(id)) ids[service] = id;
       else if (isSelected(service)) absent.push([service, id]);
     }
-    const copied = await copyFromSource(deps, action, absent, options);
+    const owner = action.owner ?? deps.tenants.ownerOf(project);
+    const copied = await copyFromSource(deps, { ...action, owner, declared }, absent, options);
     for (const [service, id] of copied) ids[service] = id;
     added.push(...new Set(copied.map(([, id]) => retainedImageName(project, id))));
     const unusable = await unusableServices(engine, action, { declared, ids }, options);
@@ -174,7 +178,6 @@ export const buildStep = defineNodeStep({
       };
     };
     const nameOf = (service: string) => ids[service] && retainedImageName(project, ids[service]);
-    const owner = action.owner ?? deps.tenants.ownerOf(project);
     // Do not pin again if nothing has changed, because the app may be running from this directory.
     if (
       others.length === 0 &&
@@ -278,24 +281,76 @@ async function hasUnpinnedContainers(containers: readonly Pick<Container, 'worki
   return false;
 }
 
-/** Copies the images from the node `giver`, if possible. Returns those that were copied. */
+type ServiceImage = readonly [service: string, id: string];
+type CopyRequest = z.output<typeof schema> & { declared: DeclaredImages };
+
+/**
+ * Copies the images from the node `giver`, or pulls by digest those that it cannot send. Returns the
+ * images that are now on this node.
+ */
 async function copyFromSource(
-  { copyImagesFromNode }: BuildDeps,
-  { project, giver, giverOnly }: z.output<typeof schema>,
-  requested: readonly (readonly [service: string, id: string])[],
+  deps: BuildDeps,
+  request: CopyRequest,
+  requested: readonly ServiceImage[],
   options: ActionOptions,
-): Promise<typeof requested> {
-  if (copyImagesFromNode === undefined || giver === undefined || requested.length === 0) return [];
-  const names = new Set(requested.map(([, id]) => retainedImageName(project, id)));
+): Promise<readonly ServiceImage[]> {
+  const { copyImagesFromNode } = deps;
+  const { project, giver, giverOnly } = request;
+  const [first] = requested;
+  if (copyImagesFromNode === undefined || giver === undefined || first === undefined) return [];
+  const byId = Map.groupBy(requested, ([, id]) => id);
   try {
-    await copyImagesFromNode(giver, [...names], options);
+    await copyImagesFromNode(
+      giver,
+      [...byId.keys()].map((id) => retainedImageName(project, id)),
+      options,
+    );
     return requested;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
-    if (code !== 'not-found' || giverOnly) throw thrown;
+    if (code !== 'not-found') throw thrown;
+    if (byId.size > 1) {
+      // One unavailable image fails a transfer, so the others need transfers of their own.
+      const copied: ServiceImage[] = [];
+      for (const each of byId.values()) copied.push(...(await copyFromSource(deps, request, each, options)));
+      return copied;
+    }
+    if (await pullByDigest(deps, request, first, options)) {
+      options.report(-1, joinSentences([message, 'The same image was pulled by its digest.']));
+      return requested;
+    }
+    if (giverOnly) throw thrown;
     options.report(-1, joinSentences([message, 'The images are built or pulled again, and may differ.']));
     return [];
   }
+}
+
+/**
+ * Pulls and retains an image whose ID is its digest in the registry, as for every image that was pulled
+ * into containerd's store. Returns false if the registry does not serve it.
+ */
+async function pullByDigest(
+  { registry, engine, trackPull = (_names, pull) => pull() }: BuildDeps,
+  { project, declared, owner, missing }: CopyRequest,
+  [service, id]: ServiceImage,
+  { signal, report }: ActionOptions,
+): Promise<boolean> {
+  const image = declared[service];
+  if (!image?.isNamed) return false;
+  // A failover must not wait for a registry if it can use the image that has this name.
+  if (missing && (await engine.imageId(image.name, { signal })) !== undefined) return false;
+  const reference = `${splitImageName(image.name.replace(/@.*$/, '')).repo}@${id}`;
+  // Unlike a pull, this request does not count against Docker Hub's limit.
+  if (!(await registry.has(reference, owner, signal))) return false;
+  try {
+    await trackPull([reference], () => registry.pull(reference, owner, signal), signal);
+  } catch (thrown) {
+    signal.throwIfAborted();
+    report(-1, joinSentences([`Cannot pull ${reference}: ${asCoveyError(thrown).message}`]));
+    return false;
+  }
+  await engine.tagImage(reference, retainedImageName(project, id), { signal });
+  return true;
 }
 
 /**

@@ -82,6 +82,7 @@ export function imagesFeature(
         address: peers.address,
         compose,
         engine: { ...docker, tagImage: (...args) => withoutRemovals(() => docker.tagImage(...args)) },
+        registry,
         trackPull,
         store,
         tenants,

@@ -23,6 +23,8 @@ export interface FakeNodeOptions {
   declared?: Record<string, string | null>;
   /** The registry's images: name -> ID. A pull of any other image does nothing. */
   registry?: Record<string, string>;
+  /** The `NAME@DIGEST` references that the registry serves, or whose pull it rejects. */
+  digests?: Record<string, 'served' | 'rejected'>;
   /** The image ID that a build produces, by service. */
   built?: Record<string, string>;
   /** The base images of the builds: name -> digest. */
@@ -94,7 +96,8 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
       architecture: setup.architectures?.[names.get(name) ?? name] ?? NODE_ARCHITECTURE,
       digests: [`${name.split(':')[0]}@sha256:of-${name}`],
     }),
-    tagImage: async (id: string, name: string) => {
+    tagImage: async (source: string, name: string) => {
+      const id = names.get(source) ?? source;
       if (!here.has(id)) throw new CoveyError('not-found', `no such image: ${id}`);
       tag(name, id);
     },
@@ -177,6 +180,14 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     for (const name of requested) tag(name, `${name} as it is here`);
     return { bytes: 1 };
   };
+  const digestRegistry = {
+    has: async (reference: string) => setup.digests?.[reference] !== undefined,
+    pull: async (reference: string, tenant: string | undefined) => {
+      if (setup.digests?.[reference] !== 'served') throw new CoveyError('failed', 'toomanyrequests');
+      did.push(`pull ${reference} as ${tenant ?? 'operator'}`);
+      tag(reference, reference.replace(/.*@/, ''));
+    },
+  };
   const { logLimits } = setup;
   const copyImagesFromNode = setup.given === null ? undefined : copyImages;
   const tenants = {
@@ -185,7 +196,16 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
     cgroup: async (name: string) => `covey/${name}`,
   };
   const address = async (name: string) => ({ n1: '10.0.0.1', n2: '10.0.0.2' })[name];
-  const deps = { node: 'n1', address, engine, compose, copyImagesFromNode, logLimits, tenants };
+  const deps = {
+    node: 'n1',
+    address,
+    engine,
+    compose,
+    registry: digestRegistry,
+    copyImagesFromNode,
+    logLimits,
+    tenants,
+  };
   const actions = actionsWith(deps as unknown as StepFakes);
   const options = {
     signal: new AbortController().signal,

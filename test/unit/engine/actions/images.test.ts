@@ -125,6 +125,43 @@ describe('the build step', () => {
     expect(pins).toHaveLength(message === '' ? 1 : 0);
   });
 
+  describe('if the other node cannot send a pulled image', () => {
+    const step = { ids: { web: WEB, db: DB }, giver: 'n1' };
+    const setup = { ...buildable, registry: { 'db:7': BEFORE }, given: [retainedName(WEB)] };
+
+    it.each([true, false])('pulls it by digest and copies the others (giverOnly: %s)', async (giverOnly) => {
+      const node = await createFakeNode({ ...setup, digests: { [`db@${DB}`]: 'served' }, owner: 'anna' });
+      expect(await node.build({ ...step, giverOnly })).toMatchObject({ services: step.ids });
+      expect(node.did.filter((each) => !each.startsWith('take'))).toEqual([`pull db@${DB} as anna`]);
+      expect(node.names.get(retainedName(DB))).toBe(DB);
+      expect(node.pins[0]?.images).toEqual(bothImages);
+      expect(node.reported).toEqual([
+        `n1 has no ${retainedName(DB)}. The same image was pulled by its digest.`,
+      ]);
+    });
+
+    it('fails with giverOnly if the pull fails too, and reports why', async () => {
+      const node = await createFakeNode({ ...setup, digests: { [`db@${DB}`]: 'rejected' } });
+      await expect(node.build({ ...step, giverOnly: true })).rejects.toMatchObject({ code: 'not-found' });
+      expect(node.reported).toEqual([`Cannot pull db@${DB}: toomanyrequests.`]);
+    });
+
+    it('pulls it by name if the registry does not have the digest', async () => {
+      const node = await createFakeNode(setup);
+      expect(await node.build(step)).toMatchObject({ services: { web: WEB, db: BEFORE } });
+    });
+
+    it('does not contact the registry in a failover if the node has an image of that name', async () => {
+      const node = await createFakeNode({
+        ...setup,
+        digests: { [`db@${DB}`]: 'served' },
+        names: { 'db:7': OLD },
+      });
+      expect(await node.build({ ...step, missing: true })).toMatchObject({ services: { db: OLD } });
+      expect(node.did.filter((each) => each.startsWith('pull'))).toEqual([]);
+    });
+  });
+
   it('builds the images itself if the peers have no certificates for a transfer', async () => {
     const {
       build,
