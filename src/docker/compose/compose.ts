@@ -12,6 +12,7 @@ import { builtImageName } from '../images/image-name.ts';
 import { previewNetworkOwner, withoutPreviewNetwork, withPreviewNetwork } from '../preview/network.ts';
 import { withContainerLinks } from '../scoped-names.ts';
 import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './base-images.ts';
+import { explainMissingBuildEndpoint, showsMissingBuildEndpoint } from './build-endpoint.ts';
 import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadComposeModel } from './load-model.ts';
 import type { ModelSource } from './missing-values.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
@@ -481,14 +482,19 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     );
     if (built.length === 0) return {};
     const baseImages = createBaseImageCollector();
+    let isEndpointMissing = false;
     const onBuildLine = (line: string) => {
+      isEndpointMissing ||= showsMissingBuildEndpoint(line);
       baseImages.addLine(line);
       // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
       if (!line.includes('configured to build using Bake')) onLine?.(redact(line));
     };
     const commandOptions = { ...options, onLine: onBuildLine, timeoutMs: 120 * MINUTE_MS };
     // The collector needs the lines as they are, so only an error is redacted afterwards.
-    const redactError = (thrown: unknown) => Promise.reject(withRedactedMessage(thrown, redact));
+    const redactError = (thrown: unknown) =>
+      Promise.reject(
+        withRedactedMessage(isEndpointMissing ? explainMissingBuildEndpoint(thrown) : thrown, redact),
+      );
     if (tenant !== undefined) {
       const builds = built.map(({ name: service }) => ({
         project,
