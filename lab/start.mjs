@@ -2,7 +2,7 @@
 // Installs the dependencies, which include Node.js 24, and runs a TypeScript file of this project
 // with that version. Written in plain JavaScript so that any installed Node.js can run it.
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -22,6 +22,8 @@ function isInstalled() {
     const present = JSON.parse(readFileSync(join(root, 'node_modules/.package-lock.json'), 'utf8')).packages;
     return (
       existsSync(node) &&
+      // Windows and WSL can share a checkout, but not its native modules.
+      Object.values(present).every(({ os }) => !os?.includes('win32') || os.includes(process.platform)) &&
       Object.entries(locked).every(([path, { version, optional }]) => {
         const found = present[path]?.version;
         return path === '' || found === version || (optional && found === undefined);
@@ -69,6 +71,23 @@ function installOnce() {
   else if (locked.status !== 0) process.exit(1);
 }
 
+/**
+ * Sets the executable bits that git has recorded. A clone that was made on Windows and copied into
+ * WSL has none, and the lab and the tests run its scripts directly.
+ */
+function restoreExecutableBits() {
+  // Without git or a repository there is no output, and no record of the modes.
+  const { stdout } = spawnSync('git', ['ls-files', '--stage', '-z'], { cwd: root, encoding: 'utf8' });
+  for (const entry of (stdout ?? '').split('\0').filter((each) => each.startsWith('100755 '))) {
+    const path = join(root, entry.slice(entry.indexOf('\t') + 1));
+    const mode = statSync(path, { throwIfNoEntry: false })?.mode;
+    if (mode !== undefined && (mode & 0o100) === 0) chmodSync(path, mode | 0o111);
+  }
+}
+
+if (process.platform === 'win32')
+  fail('The demo, the lab and the tests do not run on native Windows. Run this command in WSL.');
+restoreExecutableBits();
 const [file, ...rest] = process.argv.slice(2);
 if (!file) fail('Usage: node lab/start.mjs FILE [ARGUMENT...]');
 if (file === '--install') {

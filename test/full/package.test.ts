@@ -20,7 +20,8 @@ let prefix: string;
 beforeAll(async () => {
   const clone = `${folder}/clone`;
   await run(['git', 'clone', '--quiet', root, clone]);
-  prefix = await install(`git+${pathToFileURL(clone)}`, 'prefix');
+  // npm 11 advises this flag after every install.
+  prefix = await install(`git+${pathToFileURL(clone)}`, 'prefix', '--allow-scripts=covey');
 }, TIMEOUT_MS);
 
 test.each([20, 22, 24, 26])(

@@ -32,10 +32,12 @@ export async function pack(): Promise<string> {
  * Installs covey as a user would, but into the test's directory. `source` is a tarball or a URL.
  * Returns the npm prefix.
  */
-export async function install(source: string, name: string): Promise<string> {
+export async function install(source: string, name: string, ...flags: string[]): Promise<string> {
   const prefix = join(folder, name);
   // Since version 12, npm installs from git only if that is explicitly allowed.
-  await run(['npm', 'install', '--global', '--allow-git=root', '--prefix', prefix, source], { cwd: folder });
+  await run(['npm', 'install', '--global', '--allow-git=root', '--prefix', prefix, ...flags, source], {
+    cwd: folder,
+  });
   return prefix;
 }
 

@@ -16,11 +16,14 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true }));
 
-/** Runs the launcher with the current Node, which pretends to be another version. */
-async function startWithNodeVersion(version: string) {
+/** Runs the launcher with the current Node, which pretends to be another version or platform. */
+async function startWithNodeVersion(version: string, platform: string = process.platform) {
   const versions = JSON.stringify({ ...process.versions, node: version });
   const preload = join(directory, `${version}.cjs`);
-  await writeFile(preload, `Object.defineProperty(process, 'versions', { value: ${versions} });`);
+  await writeFile(
+    preload,
+    `Object.defineProperties(process, { versions: { value: ${versions} }, platform: { value: '${platform}' } });`,
+  );
   const { exitCode, all } = await execa(
     process.execPath,
     ['--require', preload, join(directory, 'bin/covey')],
@@ -39,4 +42,11 @@ it.each(['20.12.0', '22.0.0', '24.1.0'])('starts with Node %s', async (version) 
 it.each(['18.20.4', '20.11.1'])('reports that Node %s is too old', async (version) => {
   const message = `covey needs Node 20.12 or later, and this is ${version}: install a newer one`;
   expect(await startWithNodeVersion(version)).toEqual({ exitCode: 1, all: message });
+});
+
+it('warns that native Windows is unsupported, names WSL, and still starts', async () => {
+  const { exitCode, all } = await startWithNodeVersion('24.1.0', 'win32');
+  expect(exitCode).toBe(0);
+  expect(all).toMatch(/does not support native Windows.*WSL/);
+  expect(all).toContain('started');
 });
