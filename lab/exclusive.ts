@@ -1,13 +1,24 @@
+import { createHash } from 'node:crypto';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { unlessAborted } from '../src/lib/unless-aborted.ts';
 import type { Log } from './run.ts';
 
 const waiters = new Set<Socket>();
 
+type LockAddress = { path: string } | { host: string; port: number };
+
+/** Only Linux has abstract sockets. Other systems use a loopback port below the ephemeral range. */
+function lockAddress(name: string): LockAddress {
+  if (process.platform === 'linux') return { path: `\0${name}` };
+  return {
+    host: '127.0.0.1',
+    port: 20_000 + (createHash('sha256').update(name).digest().readUInt16BE() % 10_000),
+  };
+}
+
 /**
- * Runs `work` under a host-wide lock. The lock is a listening socket in the kernel's abstract
- * namespace, so it is released however its process exits. If the lock is held, waits until the
- * holder closes the socket.
+ * Runs `work` under a host-wide lock. The lock is a listening socket without a file, so it is
+ * released however its process exits. If the lock is held, waits until the holder closes the socket.
  */
 export async function exclusive<T>(
   name: string,
@@ -16,7 +27,7 @@ export async function exclusive<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const server = await acquire(
-    `\0${name}`,
+    lockAddress(name),
     () => log(`Waiting for another ${name} command to finish`),
     signal,
   );
@@ -28,16 +39,16 @@ export async function exclusive<T>(
   }
 }
 
-async function acquire(path: string, onWait: () => void, signal?: AbortSignal): Promise<Server> {
+async function acquire(address: LockAddress, onWait: () => void, signal?: AbortSignal): Promise<Server> {
   for (let first = true; ; first = false) {
     signal?.throwIfAborted();
-    const server = await tryListen(path);
+    const server = await tryListen(address);
     if (server) return server;
     if (first) onWait();
     // The holder keeps this connection open. Retry when it closes.
     const { promise: closed, resolve } = Promise.withResolvers<void>();
     // Ignore a refused connection: the lock may have been released in the meantime.
-    const socket = connect(path).on('error', () => undefined);
+    const socket = connect(address).on('error', () => undefined);
     socket.once('close', () => resolve());
     try {
       await (signal ? unlessAborted(closed, signal) : closed);
@@ -47,7 +58,7 @@ async function acquire(path: string, onWait: () => void, signal?: AbortSignal): 
   }
 }
 
-async function tryListen(path: string): Promise<Server | undefined> {
+async function tryListen(address: LockAddress): Promise<Server | undefined> {
   const server = createServer((socket) => {
     waiters.add(socket);
     socket.on('error', () => socket.destroy());
@@ -58,6 +69,6 @@ async function tryListen(path: string): Promise<Server | undefined> {
       if (error.code === 'EADDRINUSE') resolve(undefined);
       else reject(error);
     });
-    server.listen(path, () => resolve(server));
+    server.listen(address, () => resolve(server));
   });
 }

@@ -305,11 +305,13 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
   for (const id of networks.split('\n').filter(Boolean)) await docker(['network', 'rm', id]);
   if (options.all) {
     if (hasStore) await docker(['volume', 'rm', names.store]);
+    await docker(['volume', 'rm', '--force', names.modules]);
     const repository = images.machine.replace(/:.*/, '');
     const present = await docker(['images', '--format', '{{.Repository}}:{{.Tag}}', repository]);
     for (const tag of present.split('\n').filter(Boolean)) await docker(['rmi', tag]);
     for (const tag of [
       images.plain,
+      images.once,
       images.git,
       images.peerDeps,
       images.registry,

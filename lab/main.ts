@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { asCoveyError, CoveyError } from '../src/lib/errors.ts';
 import { down, heal, kill, machineNames, partition, publish, reload, remove, start, up } from './lab.ts';
 import { mustExist } from './machines.ts';
-import { onceArguments } from './once.ts';
+import { startTemporaryMachine } from './once.ts';
 
 const log = (line: string): void => {
   process.stderr.write(`${line}\n`);
@@ -40,6 +40,15 @@ async function execCommand(node: string, words: string[]): Promise<void> {
   await runDockerAttached(['exec', '--interactive', ...terminal, container, ...argv]);
 }
 
+async function onceCommand(argv: string[]): Promise<void> {
+  const machine = await startTemporaryMachine(log, signal);
+  try {
+    await runDockerAttached(machine.command(argv).slice(1));
+  } finally {
+    await machine.remove();
+  }
+}
+
 /** Runs the Docker client with this process's terminal and streams, and adopts its exit status. */
 async function runDockerAttached(args: readonly string[]): Promise<void> {
   const child = spawn('docker', args, { stdio: 'inherit', signal });
@@ -71,10 +80,10 @@ program
   .action(execCommand);
 program
   .command('once')
-  .description('run a command in the project directory on a temporary machine')
+  .description('run a command in a copy of the project on a temporary machine')
   .argument('<command...>')
   .passThroughOptions()
-  .action(async (words: string[]) => runDockerAttached(await onceArguments(words, log, signal)));
+  .action(onceCommand);
 program
   .command('publish')
   .description("commit a directory to the lab's git server and print the repository URL")

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { load } from 'js-yaml';
 import { CoveyError } from '../src/lib/errors.ts';
@@ -19,6 +19,8 @@ export const names = {
    * engines' data.
    */
   store: 'covey-lab-store',
+  /** The Docker volume with the `node_modules` of temporary machines. */
+  modules: 'covey-lab-modules',
   git: 'covey-lab-git',
   dns: 'covey-lab-dns',
   machine: (node: string): string => `covey-lab-${node}`,
@@ -27,6 +29,7 @@ export const names = {
 /** Settings of the host and its lab machines. They are not peer settings, so they are read here. */
 export const host = {
   isRoot: process.getuid?.() === 0,
+  isDebian: existsSync('/etc/os-release') && /^ID="?debian"?$/m.test(readFileSync('/etc/os-release', 'utf8')),
   extraCa: process.env.NODE_EXTRA_CA_CERTS,
   /** The Debian release that provides Docker, compose and all other packages on the machines. */
   debian: process.env.COVEY_LAB_DEBIAN || 'trixie',
@@ -79,6 +82,7 @@ export const images = {
   peer: 'covey/peer:latest',
   machine: `covey-lab/machine:${host.debian === 'trixie' ? 'latest' : host.debian}`,
   plain: `covey-lab/plain:${host.debian === 'trixie' ? 'latest' : host.debian}`,
+  once: `covey-lab/once:${host.debian === 'trixie' ? 'latest' : host.debian}`,
   git: 'covey-lab/git:latest',
   dns: 'covey-lab/dns:latest',
   pebble: 'covey-lab/pebble:latest',

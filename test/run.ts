@@ -3,15 +3,18 @@
 // `npm run test:full` adds the tests that take hours; `-- --shard 3/8` runs one part of them all.
 // `npm run test:changed -- [COMMIT]` runs the checks and the tests related to the files that differ
 // from the last commit, or from COMMIT.
+// The integration tests need root on Debian. On any other host, they run on a temporary machine.
 import { spawn } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { ensureDocker } from '../lab/host/engine.ts';
 import { down, prepare } from '../lab/lab.ts';
+import { startTemporaryMachine, type TemporaryMachine } from '../lab/once.ts';
 import { run as output } from '../lab/run.ts';
+import { host } from '../lab/settings.ts';
+import { asCoveyError } from '../src/lib/errors.ts';
 import { testsOfChanges } from './changed.ts';
 import { listTestResources } from './leftovers.ts';
 import { buildAppImages } from './real-apps/images.ts';
@@ -51,7 +54,7 @@ const print = (line: string): void => {
 };
 
 /** Runs a command with this process's terminal and returns its exit status. */
-function run(command: string, args: readonly string[]): Promise<number> {
+function run([command = '', ...args]: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: 'inherit' });
     child.on('error', reject);
@@ -62,8 +65,7 @@ function run(command: string, args: readonly string[]): Promise<number> {
 /** Runs one check command. Returns the counts [passed, failed], one of which is 1. */
 async function runCheck(line: string): Promise<[number, number]> {
   print(`\n== ${line}`);
-  const [command = '', ...args] = line.split(' ');
-  if ((await run(command, args)) === 0) return [1, 0];
+  if ((await run(line.split(' '))) === 0) return [1, 0];
   failures.push(`${line}: see above`);
   return [0, 1];
 }
@@ -72,9 +74,14 @@ async function runCheck(line: string): Promise<[number, number]> {
  * Runs a test suite and returns the counts [passed, failed]. A suite that cannot run is counted as
  * one failure.
  */
-async function runSuite(name: string, filters: readonly string[]): Promise<[number, number]> {
+async function runSuite(
+  name: string,
+  filters: readonly string[],
+  machine?: TemporaryMachine,
+): Promise<[number, number]> {
+  const command = (...argv: string[]): string[] => machine?.command(argv) ?? argv;
   print(`\n== ${name} tests`);
-  const directory = await mkdtemp(join(tmpdir(), 'covey-test-'));
+  const directory = await output(command('mktemp', '-d', '-t', 'covey-test-XXXXXX'));
   const file = join(directory, 'report.json');
   try {
     const reporters = [
@@ -84,8 +91,8 @@ async function runSuite(name: string, filters: readonly string[]): Promise<[numb
       `--outputFile.json=${file}`,
     ];
     // The pattern also selects `unit-isolated`.
-    const status = await run('vitest', ['run', '--project', `${name}*`, ...reporters, ...filters]);
-    const found = reportSchema.parse(JSON.parse(await readFile(file, 'utf8')));
+    const status = await run(command('vitest', 'run', '--project', `${name}*`, ...reporters, ...filters));
+    const found = reportSchema.parse(JSON.parse(await output(command('cat', file))));
     const { numPassedTests: passed, numTotalTests: total } = found;
     for (const { name: path, message, assertionResults } of found.testResults) {
       const file = relative(process.cwd(), path);
@@ -104,7 +111,25 @@ async function runSuite(name: string, filters: readonly string[]): Promise<[numb
     failures.push(`The ${name} tests did not run: ${String(error)}`);
     return [0, 1];
   } finally {
-    await rm(directory, { recursive: true, force: true });
+    await output(command('rm', '-rf', directory));
+  }
+}
+
+/** Runs `work` with a temporary machine. A machine that does not start is counted as one failure. */
+async function withTemporaryMachine(
+  work: (machine: TemporaryMachine) => Promise<[number, number][]>,
+): Promise<[number, number][]> {
+  print('\n== This user is not root on Debian, so the next tests run on a temporary machine');
+  let machine: TemporaryMachine | undefined;
+  try {
+    machine = await startTemporaryMachine(print);
+    return await work(machine);
+  } catch (thrown) {
+    const { message, hint = '' } = asCoveyError(thrown);
+    failures.push(`The tests did not run on a temporary machine: ${message} ${hint}`);
+    return [[0, 1]];
+  } finally {
+    await machine?.remove();
   }
 }
 
@@ -142,6 +167,11 @@ const { values, positionals } = parseArgs({
 });
 if (values.shard !== undefined && (!values.full || values.changed || positionals.length > 0))
   throw new Error('--shard takes no suite or file name, and works only with npm run test:full.');
+// The other tests and the lab need Linux, so on macOS the complete run takes place on the machine.
+if (process.platform !== 'linux')
+  process.exit(
+    await run([process.execPath, 'lab/main.ts', 'once', 'node', 'test/run.ts', ...process.argv.slice(2)]),
+  );
 const shard = parseShard(values.shard ?? '1/1');
 process.env[SHARD_VARIABLE] = `${shard.number}/${shard.count}`;
 const changedTests = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
@@ -172,9 +202,11 @@ for (const group of groups) {
   if (group.includes('integration')) await prepared;
   if (group.includes('e2e')) await preparedApps;
   const suiteNames = group.filter((name) => (selected ? selected.get(name)?.length : !only || only === name));
-  results.push(
-    ...(await Promise.all(suiteNames.map((name) => runSuite(name, selected?.get(name) ?? filters)))),
-  );
+  const runGroup = (machine?: TemporaryMachine) =>
+    Promise.all(suiteNames.map((name) => runSuite(name, selected?.get(name) ?? filters, machine)));
+  const needsMachine =
+    group.includes('integration') && suiteNames.length > 0 && !(host.isRoot && host.isDebian);
+  results.push(...(await (needsMachine ? withTemporaryMachine(runGroup) : runGroup())));
 }
 if (before) results.push(await checkLeftovers(before));
 // In CI, remove the lab too.

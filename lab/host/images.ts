@@ -115,6 +115,13 @@ const recipes: Recipe[] = [
   substituteRecipe(images.haproxy, 'haproxy'),
   labRecipe(images.git, 'git', [images.trixie]),
   { ...labRecipe(images.plain, 'plain', [images.machine], { MACHINE: images.machine }), onDemand: true },
+  {
+    ...labRecipe(images.once, 'once', [images.machine, images.node], {
+      MACHINE: images.machine,
+      NODE: images.node,
+    }),
+    onDemand: true,
+  },
   { ...labRecipe(images.dns, 'dns', [images.trixie]), onDemand: true },
   { ...labRecipe(images.pebble, 'pebble', [images.trixie]), onDemand: true },
   { ...labRecipe(images.registry, 'registry', [images.trixie]), onDemand: true },
