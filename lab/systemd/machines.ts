@@ -9,6 +9,15 @@ import { ensureDocker, hostMtu } from '../host/engine.ts';
 import { ensureImages } from '../host/images.ts';
 import { type Log, pipe, run, until } from '../run.ts';
 import { images, type ServerRelease, systemdImage } from '../settings.ts';
+import {
+  CLOUD_MACHINE_OPTIONS,
+  CLOUD_NETWORK,
+  cloudServerFiles,
+  type DockerHub,
+  type FirewallRule,
+  setFirewallRules,
+  startDockerHub,
+} from './cloud.ts';
 import { mirrorImage, PULLED_BY_NODES, REGISTRY_PORT } from './registry.ts';
 
 const ENTER = ['sh', '/usr/local/lib/covey-lab/enter.sh'];
@@ -25,8 +34,17 @@ export interface SystemdMachines {
   add(name: string, debian: ServerRelease): Promise<string>;
   /** The name of the Docker network. */
   network: string;
-  /** A directory to prepend to PATH. Its `ssh` wrapper supplies the servers' key and host names. */
+  /**
+   * A directory to prepend to PATH. Its `ssh` wrapper supplies the servers' host names and, outside
+   * the cloud, their key.
+   */
   programs: string;
+  /** The path of the private key that the servers accept. */
+  sshKey: string;
+  /** Undefined outside the cloud, where the servers pull from a mirror. */
+  dockerHub: DockerHub | undefined;
+  /** Replaces the rules of the cloud's firewall in front of a server. */
+  setFirewall(name: string, rules: readonly FirewallRule[]): Promise<void>;
   /** Creates a repository with these files, and returns the URL from which nodes clone it. */
   publish(name: string, files: Record<string, string>): Promise<string>;
   /** Lets the servers pull an image of the host, optionally under another tag. */
@@ -41,9 +59,18 @@ export interface SystemdMachines {
   remove(): Promise<void>;
 }
 
-/** @param directory stores the SSH keys and configuration */
-export async function createSystemdMachines(directory: string, log: Log): Promise<SystemdMachines> {
+/**
+ * @param directory stores the SSH keys and configuration
+ * @param options.isCloud puts each server behind 1:1 NAT and a closed firewall. `add` then returns
+ *   the public address.
+ */
+export async function createSystemdMachines(
+  directory: string,
+  log: Log,
+  { isCloud = false }: { isCloud?: boolean } = {},
+): Promise<SystemdMachines> {
   const network = `covey-test-${randomBytes(3).toString('hex')}`;
+  const privateNetwork = `${network}-private`;
   const label = `covey.systemd=${network}`;
   const containerOf = (name: string): string => `${network}-${name}`;
   await ensureDocker(log);
@@ -62,7 +89,8 @@ export async function createSystemdMachines(directory: string, log: Log): Promis
   const remove = async (): Promise<void> => {
     const containers = await containersLabelled(label);
     if (containers.length > 0) await docker(['rm', '-f', '-v', ...containers]);
-    if (await inspect('network', network, '{{.Id}}')) await docker(['network', 'rm', network]);
+    for (const each of [network, privateNetwork])
+      if (await inspect('network', each, '{{.Id}}')) await docker(['network', 'rm', each]);
   };
   const on: SystemdMachines['on'] = (name, ...argv) => mustExec(containerOf(name), [...ENTER, ...argv]);
   const mirror: SystemdMachines['mirror'] = (image, tag) => mirrorImage(containerOf('registry'), image, tag);
@@ -72,18 +100,39 @@ export async function createSystemdMachines(directory: string, log: Log): Promis
   };
 
   try {
-    await docker(['network', 'create', '--opt', `com.docker.network.driver.mtu=${mtu}`, network]);
+    const subnet = isCloud ? ['--subnet', CLOUD_NETWORK.publicRange] : [];
+    await docker(['network', 'create', ...subnet, '--opt', `com.docker.network.driver.mtu=${mtu}`, network]);
+    // This empty network keeps the host's packets to the servers' private addresses inside the lab.
+    if (isCloud)
+      await docker([
+        'network',
+        'create',
+        '--internal',
+        '--subnet',
+        CLOUD_NETWORK.privateRange,
+        privateNetwork,
+      ]);
     const publishedPort = ['--publish', `127.0.0.1::${REGISTRY_PORT}`];
     await docker(['run', '--detach', ...identity('registry'), ...publishedPort, images.registry]);
     await docker(['run', '--detach', ...identity('git'), images.git]);
     await Promise.all(PULLED_BY_NODES.map((image) => mirror(image)));
-    const ssh = await createSshClient(directory);
-    const files = await serverFiles(ssh.publicKey, `${await addressOf('registry')}:${REGISTRY_PORT}`, mtu);
-    await writeTree(join(directory, 'files/server'), files);
+    const ssh = await createSshClient(directory, { usesKey: !isCloud });
+    const registry = `${await addressOf('registry')}:${REGISTRY_PORT}`;
+    const dockerHub = isCloud
+      ? await startDockerHub(join(directory, 'hub'), registry, identity('hub'))
+      : undefined;
+    await writeTree(join(directory, 'files/server'), {
+      'etc/ssh/authorized_keys': ssh.publicKey,
+      'etc/ssh/sshd_config.d/lab.conf': 'AuthorizedKeysFile /etc/ssh/authorized_keys\n',
+      ...(dockerHub ? cloudServerFiles(dockerHub, mtu) : await mirroredServerFiles(registry, mtu)),
+    });
 
     return {
       network,
       programs: ssh.programs,
+      sshKey: ssh.key,
+      dockerHub,
+      setFirewall: (name, rules) => setFirewallRules(containerOf(name), rules),
       on,
       mirror,
       powerOn,
@@ -99,10 +148,12 @@ export async function createSystemdMachines(directory: string, log: Log): Promis
           'private',
           '--env',
           `LAB_MTU=${mtu}`,
+          ...(isCloud ? CLOUD_MACHINE_OPTIONS : []),
         ];
         await docker(['create', ...identity(name), ...options, systemdImage(debian)]);
         await copyInto(containerOf(name), join(directory, 'files'));
         await powerOn(name);
+        if (isCloud) await on(name, 'update-ca-certificates');
         const address = await addressOf(name);
         await writeFile(ssh.config, `Host ${name}\n  HostName ${address}\n`, { flag: 'a' });
         return address;
@@ -155,7 +206,8 @@ function waitForBoot(container: string, previousBoot?: string): Promise<string> 
 
 async function createSshClient(
   directory: string,
-): Promise<{ publicKey: string; config: string; programs: string }> {
+  { usesKey }: { usesKey: boolean },
+): Promise<{ key: string; publicKey: string; config: string; programs: string }> {
   const [key, config, programs] = [
     join(directory, 'key'),
     join(directory, 'ssh-config'),
@@ -163,22 +215,16 @@ async function createSshClient(
   ];
   await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeTree(directory, {
-    'ssh-config': `IdentityFile "${key}"\nStrictHostKeyChecking accept-new\nUserKnownHostsFile "${directory}/known_hosts"\n`,
+    'ssh-config': `IdentityFile "${usesKey ? key : 'none'}"\nStrictHostKeyChecking accept-new\nUserKnownHostsFile "${directory}/known_hosts"\n`,
     'programs/ssh': `#!/bin/sh\nexec /usr/bin/ssh -F ${shellQuote(config)} "$@"\n`,
   });
   await chmod(join(programs, 'ssh'), 0o755);
-  return { publicKey: await readFile(`${key}.pub`, 'utf8'), config, programs };
+  return { key, publicKey: await readFile(`${key}.pub`, 'utf8'), config, programs };
 }
 
-/** Returns the files that a hosting provider would put on a new server. */
-async function serverFiles(
-  publicKey: string,
-  registry: string,
-  mtu: number,
-): Promise<Record<string, string>> {
+/** Returns the files of a server that pulls from the lab's registry as a mirror. */
+async function mirroredServerFiles(registry: string, mtu: number): Promise<Record<string, string>> {
   return {
-    'etc/ssh/authorized_keys': publicKey,
-    'etc/ssh/sshd_config.d/lab.conf': 'AuthorizedKeysFile /etc/ssh/authorized_keys\n',
     // On its default network, Docker chooses name servers that work from another network namespace.
     'etc/resolv.conf': `${await docker(['run', '--rm', images.trixie, 'cat', '/etc/resolv.conf'])}\n`,
     'etc/docker/daemon.json': JSON.stringify({

@@ -1,7 +1,8 @@
 # A server as a hosting provider delivers it: systemd, SSH, a user with sudo, and none of a node's software.
 ARG DEBIAN
 FROM debian:${DEBIAN}-slim AS server
-RUN apt-get update && apt-get install -y --no-install-recommends dbus iproute2 openssh-server procps sudo systemd-sysv \
+RUN apt-get update && apt-get install -y --no-install-recommends \
+      ca-certificates curl dbus iproute2 openssh-server procps sudo systemd-sysv \
  && rm -rf /var/lib/apt/lists/* /usr/sbin/policy-rc.d /var/lib/dbus/machine-id && : > /etc/machine-id \
  && useradd --create-home --shell /bin/bash --password '*' admin \
  && echo 'admin ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/admin \
@@ -13,9 +14,9 @@ RUN { echo 'c /dev/loop-control 0660 root root - 10:237'; echo 'c /dev/btrfs-con
 
 # The container acts as the server's hardware. Its disk is a volume, because Docker cannot store images on an overlay.
 FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends iproute2 procps systemd-container tini \
+RUN apt-get update && apt-get install -y --no-install-recommends dnsmasq-base iproute2 nftables procps systemd-container tini \
  && rm -rf /var/lib/apt/lists/*
 COPY --from=server / /server
 VOLUME /server
-COPY boot.sh enter.sh /usr/local/lib/covey-lab/
+COPY boot.sh cloud.sh enter.sh /usr/local/lib/covey-lab/
 ENTRYPOINT ["tini", "--", "sh", "/usr/local/lib/covey-lab/boot.sh"]

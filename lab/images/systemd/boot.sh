@@ -2,10 +2,20 @@
 # Boots the server in /server with systemd-nspawn, and again after each reboot. Exits when it powers off.
 set -eu
 
-# The server takes over the container's address, in a network namespace of its own. A reboot
-# therefore clears its firewall rules and makes it unreachable, as on real hardware.
+# The server has a network namespace of its own. A reboot therefore clears its firewall rules and
+# makes it unreachable, as on real hardware. Outside the cloud, it takes over the container's address.
 address=$(ip -4 -o address show dev eth0 | awk '{ print $4; exit }')
 gateway=$(ip -4 route show default | awk '{ print $3; exit }')
+ip link add switch type bridge
+ip link set switch up
+if [ -n "${LAB_PRIVATE_PREFIX-}" ]; then
+  subnet=$(sh /usr/local/lib/covey-lab/cloud.sh "${address%/*}")
+  address=$subnet.2/24
+  gateway=$subnet.1
+else
+  ip address flush dev eth0
+  ip link set eth0 master switch
+fi
 cat > /server/etc/systemd/network/10-host0.network << END
 [Match]
 Name=host0
@@ -16,10 +26,6 @@ Address=$address
 Gateway=$gateway
 LinkLocalAddressing=no
 END
-ip address flush dev eth0
-ip link add switch type bridge
-ip link set eth0 master switch
-ip link set switch up
 
 hostname > /server/etc/hostname
 printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$(hostname)" > /server/etc/hosts

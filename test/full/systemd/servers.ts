@@ -25,17 +25,17 @@ export const addresses: Record<string, string> = {};
 let installed: string;
 let dockerConfig: string;
 
-export function useServers(releases: ServerRelease[]): void {
+export function useServers(releases: ServerRelease[], { isCloud = false } = {}): void {
   useInstallDirectory();
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());
     installed = await install(await pack(), 'laptop');
     for (const name of ['machines', 'book']) await mkdir(join(folder, name));
-    machines = await createSystemdMachines(join(folder, 'machines'), console.error);
+    machines = await createSystemdMachines(join(folder, 'machines'), console.error, { isCloud });
     for (const [index, name] of SERVERS.entries())
       addresses[name] = await machines.add(name, releases[index]);
     const hostAddress = await inspect('network', machines.network, '{{(index .IPAM.Config 0).Gateway}}');
-    dns = await startDnsServer({ hostAddress, loopbackPort: await freePort() });
+    dns = await startDnsServer({ hostAddress, loopbackPort: isCloud ? 53 : await freePort() });
     for (const service of ['web', 'db']) {
       const tag = `covey-test/guestbook-${service}:1`;
       await build({ tag, recipe: 'guestbook', context: join(root, 'examples/guestbook', service) });
@@ -82,12 +82,13 @@ export const guestbook = (web: object, top: object): string =>
 export const writeProject = (compose: string) => writeFile(join(folder, 'book/compose.yaml'), compose);
 
 /** Runs the installed CLI in the project's directory, and logs the output of `covey cluster`. */
-export function covey(args: string[], { program = installed, input = '' } = {}) {
+export function covey(args: string[], { program = installed, input = '', env = {} } = {}) {
   const subprocess = execa(join(program, 'bin/covey'), args, {
     env: {
       PATH: `${machines.programs}:${process.env.PATH}`,
       HOME: join(folder, 'home'),
       DOCKER_CONFIG: dockerConfig,
+      ...env,
     },
     extendEnv: false,
     reject: false,
@@ -132,9 +133,15 @@ export function untilOutput(subprocess: ReturnType<typeof covey>, text: string):
 
 export const siteCa = async () => (await covey(['ca', 'root'])).stdout;
 
-/** Runs `work` while a client writes rows. Asserts that no request fails and that no row is lost. */
-export async function underLoad(work: () => Promise<unknown>, options = {}): Promise<void> {
-  const ca = await siteCa();
+/**
+ * Runs `work` while a client writes rows. Asserts that no request fails and that no row is lost.
+ * @param options.siteRoot the root certificate that the client trusts, if it is not the cluster's
+ */
+export async function underLoad(
+  work: () => Promise<unknown>,
+  { siteRoot = undefined, ...options } = {},
+): Promise<void> {
+  const ca = siteRoot ?? (await siteCa());
   const settings = { timeoutMs: 90_000, prefix: `${Date.now()}-`, ...options };
   const client = startClient({ host: HOST, ca, dnsServer: dns.server }, 400, settings);
   await work().finally(client.stop);

@@ -18,6 +18,8 @@ export interface AcmeCa {
   root: string;
   /** Returns the number of certificates issued so far. */
   issued(): Promise<number>;
+  /** Returns the number of orders so far, including failed ones. */
+  orders(): Promise<number>;
   dispose(): Promise<void>;
 }
 
@@ -49,10 +51,12 @@ export async function startPebble({
   network,
   dnsServer,
   address,
+  lifetimeSeconds,
 }: {
   network: string;
   dnsServer: string;
   address?: string;
+  lifetimeSeconds?: number;
 }): Promise<AcmeCa> {
   await using cleanup = new AsyncDisposableStack();
   const dir = await mkdtemp(join(tmpdir(), 'covey-acme-'));
@@ -66,7 +70,10 @@ export async function startPebble({
           managementListenAddress: `127.0.0.1:${await freePort()}`,
         }
       : undefined;
-  await writeFile(join(dir, 'pebble.json'), JSON.stringify({ pebble: { ...settings, ...loopback } }));
+  await writeFile(
+    join(dir, 'pebble.json'),
+    JSON.stringify({ pebble: { ...settings, ...loopback, certificateValidityPeriod: lifetimeSeconds } }),
+  );
 
   const id = await run([
     ...['docker', 'run', '--detach', '--network', network, ...(address ? ['--ip', address] : [])],
@@ -91,12 +98,14 @@ export async function startPebble({
     every: 50,
     describe: () => 'the CA does not respond; see the log of its container',
   });
+  const countInLog = async (text: string) => (await run(['docker', 'logs', id])).split(text).length - 1;
   const resources = cleanup.move();
   return {
     directory: `https://${endpoint}/dir`,
     serverRoot,
     root,
-    issued: async () => (await run(['docker', 'logs', id])).split('Issued certificate serial').length - 1,
+    issued: () => countInLog('Issued certificate serial'),
+    orders: () => countInLog('Added order'),
     dispose: () => resources.disposeAsync(),
   };
 }
