@@ -17,12 +17,16 @@ const sitesByHost = memoizeByObject((apps: ClusterView['apps']) => {
   return Map.groupBy(sites, ({ url }) => url.hostname);
 });
 
-/** Returns the app whose site serves a URL, or undefined if the URL is not one of a site. */
-export function appServingUrl({ apps }: Pick<ClusterView, 'apps'>, target: URL): string | undefined {
-  if (!['http:', 'https:'].includes(target.protocol)) return undefined;
+/** Returns the sites of a host, or else those of its wildcard, with the longest path first. */
+export function sitesOnHost({ apps }: Pick<ClusterView, 'apps'>, host: string): { app: string; url: URL }[] {
   const byHost = sitesByHost(apps);
-  const sites = byHost.get(target.hostname) ?? byHost.get(wildcardFor(target.hostname)) ?? [];
-  return sites.find(
+  return byHost.get(host) ?? byHost.get(wildcardFor(host)) ?? [];
+}
+
+/** Returns the app whose site serves a URL, or undefined if the URL is not one of a site. */
+export function appServingUrl(view: Pick<ClusterView, 'apps'>, target: URL): string | undefined {
+  if (!['http:', 'https:'].includes(target.protocol)) return undefined;
+  return sitesOnHost(view, target.hostname).find(
     ({ url }) => ['', url.port].includes(target.port) && target.pathname.startsWith(url.pathname),
   )?.app;
 }
