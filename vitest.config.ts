@@ -115,6 +115,7 @@ const LONG = [
   'proxy/balance-drain',
   'proxy/balance-tls',
   'proxy/cluster-settings',
+  'proxy/domain-check',
   'proxy/drill',
   'proxy/hold-bodies',
   'proxy/hold-certificates',

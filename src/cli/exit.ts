@@ -57,6 +57,7 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
   ],
   config: [{ status: EXIT_PROBLEMS, meaning: 'a node failed to apply the stored settings' }],
   dns: [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated' }],
+  domain: [{ status: EXIT_PROBLEMS, meaning: '`domain check`: a step failed' }],
   'floating-ip': [{ status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' }],
   certificates: [
     { status: EXIT_PROBLEMS, meaning: 'a certificate has a problem; with `--retry`, a rate limit applies' },

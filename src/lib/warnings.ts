@@ -121,6 +121,7 @@ export const WARNING_REASONS = {
     'requests-forwarded',
     'host-split',
     'domain-not-pointed',
+    'domain-caa',
     'traffic-not-withdrawn',
     'domain-kept',
     'protection-bypassed',

@@ -10,6 +10,7 @@ import { cronFeature } from '../handlers/cron/feature.ts';
 import { disksFeature } from '../handlers/disks/feature.ts';
 import { dnsFeature } from '../handlers/dns/feature.ts';
 import { doctorFeature } from '../handlers/doctor/feature.ts';
+import { domainsFeature } from '../handlers/domains/feature.ts';
 import { eventBridgeFeature } from '../handlers/event-bridge/feature.ts';
 import { eventsFeature } from '../handlers/events/feature.ts';
 import { failoverFeature } from '../handlers/failover/feature.ts';
@@ -77,7 +78,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const disks = await disksFeature(core);
   const images = imagesFeature(core, access, tenants, volumes, releases, disks);
   const apps = appsFeature(core, operations, secrets, volumes, releases);
-  const up = upFeature(core, operations, secrets, push, ingress, floatingIp);
+  const domains = domainsFeature(core, ingress, floatingIp);
+  const up = upFeature(core, operations, secrets, push, domains);
   const copies = isolatedCopiesFeature(core, secrets, releases, images);
   const backups = backupsFeature(core, secrets, volumes, copies, images, certificates, config);
   const lifecycle = lifecycleFeature(core, operations, secrets, releases, images);
@@ -123,6 +125,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     floatingIp,
     siteProtectionFeature(core, access, secrets, releases),
     sites,
+    domains,
     push,
     follow,
     previewsFeature(core, volumes, push, follow),

@@ -6,6 +6,8 @@ import { Badge } from '../ui/badge.tsx';
 
 const DNS_STATES: Readonly<Record<string, StatusLabel>> = {
   cluster: { word: t('DNS points to this cluster'), tone: 'ok' },
+  proxy: { word: t('DNS points to a proxy'), tone: 'ok' },
+  mixed: { word: t('DNS also points elsewhere'), tone: 'bad' },
   elsewhere: { word: t('DNS points elsewhere'), tone: 'warn' },
   missing: { word: t('No DNS record'), tone: 'bad' },
   unknown: { word: t('DNS did not respond'), tone: 'neutral' },
@@ -21,19 +23,25 @@ export function DnsBadge({ dns }: { dns: HostDns | undefined }) {
   );
 }
 
-/** Explains how to fix the hosts that do not resolve to the cluster. */
+/** Explains how to fix the hosts that do not resolve to the cluster, or not only to it. */
 export function DnsAdvice({ states }: { states: readonly HostDns[] }) {
-  const hosts = states
-    .filter(({ state }) => state === 'missing' || state === 'elsewhere')
-    .map(({ host }) => host);
+  const faulty = states.filter(({ state }) => ['missing', 'elsewhere', 'mixed'].includes(state));
+  const mixed = faulty.filter(({ state }) => state === 'mixed');
   return (
-    hosts.length > 0 && (
-      <Alert tone="warn" title={t('Check the DNS records of {}.', hosts.join(', '))}>
-        <p class="muted">
-          {t(
-            'Each host needs an A or AAAA record with the public address of a node, or with an address that is forwarded to the nodes.',
-          )}
-        </p>
+    faulty.length > 0 && (
+      <Alert tone="warn" title={t('Check the DNS records of {}.', faulty.map(({ host }) => host).join(', '))}>
+        {faulty.length > mixed.length && (
+          <p class="muted">
+            {t(
+              'Each host needs an A or AAAA record with the public address of a node, or with an address that is forwarded to the nodes.',
+            )}
+          </p>
+        )}
+        {mixed.map(({ host, foreignAddresses }) => (
+          <p key={host} class="muted">
+            {t('{} also resolves to {}, which no node has.', host, foreignAddresses.join(', '))}
+          </p>
+        ))}
       </Alert>
     )
   );

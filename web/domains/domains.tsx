@@ -1,4 +1,4 @@
-import { Globe, Lock, Pencil, Plus, Trash2 } from 'lucide';
+import { Globe, Lock, Pencil, Plus, Stethoscope, Trash2 } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../src/generated/covey/v1/SettingsReply.ts';
@@ -17,6 +17,7 @@ import { Table } from '../ui/table.tsx';
 import type { DomainRow } from './addresses.ts';
 import { domainRowsOf } from './addresses.ts';
 import { CertificateProblem, CertificateState } from './certificates.tsx';
+import { DomainCheckDialog } from './check-dialog.tsx';
 import { DnsAdvice, DnsBadge } from './dns.tsx';
 import { DomainDialog, RemoveDomainDialog } from './domain-dialogs.tsx';
 import { ProtectDialog } from './protection.tsx';
@@ -37,18 +38,29 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
       isSmall
       label={t('Actions for {}', row.address)}
       items={[
-        row.isStored && {
-          title: t('Change the target'),
-          icon: Pencil,
-          onSelect: () => open(DomainDialog, { app, row }),
+        {
+          title: t('Check the domain'),
+          icon: Stethoscope,
+          onSelect: () => open(DomainCheckDialog, { site: row.site }),
         },
-        { title: t('Protect'), icon: Lock, onSelect: () => open(ProtectDialog, { app, site: row.site }) },
-        row.isStored && {
-          title: t('Remove the domain'),
-          icon: Trash2,
-          isDanger: true,
-          onSelect: () => open(RemoveDomainDialog, { app, address: row.address }),
+        canAct &&
+          row.isStored && {
+            title: t('Change the target'),
+            icon: Pencil,
+            onSelect: () => open(DomainDialog, { app, row }),
+          },
+        canAct && {
+          title: t('Protect'),
+          icon: Lock,
+          onSelect: () => open(ProtectDialog, { app, site: row.site }),
         },
+        canAct &&
+          row.isStored && {
+            title: t('Remove the domain'),
+            icon: Trash2,
+            isDanger: true,
+            onSelect: () => open(RemoveDomainDialog, { app, address: row.address }),
+          },
       ]}
     />
   );
@@ -72,7 +84,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
           { title: t('Address'), cell: (row) => <AddressCell row={row}>{certificateOf(row)}</AddressCell> },
           { title: t('DNS'), from: 'medium', cell: ({ dns }) => <DnsBadge dns={dns} /> },
           { title: t('Certificate'), from: 'medium', cell: certificateOf },
-          canAct && { title: t('Actions'), kind: 'actions', cell: actionsOf },
+          { title: t('Actions'), kind: 'actions', cell: actionsOf },
         ]}
         empty={
           <Empty

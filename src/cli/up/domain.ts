@@ -10,6 +10,7 @@ import { APP_HELP } from '../options.ts';
 import { formatTable, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { addUpOperationFlags, runSettingsChange } from './change.ts';
+import { domainCheckCommand } from './domain-check.ts';
 import { DOMAIN_SYNTAX } from './flags.ts';
 import { protectCommand, unprotectCommand } from './protect.ts';
 import { addLabelFlags, type LabelFlags, labelChangesOf } from './proxy-labels.ts';
@@ -22,7 +23,8 @@ release, so \`covey rollback --code-only\` undoes it.
 Examples:
   covey domain add shop www.example.com
   covey domain protect shop staging.example.com
-  covey domain list shop`;
+  covey domain list shop
+  covey domain check www.example.com`;
 
 const addHelp = `
 Deploys the app's running commit with the new domains. covey infers the service
@@ -55,6 +57,7 @@ export function domainCommand(): Command {
     .addCommand(addCommand())
     .addCommand(removeCommand())
     .addCommand(listCommand())
+    .addCommand(domainCheckCommand())
     .addCommand(protectCommand())
     .addCommand(unprotectCommand())
     .addCommand(baseCommand());

@@ -1,11 +1,9 @@
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { DomainsFeature } from '../domains/feature.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { FloatingIpFeature } from '../floating-ip/feature.ts';
-import type { IngressFeature } from '../ingress/feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
 import type { PushFeature } from '../push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
-import { createHostResolver } from './domain-dns.ts';
 import { UP_ACCESS_RULES } from './rules.ts';
 import { settingsHandler } from './settings-handler.ts';
 import { upHandler } from './up-handler.ts';
@@ -20,20 +18,14 @@ export function upFeature(
   { withProgressLog }: OperationsFeature,
   { vault, variables }: SecretsFeature,
   { git }: PushFeature,
-  ingress: IngressFeature,
-  floatingIp: FloatingIpFeature,
+  { resolveHosts, checkNewHosts }: DomainsFeature,
 ): UpFeature {
-  const resolveHost = createHostResolver();
-  const publicAddresses = () => [
-    ...floatingIp.addresses(),
-    ...ingress.publicAddresses().map(({ address }) => address),
-  ];
   return {
     rules: UP_ACCESS_RULES,
     handlers: {
       Cluster: {
-        Up: withProgressLog(upHandler({ ...engine, vault, variables, git, resolveHost, publicAddresses })),
-        Settings: settingsHandler({ ...engine, variables, resolveHost, publicAddresses }),
+        Up: withProgressLog(upHandler({ ...engine, vault, variables, git, checkNewHosts })),
+        Settings: settingsHandler({ ...engine, variables, resolveHosts }),
       },
     },
   };

@@ -7,8 +7,8 @@ import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { Source } from '../../generated/covey/v1/Source.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { HostDnsChecks } from '../domains/host-dns.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
-import { checkHostDns, type DomainDnsDeps, siteAddressesOf } from './domain-dns.ts';
 import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
 
 /**
@@ -16,8 +16,8 @@ import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
  * data directories it leaves out of an upload.
  */
 export function settingsHandler(
-  deps: DomainDnsDeps &
-    Pick<ClusterContext, 'kv' | 'members'> & {
+  deps: Pick<HostDnsChecks, 'resolveHosts'> &
+    Pick<ClusterContext, 'kv'> & {
       variables: Pick<SecretsFeature['variables'], 'findDiffering'>;
     },
 ): RpcHandlers['Cluster']['Settings'] {
@@ -44,11 +44,7 @@ export function settingsHandler(
       reply.differingVariables = await deps.variables.findDiffering(holder, current, compare, signal);
     }
     if (!withRoutes) return reply;
-    const dns = await checkHostDns(
-      deps.resolveHost,
-      record.domains,
-      siteAddressesOf(deps, await deps.members()),
-    );
+    const dns = await deps.resolveHosts(record.domains);
     return {
       ...reply,
       routes: { sites: servedSitesOf(record), ports: forwardedPortsOf(record), dns },

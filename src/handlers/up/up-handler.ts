@@ -27,6 +27,7 @@ import { withRecordFields } from '../apps/deploy/record-fields.ts';
 import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
 import { withDataFiles } from '../apps/deploy/writes-guard.ts';
 import { changeReplica } from '../apps/replica/change.ts';
+import type { HostDnsChecks } from '../domains/host-dns.ts';
 import { assertMaster, liveMember } from '../operations/placement.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { assertServesSites, protectionWithSites } from '../site-protection/deploys.ts';
@@ -34,13 +35,12 @@ import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
 import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
 import { acceptedWarningsAfter, assertWarningIds } from './accepted-warnings.ts';
 import { defaultHostFor } from './base-domain.ts';
-import { checkHostDns, type DomainDnsDeps, domainDnsWarnings, siteAddressesOf } from './domain-dns.ts';
 import { changesProtection, requestedGoal } from './requested-goal.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import { requestedRelease } from './requested-settings.ts';
 import { requestedStop } from './requested-stop.ts';
 
-export interface UpDeps extends DeployDeps, DomainDnsDeps {
+export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'> {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
   git: Pick<Git, 'resolve' | 'defaultBranch'>;
 }
@@ -134,16 +134,16 @@ async function deployWithSettings(
   let resolved: ResolvedUp | undefined;
   // The app's hosts are known only once the release is inspected, so their warnings are added last.
   const execute: AppOperation['execute'] = async (plan, existing, change, deployId) => {
-    const { members = [], warnings = [] } = resolved ?? {};
-    const hosts = recordUpdateOf(change)?.record.domains ?? [];
+    const { warnings = [] } = resolved ?? {};
+    const { domains: hosts = [], caddyfile = '' } = recordUpdateOf(change)?.record ?? {};
     const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
-    const dns = await checkHostDns(deps.resolveHost, newHosts, siteAddressesOf(deps, members));
+    const { dns, warnings: dnsWarnings } = await deps.checkNewHosts(newHosts, { caddyfile });
     const undecidedLabels = undecidedLabelsOf(
       plan.summary?.siteLabels,
       recordUpdateOf(change)?.record.protection,
     );
     const summary = plan.summary && { summary: { ...plan.summary, dns, undecidedLabels } };
-    const allWarnings = [...plan.warnings, ...warnings, ...domainDnsWarnings(dns)];
+    const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
     const { tenant, dryRun, signal } = operation;
     if (!dryRun) assertServesSites(request.app, hosts, request.protect);
     if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, request.app, tenant, signal);

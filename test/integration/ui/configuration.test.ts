@@ -111,6 +111,16 @@ test('shows the state of each domain, and changes domains and their protection',
   });
 });
 
+test('a viewer checks a domain, and sees the failed step with its fix', async () => {
+  const { page, click, shows, sent } = await openPage(`#/app/${app}/domains`, { role: 'viewer' });
+  await click('Actions for www.shop.example.com');
+  expect(await page.content()).not.toContain('Remove the domain');
+  await click('Check the domain');
+  for (const text of ['DNS: www.shop.example.com has no DNS record.', 'Add an A record.']) await shows(text);
+  expect(sent.CheckDomain).toEqual({ host: 'www.shop.example.com' });
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+});
+
 test('offers to edit the compose file only if it is the whole upload', async () => {
   const { page, fill, click, submit, shows, sent, responses, navigate } = await openPage('#/new/import');
   const { commit } = commitOfComposeFile({

@@ -77,6 +77,14 @@ export function addConfigResponses({ responses, apps }: ReturnType<typeof fakeCl
         : { state: 'valid', issuer: 'Example CA', expiresAt: Date.now() + 40 * DAY_MS, problem: '' }),
     })),
   });
+  responses.CheckDomain = ({ host }) => ({
+    host,
+    failedStep: 'dns',
+    steps: [
+      { name: 'dns', state: 'failed', message: `${host} has no DNS record.`, fix: 'Add an A record.' },
+      { name: 'route', state: 'ok', message: 'The nodes send the requests to shop on node1.', fix: '' },
+    ],
+  });
   responses.RetryCertificates = () => ({ hosts: ['www.shop.example.com'], rateLimited: [] });
   responses.Secrets = () => ({
     secrets: [{ name: 'tls-key', changed: Date.now() - 9 * DAY_MS, by: 'alice', services: ['web'] }],

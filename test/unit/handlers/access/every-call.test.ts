@@ -35,6 +35,7 @@ const viewerCalls = [
     'Doctor',
     'RootCertificate',
     'SiteCertificates',
+    'CheckDomain',
     'WhoAmI',
     'Loads',
     'Usage',
@@ -67,6 +68,8 @@ const tenantGeneralCalls = [
   ...['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain', 'Usage'],
   // The handler compares the owner, because the app may have no record.
   ...['PreviousLogs', 'DeleteSnapshots'],
+  // The handler compares the owner of the host.
+  'CheckDomain',
 ];
 /** The calls that a tenant may make for their own apps. */
 const tenantAppCalls = [

@@ -11,6 +11,7 @@ import type { DeployRequest__Output as DeployRequest } from '../../../../src/gen
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../../../src/generated/covey/v1/UpRequest.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { createHostDnsChecks } from '../../../../src/handlers/domains/host-dns.ts';
 import { defaultHostFor } from '../../../../src/handlers/up/base-domain.ts';
 import { settingsHandler } from '../../../../src/handlers/up/settings-handler.ts';
 import { type UpDeps, upHandler } from '../../../../src/handlers/up/up-handler.ts';
@@ -129,8 +130,11 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     gossip: { states: () => states, contacts: () => new Map() },
     variables: { change: async () => ({ ...variables, version: 'v2' }) },
     git: { defaultBranch: async () => 'trunk' },
-    resolveHost: async () => [],
-    publicAddresses: () => [],
+    ...createHostDnsChecks({
+      resolver: { addresses: async () => [], caa: async () => [] },
+      addresses: () => ({ nodes: new Map(), recommended: [], proxies: [] }),
+      issuer: () => ({ internalCa: false, acme: {} }),
+    }),
   } as unknown as UpDeps & Parameters<typeof settingsHandler>[0];
   const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '', protect: [] };
   return {
