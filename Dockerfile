@@ -17,13 +17,13 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
  # The descriptions of the other AWS services use 100 MB.
  && find /usr/lib/python3/dist-packages/botocore/data -mindepth 1 -maxdepth 1 -type d ! -name route53 ! -name sts \
       -exec rm -r {} + \
- # Debian 13 has no Lexicon, so it is unpacked from Debian 14. That suite can still change, which
- # must not prevent the installation of a node. `covey dns` reports if Lexicon is missing.
- && mkdir -m 777 /tmp/lexicon && cd /tmp/lexicon \
- && sed -e '/^$/q' -e 's/^Suites:.*/Suites: forky/' /etc/apt/sources.list.d/*.sources > forky.sources \
- && { apt-get -o Dir::Etc::SourceParts="$PWD" update && apt-get -o Dir::Etc::SourceParts="$PWD" download python3-lexicon \
-      && dpkg -x python3-lexicon_*.deb / || echo 'Warning: Lexicon is not installed.' >&2; } \
- && cd / && rm -r /tmp/lexicon \
+ # Debian 13 has no Lexicon, and Debian 14's predates Hetzner's current API. A failed download must
+ # not prevent the installation of a node. `covey dns` reports if Lexicon is missing.
+ && apt-get install -y --no-install-recommends python3-pip \
+ && echo 'dns-lexicon==3.25.2 --hash=sha256:0592a30d8d721226668b34b736d7af1332d5c5fccf138626964d644c2b17b9be' > /tmp/lexicon.txt \
+ && { pip install --break-system-packages --root-user-action=ignore --no-cache-dir --no-deps --retries 2 \
+        --require-hashes --requirement /tmp/lexicon.txt || echo 'Warning: Lexicon is not installed.' >&2; } \
+ && rm /tmp/lexicon.txt && apt-get purge -y --auto-remove python3-pip \
  && rm -rf /var/lib/apt/lists/* \
  # An app's update.sh may call either `docker compose` or `docker-compose`.
  && ln -s /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/docker-compose \
