@@ -68,6 +68,8 @@ export function createEmailChannel(receiver: EmailReceiver): NotificationChannel
   };
 }
 
+const domainOf = (address: string): string => address.slice(address.lastIndexOf('@') + 1);
+
 const withoutControls = (text: string): string => text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ');
 
 function composeEmail({ from, to }: EmailReceiver, messages: readonly WebhookMessage[]): SendMailOptions {
@@ -85,7 +87,7 @@ function composeEmail({ from, to }: EmailReceiver, messages: readonly WebhookMes
     subject: `[covey] ${count}${summary}`,
     text: `${paragraphs.join('\n\n')}\n`,
     // Retries have the same ID, so that a mailbox can discard a duplicate.
-    messageId: `<${randomUUID()}@${from.split('@')[1]}>`,
+    messageId: `<${randomUUID()}@${domainOf(from)}>`,
     headers: { 'Auto-Submitted': 'auto-generated' },
   };
 }
@@ -107,6 +109,8 @@ async function submit(
     await once(connection, 'connect', { signal });
     const transport = createTransport({
       connection,
+      // Without a dot in the host name, the greeting would be [127.0.0.1], which Google's relay rejects.
+      name: domainOf(receiver.from),
       host,
       port,
       secure,
@@ -119,7 +123,7 @@ async function submit(
   } catch (thrown) {
     if (signal.aborted)
       throw new CoveyError('timeout', `The mail server ${receiverNameOf(url)} did not respond in time.`, {
-        hint: 'Check the port, and that the hosting provider does not block it. Port 465 needs `smtps://`.',
+        hint: 'Port 465 needs `smtps://`. If the hosting provider blocks ports 25, 465 and 587, use port 2525 or a webhook.',
       });
     const error = thrown as SmtpError;
     if (error.code === 'EENVELOPE' && error.rejectedErrors?.length) return error.rejectedErrors;

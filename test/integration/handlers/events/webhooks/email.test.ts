@@ -63,6 +63,18 @@ test.each([
   expect(received[0]?.headers).toContain('Subject: [covey] This is a test notification from node1.');
 });
 
+test("the greeting names the sender's domain", async () => {
+  const greetings: string[] = [];
+  const { made } = await setUp({
+    onMailFrom: (_, { hostNameAppearsAs }, done) => {
+      greetings.push(hostNameAppearsAs);
+      done();
+    },
+  });
+  await made.sendTest(signal);
+  expect(greetings).toEqual(['ops.test']);
+});
+
 test('`plaintext` sends through a relay without TLS', async () => {
   const { made, received } = await setUp(
     { authOptional: true },
