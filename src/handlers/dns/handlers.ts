@@ -12,7 +12,7 @@ import type { IngressFeature } from '../ingress/feature.ts';
 import type { DnsProvider } from './providers/provider.ts';
 import { describeDns } from './report.ts';
 import { parseZoneName, requestedZoneSettings } from './requested-zone.ts';
-import { ownerPrefix, planZone, readZoneRecords } from './zone-plan.ts';
+import { featureFixFor, ownerPrefix, planZone, readZoneRecords } from './zone-plan.ts';
 import { createDnsProvider, type DnsZoneSettings, loadDnsZones, type StoredDnsZone } from './zones.ts';
 
 /** Each zone's writer renews a lease every second. */
@@ -97,7 +97,9 @@ async function checkNames(
   const [blocked] = planZone(settings, records, { addresses: [], adopt: settings.adopt }).blocked;
   if (blocked)
     throw new CoveyError('refused', `Cannot manage ${blocked.name}: ${blocked.reason}.`, {
-      hint: 'Use `--adopt` to replace its A and AAAA records. A CNAME record must be deleted first.',
+      hint:
+        featureFixFor(blocked.reason) ??
+        'Use `--adopt` to replace its A and AAAA records. A CNAME record must be deleted first.',
     });
   const hidden = ingress
     .publicAddresses()

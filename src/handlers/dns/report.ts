@@ -4,6 +4,7 @@ import { type Problem, statusTexts } from '../../lib/problem.ts';
 import type { IngressNode } from '../ingress/serving-nodes.ts';
 import type { WithdrawalProgress } from '../ingress/withdrawal.ts';
 import { recordTypeOf } from './addresses.ts';
+import { featureFixFor } from './zone-plan.ts';
 import { hasManagedNames, type StoredDnsZone } from './zones.ts';
 
 /** A single failure is retried within a second. */
@@ -30,7 +31,7 @@ export function dnsZoneProblems({ zone, settings, state }: StoredDnsZone): Probl
       statusProblem('dns-name-not-owned', {
         subject: name,
         message: `covey does not update ${name}, because ${reason}.`,
-        fix: `Run \`covey dns set ${zone}\` with \`--adopt\` or \`--remove-name\`.`,
+        fix: featureFixFor(reason) ?? `Run \`covey dns set ${zone}\` with \`--adopt\` or \`--remove-name\`.`,
       }),
     ),
     ...state.stale.map((type) =>
@@ -111,6 +112,8 @@ export function dnsIfLost(
   if (typesOf(true).length === 0) return `${node} is not in the DNS records of ${zone}.`;
   if (!keepsMajority) return `${stays} Consul would have no majority.`;
   if (state.failures >= FAILURES_UNTIL_PROBLEM) return `${stays} updates are failing.`;
+  const [blocked] = state.blocked;
+  if (blocked) return `${blocked.name} may still lead to ${node}, because ${blocked.reason}.`;
   const only = typesOf(true).find((type) => !typesOf(false).includes(type));
   if (only) return `${stays} it is the only node with an ${only} record.`;
   return `${node} would be removed from the DNS records of ${zone}, which clients cache for ${state.ttl} s.`;

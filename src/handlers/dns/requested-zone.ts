@@ -9,7 +9,7 @@ import { type DnsZoneSettings, isInZone } from './zones.ts';
 /** The lowest TTL that most hosted providers accept. */
 const DEFAULT_TTL_SECONDS = 60;
 const MAX_TTL_SECONDS = 3_600;
-/** Each name costs three API requests in every check. */
+/** With a hook and some providers, each name costs three API requests in every check. */
 const MAX_NAMES = 20;
 /** A name's claim must fit into a TXT string of 255 characters. */
 const MAX_NAME_CHARS = 220;

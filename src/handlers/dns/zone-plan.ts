@@ -1,6 +1,6 @@
 import { canonicalAddress } from '../../lib/ip-addresses.ts';
 import { ADDRESS_TYPES, recordTypeOf } from './addresses.ts';
-import type { DnsProvider, RecordChange, RecordSet } from './providers/provider.ts';
+import type { DnsProvider, RecordChange, RecordFeature, RecordSet } from './providers/provider.ts';
 import type { DnsZoneSettings, DnsZoneState } from './zones.ts';
 
 // The TXT set `_covey.ZONE` has a value `covey/OWNER/name/NAME` for each name that a cluster owns.
@@ -47,6 +47,22 @@ interface PlanInput {
   adopt: readonly string[];
 }
 
+/** `--adopt` does not override these obstacles. */
+const FEATURE_OBSTACLES: Record<RecordFeature, { reason: string; fix: string }> = {
+  proxy: {
+    reason: 'Cloudflare proxies it',
+    fix: 'To keep the proxy, leave the name out of `covey dns` (`--remove-name`). To publish the addresses of the nodes instead, set its records to "DNS only" at Cloudflare.',
+  },
+  alias: {
+    reason: 'it has an alias record',
+    fix: 'Delete the alias at the provider, or leave the name out of `covey dns` (`--remove-name`).',
+  },
+};
+
+/** Returns the fix for a blocked name, or undefined if no feature of the provider blocks it. */
+export const featureFixFor = (reason: string): string | undefined =>
+  Object.values(FEATURE_OBSTACLES).find((obstacle) => obstacle.reason === reason)?.fix;
+
 /** Returns why the cluster must leave a name alone, or undefined if it owns it or may claim it. */
 function obstacleFor(
   name: string,
@@ -56,6 +72,8 @@ function obstacleFor(
 ): string | undefined {
   const existing = sets.filter((set) => set.name === name && set.values.length > 0);
   if (existing.some(({ type }) => type === 'CNAME')) return 'it has a CNAME record';
+  const feature = existing.find((set) => set.feature)?.feature;
+  if (feature) return FEATURE_OBSTACLES[feature].reason;
   if (adopt.includes(name)) return undefined;
   const claims = registry.values.filter((value) => claimedName(value) === name);
   if (claims.some((claim) => claim !== claimOf(owner, name))) return 'another covey cluster owns it';
@@ -74,9 +92,12 @@ export function planZone(
     return reason === undefined ? [] : { name, reason };
   });
   const owned = names.filter((name) => !blocked.some((each) => each.name === name));
+  // These names retain their claims, so updates resume once the feature is turned off.
+  const paused = blocked.filter(({ reason }) => featureFixFor(reason)).map(({ name }) => name);
   const retained = records.registry.values.filter((value) => {
     const name = claimedName(value);
-    return name === undefined || !(owned.includes(name) || value === claimOf(owner, name));
+    if (name === undefined || paused.includes(name)) return true;
+    return !(owned.includes(name) || value === claimOf(owner, name));
   });
   const claims = [...retained, ...owned.map((name) => claimOf(owner, name))];
   const all = records.sets

@@ -2,11 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { ensureDocker } from '../../../lab/host/engine.ts';
 import { ensureImages } from '../../../lab/host/images.ts';
 import { images, root } from '../../../lab/settings.ts';
 import { createLexiconProvider } from '../../../src/handlers/dns/providers/lexicon.ts';
+import { nextChanges, planZone, readZoneRecords } from '../../../src/handlers/dns/zone-plan.ts';
+import { createHostedApi, type HostedApi } from './hosted-api.ts';
 
 // Runs the Lexicon of the peer's image against imitations of APIs on loopback.
 
@@ -15,6 +17,8 @@ const powerDnsSets = new Map<string, object>();
 const route53Sets = new Map<string, string>();
 const deleted: string[] = [];
 let url: string;
+/** Handles all requests while it is set. */
+let hosted: HostedApi | undefined;
 
 function powerDns(body: string): string {
   for (const set of JSON.parse(body || '{}').rrsets ?? []) powerDnsSets.set(set.name + set.type, set);
@@ -60,6 +64,7 @@ runpy.run_path(sys.argv[-1])`;
 
 const server = createServer(async (request, response) => {
   const body = await text(request);
+  if (hosted) return hosted.handle(request, body, response);
   if (request.method === 'DELETE') deleted.push(`${request.url}`);
   if (request.url?.startsWith('/v')) response.end(recordsById(request.url));
   else if (!request.url?.startsWith('/api/')) response.end(route53(body));
@@ -73,6 +78,9 @@ beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }, 600_000);
+afterEach(() => {
+  hosted = undefined;
+});
 afterAll(() => void server.close());
 
 function open(provider: string, credentials: Record<string, string>) {
@@ -160,3 +168,91 @@ test('reports an unknown provider, an unknown credential and a rejected token', 
     '401',
   );
 }, 60_000);
+
+const TOKEN = 'secret/token-0123456789';
+const openHosted = (name: string) =>
+  open(
+    name,
+    name === 'route53'
+      ? { AUTH_ACCESS_KEY: 'test-key', AUTH_ACCESS_SECRET: TOKEN, ZONE_ID: 'Z1' }
+      : { AUTH_TOKEN: TOKEN },
+  );
+const addressRecord = (name: string, value = '127.0.0.1') => ({ name, type: 'A', value, ttl: 300 });
+const addition = { action: 'add', name: 'www.covey.test', type: 'A', value: '127.0.0.2', ttl: 60 } as const;
+const zoneWith = (names: string[]) => ({ zone: 'covey.test', owner: 'own', names, ttl: 60 });
+
+test.each([
+  ['digitalocean', 2],
+  ['cloudflare', 3],
+  ['hetzner', 5],
+  ['route53', 1],
+])(
+  'a check of 20 names in a zone of 230 records at %s fetches each of %i pages once',
+  async (name, pages) => {
+    const labels = Array.from({ length: 230 }, (_, index) => `n${index}`);
+    hosted = createHostedApi(labels.map((label) => addressRecord(label)));
+    const names = labels.slice(-20).map((label) => `${label}.covey.test`);
+    const { sets } = await readZoneRecords(openHosted(name), zoneWith(names), signal);
+    expect(sets.filter(({ values }) => values.length > 0)).toEqual(
+      names.map((each) => ({ name: each, type: 'A', values: ['127.0.0.1'], ttl: 300 })),
+    );
+    // The first request looks up the zone.
+    expect(hosted.requests).toHaveLength(1 + pages);
+  },
+  60_000,
+);
+
+test('hetzner changes the apex, a wildcard and TXT records, also in a set with another TTL', async () => {
+  hosted = createHostedApi([addressRecord('@')]);
+  const provider = openHosted('hetzner');
+  const changes = [
+    { ...addition, name: 'covey.test' },
+    { ...addition, name: '*.covey.test' },
+    { ...addition, name: '_covey.covey.test', type: 'TXT' },
+  ] as const;
+  await provider.change([...changes, { ...changes[0], action: 'remove', value: '127.0.0.1' }], signal);
+  expect(await provider.read(changes, signal)).toEqual(
+    changes.map(({ name, type }) => ({ name, type, values: ['127.0.0.2'], ttl: 60 })),
+  );
+}, 60_000);
+
+test("rejects a token for Hetzner's old API without a request", async () => {
+  hosted = createHostedApi([]);
+  await expect(open('hetzner', { AUTH_TOKEN: 'x'.repeat(32) }).read([], signal)).rejects.toThrow(
+    'Hetzner Console',
+  );
+  expect(hosted.requests).toEqual([]);
+}, 60_000);
+
+test('a name that Cloudflare proxies is neither adopted nor changed by an earlier plan', async () => {
+  hosted = createHostedApi([{ ...addressRecord('www'), proxied: true }, addressRecord('shop')]);
+  const provider = openHosted('cloudflare');
+  const zone = zoneWith(['www.covey.test', 'shop.covey.test']);
+  const records = await readZoneRecords(provider, zone, signal);
+  const plan = planZone(zone, records, { addresses: ['127.0.0.2'], adopt: zone.names });
+  expect(plan.blocked).toEqual([{ name: 'www.covey.test', reason: 'Cloudflare proxies it' }]);
+  expect(nextChanges(plan).map(({ name }) => name)).toEqual(['_covey.covey.test', 'shop.covey.test']);
+  await expect(provider.change([addition], signal)).rejects.toThrow('Cloudflare proxies it');
+  expect(hosted.requests.filter((request) => !request.startsWith('GET'))).toEqual([]);
+}, 60_000);
+
+test('a Route 53 alias is read as one', async () => {
+  hosted = createHostedApi([addressRecord('www', 'balancer.covey.test.')]);
+  expect(await openHosted('route53').read([addition], signal)).toMatchObject([{ feature: 'alias' }]);
+}, 60_000);
+
+test.each([
+  ['digitalocean', addition],
+  ['cloudflare', addition],
+  ['hetzner', addition],
+  ['route53', { ...addition, action: 'remove', value: '127.0.0.1' }],
+] as const)(
+  'an error of %s quotes its reason without the credentials',
+  async (name, change) => {
+    hosted = createHostedApi([addressRecord('www')], `The TTL is too low for ${TOKEN}`);
+    const failure = openHosted(name).change([change], signal);
+    await expect(failure).rejects.toThrow('The TTL is too low for ');
+    await expect(failure).rejects.not.toThrow('token-0123');
+  },
+  60_000,
+);

@@ -1,8 +1,9 @@
+import { isIP } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import { runCommand } from '../../../lib/command.ts';
 import { type Credentials, credentialRedactor } from '../../ingress/credentials.ts';
-import type { DnsProvider } from './provider.ts';
+import type { DnsProvider, RecordSet } from './provider.ts';
 
 const DRIVER = fileURLToPath(new URL('./lexicon-driver.py', import.meta.url));
 
@@ -12,8 +13,13 @@ const TIMEOUT_PER_ITEM_MS = 2_000;
 /** Cloudflare reports its automatic TTL, which is 300 s, as 1. */
 const CLOUDFLARE_AUTOMATIC_TTL = { reported: 1, seconds: 300 };
 
-/** Providers report the TTL as a number, as text, or not at all. */
-const responseSchema = z.array(z.array(z.object({ value: z.string(), ttl: z.coerce.number().catch(0) })));
+const recordSchema = z.object({
+  value: z.string(),
+  /** Providers report the TTL as a number, as text, or not at all. */
+  ttl: z.coerce.number().catch(0),
+  isProxied: z.boolean(),
+});
+const responseSchema = z.array(z.array(recordSchema));
 
 /**
  * Uses a hosted provider's API through Lexicon.
@@ -52,7 +58,11 @@ export function createLexiconProvider(
       return ids.map(({ name, type }, index) => {
         const records = lists[index] ?? [];
         const ttl = Math.max(0, ...records.map((record) => secondsOf(record.ttl)));
-        return { name, type, values: records.map(({ value }) => value), ttl };
+        const set: RecordSet = { name, type, values: records.map(({ value }) => value), ttl };
+        if (records.some(({ isProxied }) => isProxied)) set.feature = 'proxy';
+        // Lexicon lists the target of an alias in place of an address.
+        else if ((type === 'A' || type === 'AAAA') && !set.values.every(isIP)) set.feature = 'alias';
+        return set;
       });
     },
     change: async (changes, signal) => {

@@ -1,5 +1,8 @@
 export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'TXT';
 
+/** Cloudflare's proxy, or an alias such as that of Route 53. */
+export type RecordFeature = 'proxy' | 'alias';
+
 export interface RecordSetId {
   /** The full name in lower case, without a final dot. */
   name: string;
@@ -12,6 +15,8 @@ export interface RecordSet extends RecordSetId {
   values: readonly string[];
   /** In seconds. It is 0 if the set is empty or the provider reports no TTL. */
   ttl: number;
+  /** A feature of the provider that the records use, and that plain records would lose. */
+  feature?: RecordFeature;
 }
 
 /** Adds or removes one value. The other values of the set stay. */

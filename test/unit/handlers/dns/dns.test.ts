@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { chooseAddresses } from '../../../../src/handlers/dns/addresses.ts';
-import { dnsIfLost, dnsWithdrawal } from '../../../../src/handlers/dns/report.ts';
+import { dnsIfLost, dnsWithdrawal, dnsZoneProblems } from '../../../../src/handlers/dns/report.ts';
 import { requestedZoneSettings } from '../../../../src/handlers/dns/requested-zone.ts';
 import { nextChanges, planZone, type ZoneRecords } from '../../../../src/handlers/dns/zone-plan.ts';
 import { createDnsProvider, parseDnsZoneState } from '../../../../src/handlers/dns/zones.ts';
@@ -59,6 +59,28 @@ test.each([
     [],
   ]);
 });
+
+test.each([
+  ['proxy', 'DNS only'],
+  ['alias', 'Delete the alias'],
+] as const)(
+  'a managed name that gets a %s retains its records and its claim, and is reported',
+  (feature, fix) => {
+    const { registry, sets } = recordsOf(['own'], ['127.0.0.9']);
+    const records = { registry, sets: sets.map((set) => ({ ...set, feature })) };
+    const plan = planZone(settings, records, { addresses: ['127.0.0.1', '::1'], adopt: [] });
+    expect(nextChanges(plan)).toEqual([]);
+    const state = {
+      ...parseDnsZoneState(),
+      applied: settings.version,
+      blocked: plan.blocked,
+      published: published(1, 2),
+    };
+    const zone = { zone: settings.zone, index: 1, settings, state };
+    expect(dnsZoneProblems(zone)).toMatchObject([{ subject: name, fix: expect.stringContaining(fix) }]);
+    expect(dnsIfLost(zone, { node: 'n1', keepsMajority: true })).toContain(`${name} may still lead to n1`);
+  },
+);
 
 test('another spelling of an IPv6 address is not drift', () => {
   const records = recordsOf(['own'], ['0:0:0:0:0:0:0:1'], 'AAAA');
