@@ -23,6 +23,7 @@ const CHOSEN = [
  * `--mode=short`, unless it is given file names.
  */
 const LONG = [
+  'cli/preflight',
   'handlers/backups/restic/full-store',
   'handlers/backups/contents/images',
   'handlers/backups/restic/locks',

@@ -1,8 +1,6 @@
 #!/bin/sh
 # Inspects a machine for `covey cluster` before it becomes a node. Changes nothing.
 #
-#   sh inspect.sh ADDRESS...    addresses of the cluster's nodes, which the machine has to reach
-#
 # Prints one fact per line as key=value. Some keys occur several times.
 export LC_ALL=C
 # Not every login has the directory of snaps in its PATH.
@@ -27,6 +25,11 @@ tell host "$(uname -n)"
 tell asked "$(echo "${SSH_CONNECTION-}" | cut -d ' ' -f 3)"
 awk '/32 host LOCAL/ && !seen[address]++ { print "address=" address } { address = $2 }' /proc/net/fib_trie
 tell free "$(df -P -k /var/lib | awk 'NR == 2 { print $4 }')"
+docker_root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json 2> /dev/null)
+for each in "${docker_root:-/var/lib/docker}" /var/lib/containerd; do
+  [ ! -d "$each" ] || [ "$(stat -L -c %d "$each")" = "$(stat -L -c %d /var/lib)" ] ||
+    tell imageDisk "$(df -P -k "$each" | awk 'NR == 2 { print $4 }') $each"
+done
 if grep -q btrfs /proc/filesystems || modprobe -n -q btrfs 2> /dev/null; then tell btrfs yes; else tell btrfs no; fi
 if [ -e /var/lib/buttervolume.img ] || [ "$(stat -f -c %T /var/lib/buttervolume 2> /dev/null)" = btrfs ]; then tell store yes; fi
 
@@ -65,10 +68,3 @@ cat /proc/net/tcp /proc/net/tcp6 2> /dev/null | awk '$4 == "0A" { n = split($2, 
     process=${open#/proc/}
     tell listens "$((0x$port)) $(cat "/proc/${process%%/*}/comm" 2> /dev/null)"
   done
-
-for address in "$@"; do
-  for port in 7700 8300 8301; do
-    # bash can open a TCP connection without another program, but sh cannot.
-    timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1"' "$address" "$port" 2> /dev/null || tell unreached "$address:$port"
-  done
-done

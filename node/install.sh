@@ -8,6 +8,8 @@
 #   --name NAME         set the name of the node in the cluster (default: the hostname)
 #   --address IP        set the address at which the other nodes reach this node
 #   --interface NAME    use the first IPv4 address of this interface instead of --address
+#   --public-address IP set the address at which clients reach this node, unless covey.yml already
+#                       has `publicAddresses`
 #   --join IP,IP,...    join the nodes at these addresses
 #   --expect N          wait for N nodes before electing the first Consul leader (default: 1)
 #   --encrypt KEY       encrypt Consul's gossip with this key, and derive Consul's token and
@@ -29,7 +31,7 @@
 #   --store-file PATH   create the volume store in this file if /var/lib/buttervolume is not on
 #                       BTRFS (default: /var/lib/buttervolume.img)
 #   --store-size SIZE   set the size of that file, which is allocated immediately
-#                       (default: 50G, or 70% of the free space if that is less)
+#                       (default: 70% of the free space beyond 6G for Docker, from 2G to 50G)
 #   --storage-only      set up only the directories and the volume store, without Docker
 #   --packages-only     only install the missing packages and pull the images of the services
 #   --image-only        only build the peer image
@@ -48,7 +50,7 @@ die() {
 }
 
 NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE=''
-storage_only='' packages_only='' image_only='' drained='' start='' bundle='' join_only='' zone='' witness=''
+storage_only='' packages_only='' image_only='' drained='' start='' bundle='' join_only='' zone='' witness='' public_address=''
 # Read a bundle. It contains the settings, followed by each file under a line `== NAME`.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
 part() { awk -v head="== $1" '/^== / { on = ($0 == head); next } on' "$bundle"; }
@@ -91,6 +93,11 @@ while [ $# -gt 0 ]; do
             die '`--zone` must be 1 to 63 letters, digits, ".", "_" and "-", with a letter or digit at both ends.'
           ;;
         --address) ADDRESS=$2 ;;
+        --public-address)
+          public_address=$2
+          octet='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
+          printf '%s' "$2" | grep -Eqzx "$octet(\\.$octet){3}" || die '`--public-address` must be an IPv4 address.'
+          ;;
         --interface) INTERFACE=$2 ;;
         --join) JOIN=$2 ;;
         --expect) EXPECT=$2 join_only='' ;;
@@ -243,7 +250,10 @@ make_store() {
     truncate -s "$STORE_SIZE" "$1.new"
     size=$(stat -c %s "$1.new")
   else
-    size=$((free / 10 * 7))
+    # Docker's images get a fixed amount first. The preflight checks of `covey cluster` use the same.
+    size=$(((free - 6 * gib) / 10 * 7))
+    [ $size -ge $((2 * gib)) ] || size=$((2 * gib))
+    [ $size -le $((free / 10 * 7)) ] || size=$((free / 10 * 7))
     [ $size -lt $((50 * gib)) ] || size=$((50 * gib))
     truncate -s $size "$1.new"
   fi
@@ -436,6 +446,8 @@ END
   fi
   [ -z "$zone" ] || peer_setting zone "\"$zone\""
   [ -z "$witness" ] || peer_setting witness true
+  [ -z "$public_address" ] || grep -Eq "^[\"']?publicAddresses[\"']? *:" $etc/covey.yml ||
+    peer_setting publicAddresses "[$public_address]"
 }
 
 # peer_setting KEY VALUE: sets a top-level key in covey.yml, and keeps the other lines. The marker

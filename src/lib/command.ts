@@ -14,7 +14,7 @@ export interface CommandOptions {
   signal?: AbortSignal | undefined;
   /** After this time the command and its children are killed, and the call fails with `timeout`. */
   timeoutMs?: number;
-  input?: string | Uint8Array;
+  input?: string | Uint8Array | Readable;
   /** `latin1` preserves every byte, for `Buffer.from(stdout, 'latin1')`. The default is UTF-8. */
   encoding?: 'latin1';
   /** Receives each line of stdout and stderr as it arrives. The result's `stdout` is then empty. */

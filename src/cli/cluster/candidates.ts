@@ -1,5 +1,4 @@
 // Inspects and checks the machines of `covey cluster init`, `add` and `upgrade MACHINE`. Changes nothing.
-import { lookup } from 'node:dns/promises';
 import { parseSize } from '../../access/sizes.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -7,13 +6,13 @@ import { sleep } from '../../lib/sleep.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import type { ClusterCa } from './cluster-ca.ts';
 import { inspectMachine, type MachineFacts } from './facts.ts';
-import { findReachableAddress } from './join.ts';
 import {
   type PreflightOptions,
   type PreflightResult,
   runPreflightChecks,
   WITNESS_STORE_BYTES,
 } from './preflight.ts';
+import { choosePublicAddress } from './public-address.ts';
 import { resolveSshHost, type SshMachine, sshHostOf } from './ssh.ts';
 import { isRunningNode } from './steps.ts';
 
@@ -25,15 +24,17 @@ export interface Candidate extends PreflightResult {
   machine: SshMachine;
   facts: MachineFacts;
   zone: string | undefined;
-  /** The address at which the CLI reaches the node. */
+  /** The address at which the CLI reaches the node. `testConnectivity` determines it. */
   cliAddress: string;
+  /** The address that the CLI's `ssh` connects to. Behind a NAT, it is not one of the machine's own. */
+  sshHostAddress: string | undefined;
+  /** The address for clients, if the machine is new and its node address is private. */
+  publicAddress: string | undefined;
+  /** Findings that do not prevent the setup. */
+  warnings: string[];
 }
 
 interface InspectionOptions extends Omit<PreflightOptions, 'inspectionStartedAt' | 'inspectionFinishedAt'> {
-  /** The addresses of the nodes that the machine has to reach. */
-  liveAddresses: readonly string[];
-  /** False for an upgrade, which can do its work without reaching the API port. */
-  needsApi: boolean;
   /** If set, the inspection waits for apt, and reports that here. */
   onWait: ((message: string) => void) | undefined;
 }
@@ -51,25 +52,31 @@ export async function inspectCandidate(
 ): Promise<Candidate> {
   const deadline = performance.now() + APT_TIMEOUT_MS;
   let inspectionStartedAt = nowSeconds();
-  let facts = await inspectMachine(machine, signal, options.liveAddresses);
+  let facts = await inspectMachine(machine, signal);
   if (facts.aptLock)
     options.onWait?.(`Waiting for ${facts.aptLock}, which has locked apt on ${machine.target}.`);
   while (facts.aptLock && options.onWait && performance.now() < deadline) {
     await sleep(APT_POLL_MS, signal);
     inspectionStartedAt = nowSeconds();
-    facts = await inspectMachine(machine, signal, options.liveAddresses);
+    facts = await inspectMachine(machine, signal);
   }
   const preflight = runPreflightChecks(facts, {
     ...options,
     inspectionStartedAt,
     inspectionFinishedAt: nowSeconds(),
   });
-  const { address, problems } = preflight;
-  const addresses = await listCandidateAddresses(address, await resolveSshHost(machine.target, signal));
-  // The preflight checks already report an address that does not belong to the machine.
-  const reachable = facts.addresses.includes(address) ? await findReachableAddress(addresses) : address;
-  if (reachable === undefined && options.needsApi) problems.push(unreachableApiProblem(addresses));
-  return { ...preflight, machine, facts, zone: options.zone, cliAddress: reachable ?? address };
+  const { address, isNode } = preflight;
+  const sshHost = await resolveSshHost(machine.target, signal);
+  return {
+    ...preflight,
+    machine,
+    facts,
+    zone: options.zone,
+    cliAddress: address,
+    sshHostAddress: sshHost.address,
+    publicAddress: isNode ? undefined : choosePublicAddress(address, facts.addresses, sshHost),
+    warnings: [],
+  };
 }
 
 type Identity = Pick<Candidate, 'name' | 'address'> & { machine: Pick<SshMachine, 'target'> };
@@ -100,16 +107,6 @@ export function valuesPerMachine(
   throw new CoveyError('invalid', `\`--${option}\` needs one value for each of the ${count} machines.`, {
     hint: 'Separate the values with commas, in the order of the machines.',
   });
-}
-
-/**
- * Returns the addresses at which the CLI may reach a node: its own, and the one that SSH connects
- * to. They differ behind a NAT or with `--address`.
- */
-export async function listCandidateAddresses(address: string, destination: string): Promise<string[]> {
-  // A failed lookup is ignored: the name may resolve only on an SSH proxy.
-  const resolved = await lookup(destination, { family: 4 }).catch(() => undefined);
-  return [...new Set([address, resolved?.address ?? address])];
 }
 
 export const unreachableApiProblem = (candidateAddresses: readonly string[]): string =>

@@ -15,19 +15,30 @@ export function clusterCommand(): Command {
   return new Command('cluster')
     .description('set up and upgrade nodes, recover and switch clusters')
     .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster add root@server2')
-    .addCommand(initCommand())
-    .addCommand(addNodeCommand())
-    .addCommand(upgradeCommand())
-    .addCommand(rebootCommand())
+    .addCommand(withSshSession(initCommand()))
+    .addCommand(withSshSession(addNodeCommand()))
+    .addCommand(withSshSession(upgradeCommand()))
+    .addCommand(withSshSession(rebootCommand()))
     .addCommand(handOverCommand())
-    .addCommand(secureCommand())
-    .addCommand(growCommand())
-    .addCommand(firewallCommand())
+    .addCommand(withSshSession(secureCommand()))
+    .addCommand(withSshSession(growCommand()))
+    .addCommand(withSshSession(firewallCommand()))
     .addCommand(recoverCommand())
     .addCommand(rejoinCommand())
-    .addCommand(uninstallCommand())
+    .addCommand(withSshSession(uninstallCommand()))
     .addCommand(useCommand())
     .addCommand(listCommand());
+}
+
+/** Makes a command use the cluster's SSH keys, and one connection for each machine. */
+function withSshSession(command: Command): Command {
+  return command.hook('preAction', async () => {
+    const [{ listIdentities }, { startSshSession }] = await Promise.all([
+      import('./identities.ts'),
+      import('./ssh-session.ts'),
+    ]);
+    await startSshSession(await listIdentities(command.optsWithGlobals()));
+  });
 }
 
 function initCommand(): Command {
@@ -141,6 +152,7 @@ function rejoinCommand(): Command {
 
 function addNewNodeOptions(command: Command): Command {
   return command
+    .option('-i, --identity <file>', 'use this private key for SSH, also in later commands for this cluster')
     .option('--name <name>', "set the nodes' names, separated by commas (default: the host names)")
     .option(
       '--address <ip>',

@@ -29,8 +29,10 @@ export interface MachineFacts {
   /** The address that SSH connected to. */
   sshAddress: string;
   addresses: string[];
-  /** Free bytes on the disk that has Docker's data and the volume store. */
+  /** Free bytes in /var/lib, which has the volume store and usually Docker's data. */
   free: number;
+  /** The directories of Docker's images that are on another disk, with their free bytes. */
+  imageDisks: { path: string; free: number }[];
   hasBtrfs: boolean;
   hasStore: boolean;
   /**
@@ -58,8 +60,6 @@ export interface MachineFacts {
   /** True if the installed version of covey can secure Consul. */
   canSecureConsul: boolean;
   listening: { port: number; program: string }[];
-  /** The `address:port` of each port of another node that the machine cannot reach. */
-  unreached: string[];
 }
 
 const SINGLE_VALUE_KEYS = [
@@ -92,15 +92,11 @@ const SINGLE_VALUE_KEYS = [
 
 const nonNegativeInteger = z.coerce.number().int().min(0);
 
-/** Inspects a machine without changing it, and tests whether it can reach the nodes at these addresses. */
-export async function inspectMachine(
-  machine: SshMachine,
-  signal: AbortSignal,
-  nodeAddresses: readonly string[] = [],
-): Promise<MachineFacts> {
+/** Inspects a machine without changing it. */
+export async function inspectMachine(machine: SshMachine, signal: AbortSignal): Promise<MachineFacts> {
   const input = await readFile(new URL('../../../node/inspect.sh', import.meta.url));
   const options = { label: 'The inspection script', signal, input, allowsAnyUser: true };
-  return parseMachineFacts(machine.target, await machine.run(['sh', '-s', '--', ...nodeAddresses], options));
+  return parseMachineFacts(machine.target, await machine.run(['sh', '-s', '--'], options));
 }
 
 /** Parses the output of `inspect.sh`. Errors: `failed` if the text is not such output. */
@@ -131,6 +127,10 @@ export function parseMachineFacts(target: string, text: string): MachineFacts {
     sshAddress: values.asked,
     addresses: valuesOf('address').filter((address) => !address.startsWith('127.')),
     free: numbers.data.free * 1024,
+    imageDisks: valuesOf('imageDisk').map((words) => {
+      const [kib, ...path] = words.split(' ');
+      return { path: path.join(' '), free: Number(kib) * 1024 };
+    }),
     hasBtrfs: values.btrfs === 'yes',
     hasStore: values.store === 'yes',
     node: { name: values.node, address: values.nodeAddress },
@@ -150,7 +150,6 @@ export function parseMachineFacts(target: string, text: string): MachineFacts {
       const [port, ...program] = words.split(' ');
       return { port: Number(port), program: program.join(' ') };
     }),
-    unreached: valuesOf('unreached'),
   };
 }
 

@@ -1,5 +1,7 @@
 // Runs the installer on a machine.
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { NodeFiles } from './files.ts';
+import { isPullLimitError, PULL_LIMIT_HINT } from './pull-limit.ts';
 import type { SetupProgressListener } from './reporter.ts';
 import type { SshMachine } from './ssh.ts';
 
@@ -41,10 +43,18 @@ export async function runInstaller(
   args: readonly string[],
   { bundle, onProgress, signal }: { bundle?: string; onProgress: SetupProgressListener; signal: AbortSignal },
 ): Promise<void> {
-  await machine.run(['sh', `${NODE_INSTALL_DIR}/node/join.sh`, ...(bundle ? [] : ['--same']), ...args], {
-    label: '`node/install.sh`',
-    signal,
-    input: bundle ?? '',
-    onLine: installerMessages(onProgress),
-  });
+  const argv = ['sh', `${NODE_INSTALL_DIR}/node/join.sh`, ...(bundle ? [] : ['--same']), ...args];
+  let hasHitPullLimit = false;
+  const onLine = (line: string) => {
+    hasHitPullLimit ||= isPullLimitError(line);
+    installerMessages(onProgress)(line);
+  };
+  try {
+    await machine.run(argv, { label: '`node/install.sh`', signal, input: bundle ?? '', onLine });
+  } catch (thrown) {
+    const { code, message } = asCoveyError(thrown);
+    if (!hasHitPullLimit || code !== 'failed') throw thrown;
+    // The installer's own error, with a remedy.
+    throw new CoveyError(code, message, { cause: thrown, hint: PULL_LIMIT_HINT });
+  }
 }

@@ -5,17 +5,20 @@ import { sleep } from '../../lib/sleep.ts';
 import { connectToPeer } from '../../rpc/connection.ts';
 import { DEFAULT_PEER_PORT, parsePeerTarget } from '../../rpc/dial.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { isMachineReachable } from '../../rpc/reachability.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 
 const POLL_INTERVAL_MS = 2_000;
-/** Long enough for a VPN to connect on demand. */
-const CONNECT_TIMEOUT_MS = 5_000;
 
 /** A node, or a machine that is becoming one. */
 export interface NamedNodeAddress {
   name: string;
   address: string;
+}
+
+export interface ClusterNode extends NamedNodeAddress {
+  isAlive: boolean;
+  isVoter: boolean;
+  isWitness: boolean;
 }
 
 /**
@@ -26,7 +29,7 @@ export async function fetchClusterNodes(
   peers: readonly string[],
   tls: TlsMaterial,
   signal: AbortSignal,
-): Promise<(NamedNodeAddress & { isAlive: boolean; isVoter: boolean })[]> {
+): Promise<ClusterNode[]> {
   const failures: string[] = [];
   for (const peer of peers) {
     const connection = connectToPeer(parsePeerTarget(peer), { tls });
@@ -36,11 +39,12 @@ export async function fetchClusterNodes(
       const reportsVoters = nodes.some(({ voter }) => voter);
       return nodes
         .filter(({ state }) => state !== 'left')
-        .map(({ name, address, state, voter }) => ({
+        .map(({ name, address, state, voter, witness }) => ({
           name,
           address,
           isAlive: state === 'alive',
           isVoter: voter || !reportsVoters,
+          isWitness: witness,
         }));
     } catch (thrown) {
       signal.throwIfAborted();
@@ -52,18 +56,6 @@ export async function fetchClusterNodes(
   throw new CoveyError('unavailable', `Cannot reach any node of the cluster:\n  ${failures.join('\n  ')}`, {
     hint: 'Check that an existing node is running and that this machine can reach its port 7700. A new node needs it to join.',
   });
-}
-
-/**
- * Returns the first of a machine's addresses at which the CLI can reach the API port, or undefined
- * if there is none. The peer does not have to be running yet.
- */
-export async function findReachableAddress(
-  addresses: readonly string[],
-  { port = DEFAULT_PEER_PORT, timeoutMs = CONNECT_TIMEOUT_MS }: { port?: number; timeoutMs?: number } = {},
-): Promise<string | undefined> {
-  for (const address of addresses) if (await isMachineReachable(address, port, timeoutMs)) return address;
-  return undefined;
 }
 
 /**

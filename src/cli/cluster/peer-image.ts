@@ -11,6 +11,7 @@ import { runInstaller } from './installer.ts';
 import type { InspectedMachine } from './inventory.ts';
 import type { PlannedSetupStep, SetupProgressListener } from './reporter.ts';
 import { asRoot, type SshMachine, sshArguments } from './ssh.ts';
+import { sshSessionOptions } from './ssh-session.ts';
 
 /** Gives a machine the peer's image. The machine must have covey's files and Docker. */
 export type SharedPeerImage = (target: InspectedMachine, onProgress: SetupProgressListener) => Promise<void>;
@@ -56,7 +57,8 @@ export function sharePeerImage(
 }
 
 async function downloadImage({ target }: SshMachine, signal: AbortSignal): Promise<Uint8Array> {
-  const { failed, stdout, stderr } = await execa('ssh', sshArguments(target, asRoot(SAVE_IMAGE)), {
+  const args = sshArguments(target, asRoot(SAVE_IMAGE), await sshSessionOptions(target, signal));
+  const { failed, stdout, stderr } = await execa('ssh', args, {
     env: loadFullEnvironment(),
     stdin: 'ignore',
     encoding: 'buffer',

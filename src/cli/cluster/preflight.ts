@@ -1,4 +1,4 @@
-import { GIB } from '../../lib/bytes.ts';
+import { formatGib, GIB } from '../../lib/bytes.ts';
 import { nodePorts } from '../../lib/node-ports.ts';
 import type { MachineFacts } from './facts.ts';
 import { NOT_ROOT_PROBLEM } from './ssh.ts';
@@ -13,7 +13,7 @@ export interface PreflightOptions {
   zone?: string | undefined;
   isWitness?: boolean | undefined;
   /** The current nodes of the cluster. */
-  nodes: readonly { name: string; address: string; isVoter?: boolean }[];
+  nodes: readonly { name: string; address: string }[];
   /**
    * The digest of the cluster's CA certificate, as inspect.sh computes it. Undefined if there is no CA
    * yet.
@@ -34,13 +34,13 @@ export interface PreflightResult {
   problems: string[];
 }
 
-/** The space for images and Docker's own data, in addition to the volume store. */
-const DOCKER_SPACE_BYTES = 4 * GIB;
+/** The space for images and Docker's own data, in addition to the volume store. install.sh reserves the same. */
+const DOCKER_SPACE_BYTES = 6 * GIB;
 /** A witness has only covey's own images. */
 const WITNESS_DOCKER_SPACE_BYTES = 3 * GIB;
 /** The default of `install.sh --witness`, and the smallest store that it creates. */
 export const WITNESS_STORE_BYTES = GIB / 4;
-/** With this much free space, the volume store gets 7 GiB. */
+/** With this much free space, the volume store gets at least 2 GiB. */
 const MIN_FREE_BYTES = 10 * GIB;
 /** The same limit that `covey doctor` applies to the clocks of nodes. */
 const MAX_CLOCK_SKEW_SECONDS = 30;
@@ -63,23 +63,11 @@ export function runPreflightChecks(facts: MachineFacts, options: PreflightOption
     addressProblem(name, address, facts, options),
     zoneProblem(options),
     clockProblem(facts, options),
-    isUnused ? diskProblem(facts, options) : undefined,
+    ...(isUnused ? diskProblems(facts, options) : []),
     facts.hasBtrfs
       ? undefined
       : 'The kernel does not support BTRFS. Install one that does, such as linux-image-amd64.',
     ...(isUnused ? portProblems(facts) : []),
-    // A machine that rejoins the cluster may itself be the unreachable node.
-    ...facts.unreached
-      .filter((endpoint) => !endpoint.startsWith(`${address}:`))
-      // Only a voter listens on Consul's server port.
-      .filter(
-        (endpoint) =>
-          !options.nodes.some((node) => node.isVoter === false && endpoint === `${node.address}:8300`),
-      )
-      .map(
-        (endpoint) =>
-          `The machine cannot reach the node at ${endpoint}. Open that port in the firewalls (docs/guides/network.md).`,
-      ),
   ];
   return { name, address, isNode, problems: problems.filter((each) => each !== undefined) };
 }
@@ -166,13 +154,26 @@ function clockProblem(
   return `The machine's clock is ${Math.round(Math.abs(ahead))} s ${direction} the local clock. Run \`timedatectl set-ntp true\` on the machine whose clock is wrong.`;
 }
 
-function diskProblem({ free, hasStore }: MachineFacts, { storeSize, isWitness }: PreflightOptions): Problem {
+function diskProblems(
+  { free, hasStore, imageDisks }: MachineFacts,
+  { storeSize, isWitness }: PreflightOptions,
+): Problem[] {
   const forDocker = isWitness ? WITNESS_DOCKER_SPACE_BYTES : DOCKER_SPACE_BYTES;
   const forStore = storeSize ?? (isWitness ? WITNESS_STORE_BYTES : MIN_FREE_BYTES - DOCKER_SPACE_BYTES);
   const needed = forDocker + (hasStore ? 0 : forStore);
-  if (free >= needed) return undefined;
-  const [freeGib, neededGib] = [free, needed].map((bytes) => (bytes / GIB).toFixed(1));
-  return `/var/lib has ${freeGib} GiB free, but the node needs ${neededGib} GiB. Free up disk space, or set a smaller \`--store-size\`.`;
+  const fix =
+    free > forDocker ? 'Free up disk space, or set a smaller `--store-size`.' : 'Free up disk space.';
+  return [
+    free >= needed
+      ? undefined
+      : `/var/lib has ${formatGib(free)} GiB free, but the node needs ${formatGib(needed)} GiB, including ${formatGib(forDocker)} GiB for images. ${fix}`,
+    ...imageDisks
+      .filter((disk) => disk.free < forDocker)
+      .map(
+        (disk) =>
+          `${disk.path} has ${formatGib(disk.free)} GiB free, but the node needs ${formatGib(forDocker)} GiB for images. Free up space on that disk, or enlarge it.`,
+      ),
+  ];
 }
 
 function portProblems({ listening }: MachineFacts): string[] {

@@ -15,9 +15,11 @@ export interface PlannedSetupStep {
   isDone: boolean;
 }
 
+type MachineFindings = PreflightResult & { publicAddress: string | undefined; warnings: readonly string[] };
+
 /** Prints the progress of `covey cluster` as text, or as one JSON object per line. */
 export interface SetupReporter {
-  machine(facts: MachineFacts, preflight: PreflightResult): void;
+  machine(facts: MachineFacts, findings: MachineFindings): void;
   plan(steps: readonly PlannedSetupStep[], problems: readonly string[]): void;
   /** Reports progress that belongs to no step. */
   note(message: string): void;
@@ -38,13 +40,19 @@ export function createSetupReporter(json: boolean, node?: string): SetupReporter
     json ? printJson({ node, ...object }) : print(prefix + line);
   return {
     note: (message) => emit(sanitizeLine(message), { detail: sanitizeLine(message) }),
-    machine: ({ title, arch, free, containers }, { name, address, isNode }) => {
-      if (json) return;
+    machine: ({ title, arch, free, containers }, { name, address, isNode, publicAddress, warnings }) => {
+      if (json) {
+        // Scripts parse the output of `--dry-run --json` as one object.
+        for (const each of warnings) process.stderr.write(`warning: ${sanitizeLine(`${name}: ${each}`)}\n`);
+        return;
+      }
       const warning = isNode ? undefined : publicAddressWarning(address);
       const gib = (free / 1024 ** 3).toFixed(1);
       const already = isNode ? ', already a node' : '';
       print(`${name} (${address}): ${sanitizeLine(title)}, ${arch}, ${gib} GiB free${already}`);
+      if (publicAddress !== undefined) print(`  public address: ${publicAddress}`);
       if (warning !== undefined) print(`  warning: ${warning}`);
+      for (const each of warnings) print(`  warning: ${sanitizeLine(each)}`);
       const foreign = containers.filter((each) => !each.startsWith('covey-'));
       if (foreign.length > 0 && !isNode)
         print(`  existing containers are not changed: ${foreign.join(', ')}`);

@@ -14,20 +14,23 @@ import {
   valuesPerMachine,
 } from './candidates.ts';
 import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './cluster-ca.ts';
+import { type ConnectivityOptions, testConnectivity } from './connectivity.ts';
 import { archiveNodeFiles, type NodeFiles } from './files.ts';
-import { type ClusterFirewall, findClusterFirewall } from './firewall/joining.ts';
+import { findClusterFirewall } from './firewall/joining.ts';
 import { sshDestinationOf } from './inventory.ts';
 import { fetchClusterNodes } from './join.ts';
 import { onAllMachines } from './parallel.ts';
 import { sharePeerImage } from './peer-image.ts';
+import { findPullLimitProblems } from './pull-limit.ts';
 import { createSetupReporter, type SetupReporter } from './reporter.ts';
 import { createSshMachine, sshHostOf } from './ssh.ts';
-import { planNodeSetup } from './steps.ts';
+import { isRunningNode, planNodeSetup } from './steps.ts';
 
 /** Options of `covey cluster init` and `add`. */
 export interface NodeSetupOptions {
   name?: string;
   address?: string;
+  identity?: string;
   storeSize?: string;
   zone?: string;
   witness?: boolean;
@@ -50,6 +53,7 @@ interface SetupContext {
   /** The peers that the CLI has saved. */
   peers: readonly string[];
   nodes: Awaited<ReturnType<typeof fetchClusterNodes>>;
+  members: ConnectivityOptions['members'];
   files: NodeFiles;
   signal: AbortSignal;
 }
@@ -83,11 +87,20 @@ export async function setUpNodes(
     existingCa,
     peers,
     nodes,
+    members: await liveMembers(cluster, nodes),
     files: await archiveNodeFiles(),
     signal,
   };
-  const firewall = await findFirewall(context);
-  const machines = planMachines(await inspectAll(requests, context, { testsPorts: !firewall }), context);
+  const firewall = await findClusterFirewall(
+    context.members.map(({ machine }) => machine),
+    // Scripts parse the output of `--dry-run --json` as one object.
+    (message) => process.stderr.write(`warning: ${sanitizeLine(message)}\n`),
+    signal,
+  );
+  const machines = planMachines(
+    await inspectAll(requests, context, { skipsNodePorts: firewall !== undefined }),
+    context,
+  );
 
   const createCaStep = {
     name: 'authority',
@@ -109,7 +122,7 @@ export async function setUpNodes(
   if (firewall) {
     // The machines cannot test the nodes' ports until they are admitted, which expires if they do not join.
     for (const { address } of machines) await firewall.admit(address);
-    assertNoProblems(action, await inspectAll(requests, context, { testsPorts: true }));
+    assertNoProblems(action, await inspectAll(requests, context, { skipsNodePorts: false }));
   }
   // The CLI saves its first peer after the email is stored, so a resumed run asks only if it has to.
   const asksForEmail = peers.length === 0 && options.certificates !== 'internal' && !options.json;
@@ -159,44 +172,66 @@ function parseRequests(targets: readonly string[], options: NodeSetupOptions): M
   }));
 }
 
-async function findFirewall({ cluster, nodes, signal }: SetupContext): Promise<ClusterFirewall | undefined> {
-  const targets = await Promise.all(
-    nodes.filter(({ isAlive }) => isAlive).map((node) => sshDestinationOf(cluster, node)),
+function liveMembers(cluster: string, nodes: SetupContext['nodes']): Promise<SetupContext['members']> {
+  return Promise.all(
+    nodes
+      .filter(({ isAlive }) => isAlive)
+      .map(async (node) => ({ ...node, machine: createSshMachine(await sshDestinationOf(cluster, node)) })),
   );
-  // Scripts parse the output of `--dry-run --json` as one object.
-  const warn = (message: string) => process.stderr.write(`warning: ${sanitizeLine(message)}\n`);
-  return findClusterFirewall(targets.map(createSshMachine), warn, signal);
 }
 
 /** Returns the machines with all their problems. The cluster's first node comes first. */
 async function inspectAll(
   requests: readonly MachineRequest[],
   context: SetupContext,
-  { testsPorts }: { testsPorts: boolean },
+  { skipsNodePorts }: { skipsNodePorts: boolean },
 ): Promise<Candidate[]> {
-  const { action, options, existingCa, nodes, signal } = context;
+  const { action, options, existingCa, nodes, members, peers, signal } = context;
   const common = {
     nodes,
     isWitness: options.witness,
     caDigest: existingCa?.digest,
-    liveAddresses: nodes.flatMap(({ isAlive, address }) => (isAlive && testsPorts ? [address] : [])),
-    needsApi: action !== 'upgrade',
     onWait: options.dryRun ? undefined : createSetupReporter(options.json).note,
   };
   const inspected = await onAllMachines(requests, ({ machine, ...request }) =>
     inspectCandidate(machine, { ...common, ...request }, signal),
   );
+  const connectivity = {
+    members,
+    skipsNodePorts,
+    isWitness: options.witness === true,
+    needsApi: action !== 'upgrade',
+    savedAddresses: peers.map(sshHostOf),
+  };
+  const [tested, pullProblems] = await Promise.all([
+    testConnectivity(inspected, connectivity, signal),
+    checkPullLimit(inspected, context),
+  ]);
   const rank = ({ address }: Candidate) => (address === existingCa?.firstNodeAddress ? 0 : 1);
-  return inspected
+  return tested
     .toSorted((a, b) => rank(a) - rank(b))
     .map((candidate, index, all) => ({
       ...candidate,
       problems: [
         ...candidate.problems,
+        ...(pullProblems.get(candidate.machine.target) ?? []),
         ...findClusterConflicts(index === 0 ? action : 'add', candidate.facts, candidate, context),
         ...findDuplicates(candidate, all.slice(0, index)),
       ],
     }));
+}
+
+/** An upgrade is not checked, because Docker's build cache may have the images that seem to be missing. */
+function checkPullLimit(
+  candidates: readonly Candidate[],
+  { action, files, signal }: SetupContext,
+): ReturnType<typeof findPullLimitProblems> {
+  const toInstall = candidates.filter(
+    ({ facts }) => action !== 'upgrade' && facts.isRoot && !isRunningNode(facts),
+  );
+  const hasPeerImage = (arch: string) =>
+    candidates.some(({ facts }) => facts.arch === arch && facts.image === files.digest);
+  return findPullLimitProblems(toInstall, hasPeerImage, signal);
 }
 
 function planMachines(candidates: readonly Candidate[], context: SetupContext): PlannedMachine[] {
@@ -206,7 +241,7 @@ function planMachines(candidates: readonly Candidate[], context: SetupContext): 
   const existingAddresses = action === 'add' ? nodes.map(({ address }) => address) : peers.map(sshHostOf);
   const toPeer = (address: string) => `${address}:${DEFAULT_PEER_PORT}`;
   return candidates.map((candidate, index) => {
-    const { machine, facts, name, address, cliAddress, zone } = candidate;
+    const { machine, facts, name, address, cliAddress, publicAddress, zone } = candidate;
     const earlier = candidates.slice(0, index);
     const isOther = (each: string) => each !== address && each !== cliAddress;
     // If the CLI reaches the new node at a different address than the nodes do, assume the same for
@@ -221,6 +256,8 @@ function planMachines(candidates: readonly Candidate[], context: SetupContext): 
       facts,
       node: { name, address },
       cliAddress,
+      publicAddress,
+      identity: options.identity,
       files,
       sharedImage,
       zone,

@@ -1,9 +1,12 @@
+import { lookup } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
+import type { Readable } from 'node:stream';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { lastLines, runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
+import { readSshConfig, sshSessionOptions } from './ssh-session.ts';
 
 /**
  * A machine that the CLI reaches through the local `ssh`, with the user's configuration and keys.
@@ -23,7 +26,7 @@ interface CallOptions {
   /** Names the command at the start of an error message. */
   label: string;
   signal: AbortSignal;
-  input?: string | Uint8Array;
+  input?: string | Uint8Array | Readable;
   /** Receives the command's output line by line. If it is set, `run` returns no output. */
   onLine?: (line: string) => void;
   /** Runs the command as the SSH user if sudo is not available. */
@@ -62,10 +65,26 @@ export function sshArguments(
   return [...options, target, argv.map(shellQuote).join(' ')];
 }
 
-/** Like `createSshLogin`, but runs all commands as root. */
+/** Like `createSshLogin`, but runs all commands as root, with the keys and connections of the session. */
 export function createSshMachine(target: string): SshMachine {
-  const login = createSshLogin(target);
-  return { target, run: (argv, options) => login.run(asRoot(argv, options.allowsAnyUser), options) };
+  assertSshDestination(target);
+  return {
+    target,
+    run: async (argv, options) => {
+      const login = createSshLogin(target, await sshSessionOptions(target, options.signal));
+      return login.run(asRoot(argv, options.allowsAnyUser), options);
+    },
+  };
+}
+
+function assertSshDestination(target: string): void {
+  const hasPort = /:\d+$/.test(target);
+  // ssh accepts an IPv6 address only without brackets and without a port.
+  const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));
+  if (isMachine || isIPv6(target.replace(USER, ''))) return;
+  throw new CoveyError('invalid', `${JSON.stringify(target)} is not a valid SSH destination.`, {
+    hint: 'Use the form `root@server1`, or `ssh://root@server1:2222` for another port.',
+  });
 }
 
 /**
@@ -74,14 +93,7 @@ export function createSshMachine(target: string): SshMachine {
  * @throws CoveyError `invalid` if `target` is not a valid SSH destination
  */
 export function createSshLogin(target: string, extraOptions: readonly string[] = []): SshMachine {
-  const hasPort = /:\d+$/.test(target);
-  // ssh accepts an IPv6 address only without brackets and without a port.
-  const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));
-  if (!isMachine && !isIPv6(target.replace(USER, ''))) {
-    throw new CoveyError('invalid', `${JSON.stringify(target)} is not a valid SSH destination.`, {
-      hint: 'Use the form `root@server1`, or `ssh://root@server1:2222` for another port.',
-    });
-  }
+  assertSshDestination(target);
   return {
     target,
     run: async (argv, { label, signal, input = '', onLine }) => {
@@ -113,10 +125,22 @@ export function createSshLogin(target: string, extraOptions: readonly string[] =
   };
 }
 
-/** Returns the host that `ssh` connects to. The target may be an alias in its configuration. */
-export async function resolveSshHost(target: string, signal: AbortSignal): Promise<string> {
-  const { stdout } = await runCommand('ssh', ['-G', target], { env: loadFullEnvironment(), signal });
-  return /^hostname (.+)$/m.exec(stdout)?.[1] ?? sshHostOf(target);
+/** Where `ssh` connects to. */
+export interface SshHost {
+  /** Undefined if the host has no IPv4 address that the CLI can resolve. */
+  address: string | undefined;
+  /** False with a proxy or another port than 22, because the address may then be that of a gateway. */
+  isDirect: boolean;
+}
+
+/** The target may be an alias in the configuration of `ssh`. */
+export async function resolveSshHost(target: string, signal: AbortSignal): Promise<SshHost> {
+  const configured = await readSshConfig(target, signal);
+  const [host = sshHostOf(target)] = configured('hostname');
+  // A failed lookup is ignored: the name may resolve only on an SSH proxy.
+  const resolved = isIPv6(host) ? undefined : await lookup(host, { family: 4 }).catch(() => undefined);
+  const hasProxy = [...configured('proxycommand'), ...configured('proxyjump')].length > 0;
+  return { address: resolved?.address, isDirect: !hasProxy && configured('port').includes('22') };
 }
 
 /** Patterns in the error messages of `ssh`, with a hint for each. */
@@ -131,9 +155,13 @@ const HINTS: readonly [RegExp, (target: string) => string][] = [
     (target) => `Run \`ssh ${target}\` once, compare the fingerprint, and accept the host key.`,
   ],
   [
+    /UNPROTECTED PRIVATE KEY FILE/,
+    () => 'ssh ignores a key that other users can read. Run `chmod 600 KEY` on the file that it names.',
+  ],
+  [
     /Permission denied|Too many authentication failures/,
     (target) =>
-      `Install your key with \`ssh-copy-id ${target}\`. If the key has a passphrase, run \`ssh-add\` first. covey does not prompt for passwords.`,
+      `Load your key with \`ssh-add KEY\`, pass it with \`--identity KEY\` if the command has that option, or install it with \`ssh-copy-id ${target}\`. A key with a passphrase needs \`ssh-add\`, because covey does not prompt for passwords.`,
   ],
   [/Could not resolve/, () => 'Check the host name, or use the IP address, such as `root@10.0.0.1`.'],
   [

@@ -2,6 +2,7 @@ import { saveCluster } from '../clusters.ts';
 import type { ClusterCa } from './cluster-ca.ts';
 import type { MachineFacts } from './facts.ts';
 import type { NodeFiles } from './files.ts';
+import { saveIdentity } from './identities.ts';
 import { copyNodeFiles, NODE_INSTALL_DIR, runInstaller } from './installer.ts';
 import { saveSshDestination } from './inventory.ts';
 import { type NamedNodeAddress, waitUntilNodeHealthy } from './join.ts';
@@ -19,6 +20,10 @@ export interface NodeSetup {
   node: NamedNodeAddress;
   /** The address at which the CLI reaches the node. */
   cliAddress: string;
+  /** Stored as the node's `publicAddresses`, unless it has that setting. */
+  publicAddress?: string | undefined;
+  /** The key file from `--identity`. */
+  identity?: string | undefined;
   /** The addresses of the cluster's other nodes. */
   otherAddresses: readonly string[];
   /** The peers to save for the CLI, as `host:port`. */
@@ -53,6 +58,8 @@ export function planNodeSetup({
   facts,
   node,
   cliAddress,
+  publicAddress,
+  identity,
   otherAddresses,
   peers,
   files,
@@ -96,6 +103,7 @@ export function planNodeSetup({
           // The first node of a cluster elects itself leader.
           ...(otherAddresses.length === 0 ? ['--expect', '1'] : []),
           ...(storeSize === undefined ? [] : ['--store-size', storeSize]),
+          ...(publicAddress === undefined ? [] : ['--public-address', publicAddress]),
         ];
         await runInstaller(machine, [...(keepsIdentity ? [] : options), ...settings, '--start'], {
           onProgress,
@@ -117,6 +125,7 @@ export function planNodeSetup({
       run: async (ca) => {
         await saveCluster({ name: cluster, peers, keys: await ca.operator() });
         await saveSshDestination(cluster, node.name, machine.target);
+        if (identity !== undefined) await saveIdentity(cluster, identity);
       },
     },
   ];

@@ -6,19 +6,12 @@ import { gunzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { listCandidateAddresses } from '../../../src/cli/cluster/candidates.ts';
 import { clusterCaDir, createClusterCa, openClusterCa } from '../../../src/cli/cluster/cluster-ca.ts';
 import { archiveNodeFiles } from '../../../src/cli/cluster/files.ts';
-import {
-  fetchClusterNodes,
-  findReachableAddress,
-  waitUntilNodeHealthy,
-} from '../../../src/cli/cluster/join.ts';
+import { fetchClusterNodes, waitUntilNodeHealthy } from '../../../src/cli/cluster/join.ts';
 import { createSshMachine, resolveSshHost } from '../../../src/cli/cluster/ssh.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';
-import { createCleanup } from '../peer/support.ts';
-import { unresponsivePort } from '../peer/unresponsive-port.ts';
 import { certificates, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
@@ -51,7 +44,7 @@ describe('commands over SSH', () => {
 
   it('receive their arguments and input unchanged, and report their output and failure', async () => {
     await useSshConfig(await readFile(sshd.config, 'utf8'));
-    expect(await resolveSshHost('root@bench', signal)).toBe('127.0.0.1');
+    expect(await resolveSshHost('root@bench', signal)).toEqual({ address: '127.0.0.1', isDirect: false });
     const machine = createSshMachine('root@bench');
     const argv = ['sh', '-c', 'printf "%s|" "$@"; cat', 'sh', "it's", '$HOME *', 'two\nlines'];
     expect(await machine.run(argv, { label: 'it', signal, input: 'the input' })).toBe(
@@ -224,24 +217,7 @@ describe('the connection to a node', () => {
     );
   });
 
-  it('selects the first reachable address, even before the peer runs', async () => {
-    const cleanup = createCleanup();
-    try {
-      const port = await unresponsivePort(cleanup);
-      expect(await findReachableAddress(['127.0.0.1'], { port, timeoutMs: 200 })).toBeUndefined();
-      // Nothing listens on 127.0.0.2, but a refused connection shows that the address is reachable.
-      expect(await findReachableAddress(['127.0.0.1', '127.0.0.2'], { port, timeoutMs: 200 })).toBe(
-        '127.0.0.2',
-      );
-    } finally {
-      await cleanup.run();
-    }
-  });
-
   it('includes both addresses in the certificate if the CLI and the nodes use different ones', async () => {
-    expect(await listCandidateAddresses('10.0.0.1', '127.0.0.2')).toEqual(['10.0.0.1', '127.0.0.2']);
-    expect(await listCandidateAddresses('10.0.0.1', '10.0.0.1')).toEqual(['10.0.0.1']);
-    expect(await listCandidateAddresses('10.0.0.1', 'bench.invalid')).toEqual(['10.0.0.1']);
     vi.stubEnv('HOME', directory);
     const ca = await createClusterCa(clusterCaDir('nat'), '10.0.0.1', '');
     const bundle = await ca.bundle({ name: 'a', address: '10.0.0.1', cliAddress: '203.0.113.1' }, []);
@@ -255,8 +231,8 @@ describe('the connection to a node', () => {
     const nodes = [member('1', 'alive'), member('2', 'failed'), member('3', 'left')];
     const { port } = await startFakePeer({ Nodes: async () => ({ nodes }) });
     expect(await fetchClusterNodes([`127.0.0.1:${port}`], await operator('frank'), signal)).toEqual([
-      { name: '1', address: '10.0.0.1', isAlive: true, isVoter: true },
-      { name: '2', address: '10.0.0.2', isAlive: false, isVoter: true },
+      { name: '1', address: '10.0.0.1', isAlive: true, isVoter: true, isWitness: false },
+      { name: '2', address: '10.0.0.2', isAlive: false, isVoter: true, isWitness: false },
     ]);
   });
 

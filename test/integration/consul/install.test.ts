@@ -219,3 +219,18 @@ it('install.sh sets up a witness with a small store, and restarts the peer only 
   expect(all).toMatch(/rejected\n#.*\nnode: a\naddress: 127.0.0.1\nwitness: true\nzone: "1"$/);
   expect(exitCode).toBe(0);
 });
+
+it("install.sh stores the public address, but keeps an operator's value", async () => {
+  const { all, exitCode } = await onMachine(`
+    install --name a --address 127.0.0.1 --public-address 203.0.113.1 > /dev/null
+    grep public /etc/covey/covey.yml
+    sed -i 's/^publicAddresses.*/publicAddresses: []/' /etc/covey/covey.yml
+    install --public-address 203.0.113.2 > /dev/null
+    grep public /etc/covey/covey.yml
+    install --public-address '203.0.113.2]' || true
+  `);
+  expect(all).toContain(
+    'publicAddresses: [203.0.113.1]\npublicAddresses: []\ninstall: `--public-address` must be an IPv4 address.',
+  );
+  expect(exitCode).toBe(0);
+});

@@ -204,3 +204,16 @@ it('doctor warns while the file of the store is sparse', async () => {
     await store.dispose();
   }
 });
+
+it.each([
+  [20, 10_035],
+  [7, 2048],
+])('with %i GiB free, the default store leaves space for Docker and has %i MiB', async (gib, mib) => {
+  const { all } = await onSmallMachine(`
+    printf '#!/bin/sh\\necho; echo disk 0 0 ${gib * 1024 ** 3}' > /usr/local/bin/df
+    printf '#!/bin/sh\\necho not supported; exit 1' > /usr/local/bin/fallocate
+    chmod +x /usr/local/bin/df /usr/local/bin/fallocate
+    PATH=/usr/local/bin:$PATH /mnt/covey/node/install.sh --storage-only
+  `);
+  expect(all).toContain(`Created a BTRFS volume store of ${mib} MiB`);
+});

@@ -5,6 +5,7 @@ import { runCommand } from '../../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { type SshMachine, sshArguments } from '../ssh.ts';
+import { sshSessionOptions } from '../ssh-session.ts';
 
 export interface FirewallPlan {
   /** `nftables` or `ufw`. */
@@ -73,8 +74,9 @@ export async function applyFirewall(
 ): Promise<void> {
   try {
     await runScript(machine, ['try', ...exceptions], signal);
-    // A shared connection from the user's SSH configuration would pass any firewall.
-    await runCommand('ssh', sshArguments(machine.target, ['true'], ['-o', 'ControlPath=none']), {
+    // A shared connection would pass any firewall.
+    const options = await sshSessionOptions(machine.target, signal, { isShared: false });
+    await runCommand('ssh', sshArguments(machine.target, ['true'], options), {
       env: loadFullEnvironment(),
       signal,
       label: 'A new SSH connection',

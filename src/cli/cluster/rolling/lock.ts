@@ -4,6 +4,7 @@ import { execa } from 'execa';
 import { loadFullEnvironment } from '../../../config/cli-environment.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { asRoot, sshArguments, sshConnectionError } from '../ssh.ts';
+import { sshSessionOptions } from '../ssh-session.ts';
 
 const BUSY_STATUS = 75;
 const HEARTBEAT_MS = 10_000;
@@ -31,7 +32,8 @@ export function createRollingLock(targets: readonly string[], signal: AbortSigna
   const held = new Map<string, () => void>();
 
   async function acquireOn(target: string): Promise<void> {
-    const session = execa('ssh', sshArguments(target, asRoot(HOLD_LOCK)), {
+    const options = await sshSessionOptions(target, signal);
+    const session = execa('ssh', sshArguments(target, asRoot(HOLD_LOCK), options), {
       env: loadFullEnvironment(),
       cancelSignal: signal,
       reject: false,

@@ -56,7 +56,7 @@ it('parses the output of inspect.sh, and rejects other output', () => {
     files: '',
     docker: '',
     containers: [],
-    unreached: [],
+    imageDisks: [],
     consul: 'open',
     canSecureConsul: false,
     dockerVariant: '',
@@ -124,14 +124,19 @@ const cases: [string, Partial<MachineFacts>, Partial<PreflightOptions>][] = [
   ['clock is 60 s ahead of the local clock', { clock: 1061 }, {}],
   ['clock is 98 s behind the local clock', { clock: 900 }, {}],
   ['has 9.9 GiB free, but the node needs 10.0', { free: 9.9 * GIB }, {}],
-  ['has 40.0 GiB free, but the node needs 54.0', {}, { storeSize: 50 * GIB }],
+  ['has 40.0 GiB free, but the node needs 56.0', {}, { storeSize: 50 * GIB }],
   ['The kernel does not support BTRFS', { hasBtrfs: false }, {}],
   ['Port 80 is in use by nginx', { listening: [{ port: 80, program: 'nginx' }] }, {}],
   ['Port 7756 is in use by java', { listening: [{ port: 7756, program: 'java' }] }, {}],
   ['Port 8503 is in use by java', { listening: [{ port: 8503, program: 'java' }] }, {}],
   ['Docker is installed as a snap', { dockerVariant: 'snap' }, {}],
   ['Docker uses `userns-remap`', { dockerVariant: 'userns-remap' }, {}],
-  ['The machine cannot reach the node at 10.0.0.9:8300', { unreached: ['10.0.0.9:8300'] }, {}],
+  ['needs 6.0 GiB, including 6.0 GiB for images. Free up disk space.', { free: 5 * GIB, hasStore: true }, {}],
+  [
+    '/var/lib/docker has 2.0 GiB free, but the node needs 6.0 GiB for images',
+    { imageDisks: parseMachineFacts('a', `${FRESH}imageDisk=2097152 /var/lib/docker`).imageDisks },
+    {},
+  ],
 ];
 test.each(cases)('reports the problem: %s', (problem, facts, overrides) => {
   const { problems } = runPreflightChecks({ ...fresh, ...facts }, { ...options, ...overrides });
@@ -140,11 +145,10 @@ test.each(cases)('reports the problem: %s', (problem, facts, overrides) => {
 
 it.each([
   ['a clock that is 30 s off', { clock: 1031 }, {}],
-  ['a small disk that already has a volume store', { free: 5 * GIB, hasStore: true }, {}],
-  ['a small store on a small disk', { free: 5 * GIB }, { storeSize: GIB }],
+  ['a small disk that already has a volume store', { free: 6 * GIB, hasStore: true }, {}],
+  ['a small store on a small disk', { free: 7 * GIB }, { storeSize: GIB }],
   ['a port that no node needs', { listening: [{ port: 5432, program: 'postgres' }] }, {}],
   ['a distribution that is derived from Ubuntu', { systems: ['linuxmint', 'ubuntu', 'debian'] }, {}],
-  ['a rejoining node that cannot reach its own port', { unreached: ['10.0.0.1:7700'] }, { nodes: [node] }],
 ])('reports no problem for %s', (_, facts, overrides) => {
   expect(runPreflightChecks({ ...fresh, ...facts }, { ...options, ...overrides }).problems).toEqual([]);
 });
@@ -160,13 +164,5 @@ it('a witness needs less disk space than another node', () => {
 it.each(['', 'a b', '-a', 'a\nwitness: true', 'z'.repeat(64)])('rejects the zone %j', (zone) => {
   expect(runPreflightChecks(fresh, { ...options, zone }).problems).toEqual([
     expect.stringContaining('is not a valid zone'),
-  ]);
-});
-
-it("does not require Consul's server port on a node that is not a voter", () => {
-  const facts = { ...fresh, unreached: ['10.0.0.9:8300', '10.0.0.9:8301'] };
-  const nodes = [{ name: 'server0', address: '10.0.0.9', isVoter: false }];
-  expect(runPreflightChecks(facts, { ...options, nodes }).problems).toEqual([
-    expect.stringContaining(':8301'),
   ]);
 });

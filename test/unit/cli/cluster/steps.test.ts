@@ -3,6 +3,7 @@ import { findClusterConflicts, unreachableApiProblem } from '../../../../src/cli
 import type { ClusterCa } from '../../../../src/cli/cluster/cluster-ca.ts';
 import { parseMachineFacts } from '../../../../src/cli/cluster/facts.ts';
 import { type NodeSetup, planNodeSetup } from '../../../../src/cli/cluster/steps.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const services = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
 const running = {
@@ -131,4 +132,29 @@ it('passes the zone and the witness option to the installer, also on a running n
     done: ['files'],
     calls: [[joinScript, '--same --zone rack2 --witness --start', '']],
   });
+});
+
+it('passes the public address to the installer of a new node', async () => {
+  const setup = { publicAddress: '203.0.113.1', facts: { ...running, containers: [] } };
+  expect((await planAndInstall(setup)).calls).toEqual([
+    [joinScript, '--expect 1 --public-address 203.0.113.1 --start', 'the bundle'],
+  ]);
+});
+
+it.each([
+  ['Error response from daemon: toomanyrequests: You have reached your pull rate limit.', true],
+  ['error from registry: You have reached your unauthenticated pull rate limit.', true],
+  ['unexpected status from GET request to https://registry-1.docker.io/v2/a: 429 Too Many Requests', true],
+  ['E: Failed to fetch http://mirror.invalid/docker.io_26.deb  429 Too Many Requests', false],
+])('an installation that fails with %j suggests `docker login`: %s', async (line, isLimit) => {
+  const run: NodeSetup['machine']['run'] = async (_, { onLine }) => {
+    onLine?.(line);
+    throw new CoveyError('failed', 'The installer failed.');
+  };
+  await expect(planAndInstall({ isUpgrade: true, machine: { target: 'root@a', run } })).rejects.toMatchObject(
+    {
+      message: 'The installer failed.',
+      hint: isLimit ? expect.stringContaining('`docker login`') : undefined,
+    },
+  );
 });
