@@ -9,6 +9,8 @@ const DRIVER = fileURLToPath(new URL('./lexicon-driver.py', import.meta.url));
 
 const BASE_TIMEOUT_MS = 20_000;
 const TIMEOUT_PER_ITEM_MS = 2_000;
+/** Hetzner applies each change as an asynchronous action, which Lexicon waits for. */
+const HETZNER_TIMEOUT_PER_CHANGE_MS = 15_000;
 
 /** Cloudflare reports its automatic TTL, which is 300 s, as 1. */
 const CLOUDFLARE_AUTOMATIC_TTL = { reported: 1, seconds: 300 };
@@ -33,14 +35,14 @@ export function createLexiconProvider(
 ): DnsProvider {
   async function call(
     request: object,
-    items: number,
+    extraTimeoutMs: number,
     signal: AbortSignal,
   ): Promise<z.output<typeof responseSchema>> {
     const { stdout } = await runCommand(python, [...args, '-I', DRIVER], {
       input: JSON.stringify({ ...request, zone, provider, credentials }),
       // Only the stored credentials may be used, and not the role of one machine.
       env: { AWS_EC2_METADATA_DISABLED: 'true', AWS_DEFAULT_REGION: 'us-east-1' },
-      timeoutMs: BASE_TIMEOUT_MS + items * TIMEOUT_PER_ITEM_MS,
+      timeoutMs: BASE_TIMEOUT_MS + extraTimeoutMs,
       redact: credentialRedactor(credentials),
       label: `Lexicon (${provider})`,
       signal,
@@ -54,7 +56,7 @@ export function createLexiconProvider(
 
   return {
     read: async (ids, signal) => {
-      const lists = await call({ read: ids }, ids.length, signal);
+      const lists = await call({ read: ids }, ids.length * TIMEOUT_PER_ITEM_MS, signal);
       return ids.map(({ name, type }, index) => {
         const records = lists[index] ?? [];
         const ttl = Math.max(0, ...records.map((record) => secondsOf(record.ttl)));
@@ -66,8 +68,13 @@ export function createLexiconProvider(
       });
     },
     change: async (changes, signal) => {
+      const perChangeMs = provider === 'hetzner' ? HETZNER_TIMEOUT_PER_CHANGE_MS : TIMEOUT_PER_ITEM_MS;
       // Lexicon has one TTL for all records of a session.
-      await call({ changes, ttl: Math.max(...changes.map(({ ttl }) => ttl)) }, changes.length, signal);
+      await call(
+        { changes, ttl: Math.max(...changes.map(({ ttl }) => ttl)) },
+        changes.length * perChangeMs,
+        signal,
+      );
     },
   };
 }
