@@ -142,7 +142,7 @@ test.each([
   60_000,
 );
 
-test.each(['linode4', 'digitalocean'])(
+test.each(['linode', 'linode4', 'digitalocean'])(
   '%s removes an address only from the apex',
   async (name) => {
     const change = { action: 'remove', name: 'covey.test', type: 'A', value: '127.0.0.1', ttl: 30 } as const;

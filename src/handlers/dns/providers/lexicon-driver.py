@@ -28,6 +28,7 @@ APEX_PREFIXES = {
     "digitalocean": "@.",
     "gandi": "@.",
     "hetzner": "@.",
+    "linode": "",
     "linode4": "",
     "ovh": "",
     "powerdns": "",
