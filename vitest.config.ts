@@ -118,6 +118,7 @@ const LONG = [
   'proxy/cluster-settings',
   'proxy/domain-check',
   'proxy/drill',
+  'proxy/first-orders',
   'proxy/hold-bodies',
   'proxy/hold-certificates',
   'proxy/hold-checks',

@@ -23,6 +23,8 @@ export interface Memory {
   operation(app: string): AppOperationState | undefined;
   /** The site certificates that a node has last reported as missing or overdue. */
   faultyCertificates(node: string): readonly Fact<'certificate'>[];
+  /** The hosts for which a node is waiting to order a first certificate. */
+  waitingOrders(node: string): readonly Fact<'order'>[];
   /** The apps whose sites a node has last reported as failing. */
   failingSites(node: string): readonly Fact<'site'>[];
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */

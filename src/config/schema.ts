@@ -150,8 +150,8 @@ export const configSchema = settingsGroup({
      */
     caRoot: pathSetting().optional(),
     /**
-     * Authoritative DNS servers that must return the challenge of a wildcard certificate before the
-     * CA validates it, as `IP` or `IP:PORT`. If empty, covey queries the zone's name servers.
+     * Authoritative DNS servers that must return a site's addresses, or the challenge of a wildcard
+     * certificate, before the CA validates it, as `IP` or `IP:PORT`. If empty, covey queries the zone's name servers.
      */
     nameServers: nameServersSetting().default([]),
   }).prefault({}),

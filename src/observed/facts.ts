@@ -164,6 +164,16 @@ const findingFact = z.object({
 /** A site certificate that is missing (`expiresAt` is 0) or overdue for renewal. */
 const certificateFact = z.object({ app: z.string(), host: z.string(), expiresAt: z.number() });
 
+/** A host without a certificate whose order is waiting until `orderAt`, or for a change in DNS. */
+const orderFact = z.object({
+  host: z.string(),
+  /** Why DNS does not lead to the cluster. Empty if it does. */
+  dns: errorText,
+  /** The CA's error in the last attempt. Empty if there was none. */
+  error: errorText,
+  orderAt: z.number(),
+});
+
 /** The failing URLs of an app's sites on the node. */
 const siteFact = z.object({
   app: z.string(),
@@ -228,6 +238,7 @@ export const factSchemas = {
   saved: savedFact,
   finding: findingFact,
   certificate: certificateFact,
+  order: orderFact,
   site: siteFact,
   notifier: notifierFact,
   receipt: receiptFact,

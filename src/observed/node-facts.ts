@@ -27,6 +27,7 @@ function parseFacts({ entries }: NodeState) {
     saved: all('saved'),
     findings: all('finding'),
     faultyCertificates: all('certificate'),
+    waitingOrders: all('order'),
     failingSites: all('site'),
     notifier: all('notifier')[0],
     receipts: all('receipt'),

@@ -71,7 +71,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const dns = dnsFeature(core, secrets, ingress);
   const floatingIp = floatingIpFeature(core, secrets, ingress);
   const tenants = tenantsFeature(core);
-  const certificates = certificatesFeature(core, dns);
+  const certificates = certificatesFeature(core, dns, ingress, floatingIp);
   const push = pushFeature(core);
   const follow = followFeature(core, access, secrets, push);
   const releases = releasesFeature(core, secrets, tenants, volumes, push);

@@ -5,6 +5,7 @@ import type { Finding } from '../lib/check.ts';
 import type { Applier } from './applier.ts';
 import type { BalanceControl } from './balance.ts';
 import type { CaddyDetour, CaddyRequests } from './caddy/caddy.ts';
+import type { OrderGate } from './certificates/order-gate.ts';
 import type { OutageCertificates } from './outage-page.ts';
 import type { SetReplacements } from './replacements.ts';
 import type { ProxyRoutes } from './routes.ts';
@@ -38,6 +39,7 @@ export interface NodeProxies {
   /** Makes the proxies reload their complete configuration. */
   reload(): void;
   detour: CaddyDetour['detour'];
+  orders: OrderGate;
   outageCertificates: OutageCertificates;
   /** Reports whether HAProxy encrypts its traffic to the other nodes. */
   encryption(): Finding;

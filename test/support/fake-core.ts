@@ -49,7 +49,7 @@ export function fakeCore(directory: string): PeerCore {
     // Any TLS material enables the jobs that copy certificates.
     peers: { port: 7700, tls: { ca: '', cert: '', key: '' } },
     gossip: {},
-    proxies: {},
+    proxies: { orders: {} },
     watched: Object.fromEntries(watched.map((name) => [name, createWatched(undefined)])),
     guards: { lease: { keeper: {} } },
     uncommitted: {},

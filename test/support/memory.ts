@@ -19,6 +19,7 @@ export interface MemoryState {
   leases?: Record<string, ObservedLease>;
   operations?: Record<string, ReturnType<Memory['operation']>>;
   follows?: Record<string, Follow>;
+  waitingOrders?: Record<string, ReturnType<Memory['waitingOrders']>>;
   faultyCertificates?: Record<string, ReturnType<Memory['faultyCertificates']>>;
   failingSites?: Record<string, ReturnType<Memory['failingSites']>>;
   backups?: BackupState;
@@ -52,6 +53,7 @@ export function fakeMemory({ nodes = [], members, records = {}, ...rest }: Memor
     follows: () => new Map(Object.entries(rest.follows ?? {})),
     lease: (node) => rest.leases?.[node],
     operation: (app) => rest.operations?.[app],
+    waitingOrders: (node) => rest.waitingOrders?.[node] ?? [],
     faultyCertificates: (node) => rest.faultyCertificates?.[node] ?? [],
     failingSites: (node) => rest.failingSites?.[node] ?? [],
     backups: () => rest.backups,

@@ -20,6 +20,7 @@ export function mutableMemory(initial: MemoryState): Memory & { becomes(next: Me
     consulHasLeader: () => current.consulHasLeader(),
     lease: (node) => current.lease(node),
     operation: (app) => current.operation(app),
+    waitingOrders: (node) => current.waitingOrders(node),
     faultyCertificates: (node) => current.faultyCertificates(node),
     failingSites: (node) => current.failingSites(node),
     changes: changed.changes,

@@ -16,6 +16,7 @@ import { showToast } from '../ui/toast.tsx';
 const CERTIFICATE_STATES: Readonly<Record<string, StatusLabel>> = {
   valid: { word: t('Valid certificate'), tone: 'ok' },
   pending: { word: t('Not issued yet'), tone: 'busy' },
+  'waiting-for-dns': { word: t('Waiting for DNS'), tone: 'warn' },
   'on-demand': { word: t('Issued on demand'), tone: 'neutral' },
   failed: { word: t('Order failed'), tone: 'bad' },
   'not-renewed': { word: t('Not renewed'), tone: 'warn' },
@@ -34,7 +35,7 @@ export function CertificateState({ certificate }: { certificate: CertificateStat
   );
 }
 
-/** Shows why a certificate is missing. Only staff may retry, and only the peer's own DNS orders. */
+/** Shows why a certificate is missing. Only staff may retry, and only an order that is waiting. */
 export function CertificateProblem({
   certificate: { app, problem, detail, retryAt, dnsChallenge },
 }: {
@@ -53,7 +54,7 @@ export function CertificateProblem({
         actions={
           canAct &&
           !isTenant &&
-          dnsChallenge && (
+          (dnsChallenge || retryAt > 0) && (
             <Button isSmall onClick={confirm}>
               {title}
             </Button>

@@ -1,5 +1,6 @@
 /** The texts of `web/new-app`, `web/variables` and `web/domains`. */
 export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
+  'Waiting for DNS': 'En attente du DNS',
   'Valid certificate': 'Certificat valide',
   'Not issued yet': 'Pas encore émis',
   'Issued on demand': 'Émis à la demande',

@@ -8,7 +8,8 @@ import { formatTable, formatTitledList, formatUtcTime } from '../output.ts';
 
 const help = `
 Shows the certificate that each app's master serves for each HTTPS host, and why
-a wildcard certificate could not be obtained.
+one is missing. covey orders a certificate once the host's DNS records lead to
+the cluster.
 
 Examples:
   covey certificates
@@ -21,7 +22,7 @@ export function certificatesCommand(): Command {
   return new Command('certificates')
     .description('list the TLS certificates of sites')
     .argument('[app]', `${APP_HELP} (default: all apps)`)
-    .option('--retry', 'retry the failed orders of wildcard certificates now')
+    .option('--retry', 'order the missing certificates now, without waiting for DNS or a backoff')
     .addHelpText('after', help)
     .action(async (app = '', { retry }: { retry?: boolean }, command: Command) => {
       if (retry)

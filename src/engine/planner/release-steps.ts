@@ -6,6 +6,7 @@ import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
 import { type AppSettings, isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
 import { isAppStopped, onlyRunningField, stoppedServicesOf } from '../../app/stopped.ts';
+import { wildcardFor } from '../../render/wildcards.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
@@ -49,7 +50,9 @@ export function addCertificates(
   { identity, record }: DeployInput,
   { node, from }: { node: string; from: string },
 ): void {
-  const hosts = validSiteHosts(identity.name, record);
+  const own = validSiteHosts(identity.name, record);
+  // A preview may use the certificate of a wildcard that covers its host.
+  const hosts = record.trial ? [...new Set([...own, ...own.map(wildcardFor)])] : own;
   if (hosts.length > 0)
     steps.add(node, `copy the TLS certificates from ${from}`, { kind: 'certificates', node: from, hosts });
 }

@@ -4,6 +4,8 @@ import { areRelayed, findSharedHosts } from '../../app/shared-hosts.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { previewWildcardsOf } from '../../proxy/certificates/preview-wildcards.ts';
+import { withNextSites } from '../../proxy/cutover/next-sites.ts';
 import type { JobKind } from '../job.ts';
 import { type CERTIFICATE_COPY_TIMES_MS, createCertificateCopySchedule } from './copy-schedule.ts';
 
@@ -14,6 +16,8 @@ export interface CertificateCopyDeps {
   reload: () => void;
   /** Returns when a peer last ordered a host's certificate, which is then copied soon. */
   issuedAt?: (host: string) => number | undefined;
+  /** Whether a master is waiting to order a host's certificate, which is copied soon afterwards. */
+  isWaiting?: (master: string, host: string) => boolean;
   logger: Logger;
   times?: typeof CERTIFICATE_COPY_TIMES_MS;
 }
@@ -24,6 +28,8 @@ interface CertificateCopy {
   master: string;
   hosts: string[];
   isServed: boolean;
+  /** Set if a site has no certificate until the copy has been made. */
+  isUrgent?: boolean;
 }
 
 /**
@@ -37,13 +43,14 @@ export function certificateCopyJobs({
   fetchCertificates,
   reload,
   issuedAt = () => undefined,
+  isWaiting = () => false,
   logger,
   times,
 }: CertificateCopyDeps): JobKind {
   const schedule = createCertificateCopySchedule(times);
   /** Another master, host list or order starts a new schedule. */
   const keyOf = ({ app, master, hosts }: CertificateCopy) =>
-    JSON.stringify([app, master, hosts, ...hosts.flatMap((host) => issuedAt(host) ?? [])]);
+    JSON.stringify([app, master, hosts.map((host) => [host, issuedAt(host), isWaiting(master, host)])]);
 
   async function copyCertificates(
     { app, master, hosts, isServed }: CertificateCopy,
@@ -53,7 +60,6 @@ export function certificateCopyJobs({
     const copiedHosts = results.filter(({ outcome }) => outcome === 'kept').map(({ host }) => host);
     if (copiedHosts.length === 0) return;
     logger.info({ app, master, hosts: copiedHosts }, "Copied the app's certificates from its master");
-    // Without a reload, Caddy would keep querying its CA for minutes before it finds the copy.
     if (isServed) reload();
   }
 
@@ -64,6 +70,7 @@ export function certificateCopyJobs({
       schedule(
         certificateCopiesOf(node, view).map((copy) => ({
           key: keyOf(copy),
+          isUrgent: copy.isUrgent,
           subject: { app: copy.app, master: copy.master },
           copy: (signal) => copyCertificates(copy, signal),
         })),
@@ -72,7 +79,19 @@ export function certificateCopyJobs({
 }
 
 export function certificateCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
-  return [...appCopiesOf(node, view), ...sharedHostCopiesOf(node, view)];
+  return [...appCopiesOf(node, view), ...sharedHostCopiesOf(node, view), ...previewCopiesOf(node, view)];
+}
+
+/** Returns a copy of each wildcard certificate that this node's previews may use. */
+function previewCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
+  const copies = new Map<string, CertificateCopy>();
+  for (const { preview, wildcard, source } of previewWildcardsOf(withNextSites(view))) {
+    const { name: app, record } = preview;
+    const isServed = record.master === node || balancedServicesOn(node, record).length > 0;
+    if (source !== node && (isServed || record.slave === node))
+      copies.set(`${app} ${wildcard}`, { app, master: source, hosts: [wildcard], isServed, isUrgent: true });
+  }
+  return [...copies.values()];
 }
 
 /** Returns a copy from each other node of the hosts that this node shares with it. */

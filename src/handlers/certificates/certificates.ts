@@ -9,7 +9,7 @@ import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/st
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import type { JobKind } from '../job.ts';
-import { certificateCopyJobs } from './certificate-copy-jobs.ts';
+import { type CertificateCopyDeps, certificateCopyJobs } from './certificate-copy-jobs.ts';
 import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
 import { outageCertificateJobs } from './outage-certificates.ts';
@@ -39,6 +39,7 @@ export function createSiteCertificates(
     acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
     tenantDomains: WildcardOrderDeps['tenantDomains'];
+    isWaiting: NonNullable<CertificateCopyDeps['isWaiting']>;
     /** False without TLS, in which case this node neither sends nor requests private keys. */
     encrypted: boolean;
     kv: Kv;
@@ -70,6 +71,7 @@ export function createSiteCertificates(
     node,
     fetchCertificates: take,
     issuedAt: wildcards.issuedAt,
+    isWaiting: deps.isWaiting,
     reload,
     logger,
   });

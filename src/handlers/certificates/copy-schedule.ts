@@ -7,6 +7,8 @@ import type { ScheduledJob } from '../job.ts';
 export const CERTIFICATE_COPY_TIMES_MS = { first: 15_000, every: 60 * 60_000, retry: 5 * 60_000 };
 
 interface RepeatedCopy extends Pick<ScheduledJob, 'key' | 'subject'> {
+  /** Set to skip the delay before the first copy. */
+  isUrgent?: boolean | undefined;
   copy(signal: AbortSignal): Promise<void>;
 }
 
@@ -15,13 +17,18 @@ export function createCertificateCopySchedule(
   times = CERTIFICATE_COPY_TIMES_MS,
 ): (copies: readonly RepeatedCopy[]) => ScheduledJob[] {
   let next = new Map<string, { due: number; gap: number }>();
-  const initialSchedule = () => ({ due: Date.now() + times.first, gap: times.first });
+  const initialSchedule = (isUrgent = false) => ({
+    due: Date.now() + (isUrgent ? 0 : times.first),
+    gap: times.first,
+  });
   return (copies) => {
     // A clock that was set back must not postpone the copy. The capped time is stored, because a
     // time that is recomputed from now would never be reached.
     const latest = Date.now() + times.every;
-    const capped = ({ due, gap } = initialSchedule()) => ({ due: Math.min(due, latest), gap });
-    next = new Map(copies.map(({ key }) => [key, capped(next.get(key))]));
+    const capped = ({ due, gap }: { due: number; gap: number }) => ({ due: Math.min(due, latest), gap });
+    next = new Map(
+      copies.map(({ key, isUrgent }) => [key, capped(next.get(key) ?? initialSchedule(isUrgent))]),
+    );
     return copies.map(({ key, subject, copy }) => {
       const { due, gap } = next.get(key) ?? initialSchedule();
       return {

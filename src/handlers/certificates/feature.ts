@@ -1,14 +1,28 @@
+import { siteHosts } from '../../app/shared-hosts.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import { certificateSteps } from '../../engine/actions/table.ts';
+import { canonicalAddress } from '../../lib/ip-addresses.ts';
 import { createWatched } from '../../lib/watched.ts';
+import { probeArrival } from '../../proxy/arrival-probe.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { DnsFeature } from '../dns/feature.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { FloatingIpFeature } from '../floating-ip/feature.ts';
+import type { IngressFeature } from '../ingress/feature.ts';
 import { loadTenantLimits } from '../tenants/node-tenants.ts';
 import { createSiteCertificates, type SiteCertificates } from './certificates.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
+import { lookupAuthoritative, lookupCached } from './orders/lookup.ts';
+import { createFirstOrders } from './orders/orders.ts';
+import { checkReadiness, type ReadinessDeps } from './orders/readiness.ts';
 import { certificateProblemSource, wildcardCertificateProblems } from './problems.ts';
 import { runCertificateRenewal, tlsPathsOf } from './renewal.ts';
-import { retryCertificatesHandler, servedCertificatesHandler, siteCertificatesHandler } from './report.ts';
+import {
+  retryCertificatesHandler,
+  retryOrdersHandler,
+  servedCertificatesHandler,
+  siteCertificatesHandler,
+} from './report.ts';
 import { CERTIFICATE_ACCESS_RULES } from './rules.ts';
 import { probeServedCertificate } from './served.ts';
 import { type ChallengeZone, createChallengeZone } from './wildcards/zones.ts';
@@ -21,8 +35,10 @@ export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'ro
  * The certificates of sites, the internal root CA, and the renewal of the peer's own certificate.
  */
 export function certificatesFeature(
-  { config, settings, consul: { members }, peers, proxies, cluster }: Core,
+  { config, settings, consul: { members }, peers, gossip, proxies, cluster }: Core,
   dns: DnsFeature,
+  ingress: IngressFeature,
+  floatingIp: FloatingIpFeature,
 ): CertificatesFeature {
   const { node, kv, logger } = cluster;
   const { tls } = peers;
@@ -39,10 +55,39 @@ export function certificatesFeature(
     members,
     zones,
     tenantDomains: async (tenant, signal) => (await loadTenantLimits(kv, tenant, signal)).domains,
+    isWaiting: (master, host) => cluster.memory.waitingOrders(master).some((order) => order.host === host),
     proxies,
     logger,
   });
   const { orders } = sites.wildcards;
+  const readiness: ReadinessDeps = {
+    arrivalId: proxies.orders.arrivalId,
+    clusterAddresses: () =>
+      [
+        ...floatingIp.addresses(),
+        ...ingress.publicAddresses().map(({ address }) => address),
+        ...(gossip.members() ?? []).map(({ address }) => address),
+      ].map(canonicalAddress),
+    lookup: (host) => {
+      const { ca, nameServers } = settings.acme.get();
+      // A private CA may use the same resolver as the nodes, with names that only it has.
+      const internalView = ca !== undefined && nameServers.length === 0 ? [lookupCached(host)] : [];
+      return Promise.all([lookupAuthoritative(host, { nameServers }), ...internalView]);
+    },
+    // A site can be served before its record exists, and then has no known owner.
+    isTenantHost: (host) =>
+      !recordedAppsIn(proxies.view() ?? { apps: [] }).some(
+        (app) => !app.record.owner && siteHosts(app).includes(host),
+      ),
+    probe: probeArrival,
+  };
+  const firstOrders = createFirstOrders({
+    gate: proxies.orders,
+    check: (host, signal) => checkReadiness(readiness, host, signal),
+    isWildcardIssued: (wildcard) => sites.wildcards.issuedAt(wildcard) !== undefined,
+    publish: (waiting) => gossip.publish('order', new Map(waiting.map((order) => [order.host, order]))),
+    logger,
+  });
   const sockets = { directory: config.run, link: proxyPathsOf(config).haproxy.caddyHttps };
   return {
     storage: sites.here.storage,
@@ -57,6 +102,7 @@ export function certificatesFeature(
       Peer: {
         Certificates: certificatesHandler(sites.here),
         InternalRoot: internalRootHandler(sites.here),
+        RetryOrders: retryOrdersHandler({ node, view: proxies.view, retry: firstOrders.retry }),
         ServedCertificates: servedCertificatesHandler({
           node,
           view: proxies.view,
@@ -74,6 +120,7 @@ export function certificatesFeature(
           signal,
         ),
       'site certificates': sites.run,
+      'first certificate orders': firstOrders.run,
       'wildcard certificate orders': sites.wildcards.watch,
     },
     problems: (status) => [

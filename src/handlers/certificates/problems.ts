@@ -1,15 +1,17 @@
 import type { Memory } from '../../cluster/memory.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
-import { recordOf } from '../../cluster/view.ts';
+import { type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
+import type { Fact } from '../../observed/facts.ts';
 import type { ProblemSource } from '../feature.ts';
+import { tlsHostsOf } from './tls-hosts.ts';
 import type { WildcardFailure } from './wildcards/state.ts';
 import type { WildcardOrder } from './wildcards/wildcards.ts';
 
 /** Returns a problem for each site certificate that its master reports as missing or overdue. */
 export function siteCertificateProblems(
-  memory: Pick<Memory, 'view' | 'faultyCertificates'>,
+  memory: Pick<Memory, 'view' | 'faultyCertificates' | 'waitingOrders'>,
   nodes: readonly NodeStatus[],
   { now, only }: { now: number; only?: string },
 ): Problem[] {
@@ -21,20 +23,61 @@ export function siteCertificateProblems(
         const date = `${new Date(expiresAt).toISOString().slice(0, 19)}Z`;
         const expiry = `${expiresAt <= now ? 'expired' : 'expires'} at ${date} and has not been renewed`;
         const isMissing = expiresAt === 0;
+        const order = memory.waitingOrders(node).find((each) => each.host === host);
+        const waiting = isMissing && order ? describeWaitingOrder(app, order) : undefined;
         return statusProblem(isMissing ? 'certificate-missing' : 'certificate-not-renewed', {
           app,
           node,
           subject: host,
           message: `The TLS certificate of ${host} (${app}) ${isMissing ? 'is missing' : expiry}.`,
           fix: `Run \`docker logs covey-caddy\` on ${node} to find the cause.`,
+          ...waiting,
         });
       }),
   );
 }
 
-export const certificateProblemSource: ProblemSource = ({ memory, nodes, now }) => [
-  siteCertificateProblems(memory, nodes, { now }),
-];
+/** Describes why a host has no certificate, in words that a tenant may see. */
+export function describeWaitingOrder(
+  app: string,
+  { host, dns, error }: Fact<'order'>,
+): { message: string; fix: string } | undefined {
+  const subject = `The TLS certificate of ${host} (${app})`;
+  if (dns !== '')
+    return {
+      message: `${subject} is waiting for DNS: ${dns}.`,
+      fix: `Point the host's A and AAAA records at the cluster. If they are correct, run \`covey certificates ${app} --retry\`.`,
+    };
+  if (error === '') return undefined;
+  return {
+    message: `${subject} is missing: the order at the CA failed.`,
+    fix: `Run \`covey certificates ${app}\` for details.`,
+  };
+}
+
+/** Returns a notice for each host that is waiting for DNS, unless it has one of these problems. */
+function waitingForDnsNotices(
+  { memory, view, nodes }: { memory: Memory; view: ClusterView; nodes: readonly NodeStatus[] },
+  problems: readonly Problem[],
+): Problem[] {
+  const reachable = new Set(nodes.filter((node) => node.reachable).map(({ name }) => name));
+  return recordedAppsIn(view).flatMap(({ name: app, record }) =>
+    (reachable.has(record.master) ? memory.waitingOrders(record.master) : []).flatMap((order) => {
+      const { host: subject, dns } = order;
+      if (dns === '' || !tlsHostsOf(record).some(({ host }) => host === subject)) return [];
+      if (problems.some((problem) => problem.app === app && problem.subject === subject)) return [];
+      const texts = describeWaitingOrder(app, order);
+      return texts
+        ? [statusProblem('certificate-waiting-for-dns', { app, node: record.master, subject, ...texts })]
+        : [];
+    }),
+  );
+}
+
+export const certificateProblemSource: ProblemSource = (cluster) => {
+  const problems = siteCertificateProblems(cluster.memory, cluster.nodes, { now: cluster.now });
+  return [problems, waitingForDnsNotices(cluster, problems)];
+};
 
 const WILDCARD_FAILURES: Readonly<Record<WildcardFailure['cause'], string>> = {
   'not-allowed': "the app's owner may not use that domain",

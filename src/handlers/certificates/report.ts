@@ -6,11 +6,13 @@ import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.t
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { problemText } from '../../lib/problem.ts';
+import type { Fact } from '../../observed/facts.ts';
 import { isWildcardHost, probeHostOf } from '../../render/wildcards.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { siteCertificateProblems, wildcardFailureText } from './problems.ts';
+import type { FirstOrders } from './orders/orders.ts';
+import { describeWaitingOrder, siteCertificateProblems, wildcardFailureText } from './problems.ts';
 import type { ServedCertificate } from './served.ts';
-import { tlsHostsOf } from './tls-hosts.ts';
+import { type TlsHost, tlsHostsOf } from './tls-hosts.ts';
 import { ORDER_TIMEOUT_MS, parseWildcardOrderState, wildcardOrderKey } from './wildcards/state.ts';
 import type { WildcardCertificates, WildcardOrder } from './wildcards/wildcards.ts';
 
@@ -24,6 +26,18 @@ function selectApps(view: ClusterView, app: string): readonly RecordedApp[] {
   return recordedAppsIn(view).filter(({ name }) => name === app);
 }
 
+/** Returns the HTTPS hosts of one app, or of all apps for an empty name, if the node is the master. */
+function tlsHostsOn(node: string, view: ClusterView | undefined, app: string): TlsHost[] {
+  return recordedAppsIn(view ?? { apps: [] })
+    .filter(({ name, record }) => record.master === node && (app === '' || name === app))
+    .flatMap(({ record }) => tlsHostsOf(record));
+}
+
+const hasWaitingOrder = (memory: ReportDeps['memory'], { record }: RecordedApp): boolean =>
+  memory
+    .waitingOrders(record.master)
+    .some(({ host }) => tlsHostsOf(record).some((each) => each.host === host));
+
 /** Reports the certificates that this node's Caddy serves for the apps whose master it is. */
 export function servedCertificatesHandler(deps: {
   node: string;
@@ -31,9 +45,7 @@ export function servedCertificatesHandler(deps: {
   probe: (host: string, signal: AbortSignal) => Promise<ServedCertificate | null>;
 }): RpcHandlers['Peer']['ServedCertificates'] {
   return async ({ app }, { signal }) => {
-    const hosts = recordedAppsIn(deps.view() ?? { apps: [] })
-      .filter(({ name, record }) => record.master === deps.node && (app === '' || name === app))
-      .flatMap(({ record }) => tlsHostsOf(record))
+    const hosts = tlsHostsOn(deps.node, deps.view(), app)
       // A handshake would order a certificate for an exact host, but not for a wildcard's probe.
       .filter(({ host, isOnDemand }) => !isOnDemand || isWildcardHost(host));
     const certificates: HeldCertificate[] = [];
@@ -75,6 +87,9 @@ export function siteCertificatesHandler({
           return { ...site, state: 'unknown', problem, detail: singleLine(reply.message) };
         }
         const { issuer = '', until = 0 } = reply?.find((each) => each.host === host) ?? {};
+        const waiting = memory.waitingOrders(record.master).find((each) => each.host === host);
+        const obstacle = until === 0 && waiting ? waitingFields(name, waiting) : undefined;
+        if (obstacle) return { ...site, issuer, expiresAt: 0, ...obstacle };
         const order = wildcards.find((each) => each.app === name && each.host === host);
         const fault = faults.find((each) => each.app === name && each.subject === host);
         const problem = fault ? problemText(fault) : ((order && wildcardFailureText(order)) ?? '');
@@ -93,20 +108,40 @@ function stateOf(expiresAt: number, hasProblem: boolean, isOnDemand: boolean): s
   return isOnDemand ? 'on-demand' : 'pending';
 }
 
+/** Returns undefined if neither DNS nor a failed order delays the certificate. */
+function waitingFields(app: string, order: Fact<'order'>): CertificateStatus | undefined {
+  const texts = describeWaitingOrder(app, order);
+  if (texts === undefined) return undefined;
+  const fields = { detail: singleLine(order.error), retryAt: order.orderAt };
+  if (order.dns === '') return { state: 'failed', problem: texts.message, ...fields };
+  return { state: 'waiting-for-dns', problem: `${texts.message} ${texts.fix}`, ...fields };
+}
+
 function orderFields({ state: { failure, retryAt, isOrdering } }: WildcardOrder): CertificateStatus {
   return { dnsChallenge: true, detail: failure?.detail ?? '', retryAt: isOrdering ? 0 : retryAt };
 }
 
-/** Cancels the backoff of failed wildcard orders, except those that wait for a rate limit. */
+/** Orders the missing certificates of the apps whose master this node is. */
+export function retryOrdersHandler(deps: {
+  node: string;
+  view: () => ClusterView | undefined;
+  retry: FirstOrders['retry'];
+}): RpcHandlers['Peer']['RetryOrders'] {
+  return async ({ app }) => await deps.retry(tlsHostsOn(deps.node, deps.view(), app).map(({ host }) => host));
+}
+
+/** Starts the orders that wait for DNS or for a backoff, except those that wait for a rate limit. */
 export function retryCertificatesHandler({
   kv,
+  peer,
   memory,
   orders,
 }: ReportDeps): RpcHandlers['Cluster']['RetryCertificates'] {
   return async ({ app }, { signal }) => {
     const hosts: string[] = [];
     const rateLimited: string[] = [];
-    for (const host of new Set(orders({ apps: selectApps(memory.view(), app) }).map((each) => each.host))) {
+    const apps = selectApps(memory.view(), app);
+    for (const host of new Set(orders({ apps }).map((each) => each.host))) {
       const entry = await kv.get(wildcardOrderKey(host), { signal, consistent: true });
       const state = parseWildcardOrderState(entry);
       const isRunning = state.isOrdering && Date.now() < state.attemptAt + ORDER_TIMEOUT_MS;
@@ -117,6 +152,17 @@ export function retryCertificatesHandler({
         await kv.cas(entry.key, JSON.stringify({ ...state, retryAt: 0 }), entry.modifyIndex, signal);
         hosts.push(host);
       }
+    }
+    // An older peer reports no waiting orders, and does not support the call.
+    const masters = new Set(
+      apps.filter((each) => hasWaitingOrder(memory, each)).map(({ record }) => record.master),
+    );
+    // Every master gets the call before the failure of one is reported.
+    const calls = [...masters].map((node) => peer(node).RetryOrders({ app }, { signal }));
+    await Promise.allSettled(calls);
+    for (const reply of await Promise.all(calls)) {
+      hosts.push(...reply.hosts);
+      rateLimited.push(...reply.rateLimited);
     }
     return { hosts, rateLimited };
   };

@@ -151,6 +151,7 @@ export function createClusterMemory(deps: {
     consulHasLeader: gossip.consulHasLeader,
     lease: deps.signs.leaseOf,
     operation: deps.operationOf,
+    waitingOrders: (name) => factsOf(name)?.waitingOrders ?? [],
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
     failingSites: (name) => factsOf(name)?.failingSites ?? [],
     changes: changed.changes,

@@ -15,6 +15,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { createApplier } from '../../proxy/applier.ts';
+import { arrivalIdOf } from '../../proxy/arrival-probe.ts';
 import { haproxyBalance } from '../../proxy/balance.ts';
 import { createCaddy } from '../../proxy/caddy/caddy.ts';
 import { permissionSocket } from '../../proxy/caddy/permission.ts';
@@ -22,6 +23,8 @@ import {
   createCertificatePermission,
   serveCertificatePermission,
 } from '../../proxy/certificates/on-demand.ts';
+import { openOrderGate } from '../../proxy/certificates/order-gate.ts';
+import { previewWildcardsOf } from '../../proxy/certificates/preview-wildcards.ts';
 import { openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import {
   createWildcardCertificateLoader,
@@ -30,6 +33,7 @@ import {
 } from '../../proxy/certificates/wildcards.ts';
 import { createDiversions } from '../../proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../proxy/cutover/hold-server.ts';
+import { withNextSites } from '../../proxy/cutover/next-sites.ts';
 import { createGoodPartsStore } from '../../proxy/good-parts.ts';
 import { containerAddresses, resolveContainerName, serveContainerDns } from '../../proxy/haproxy/dns.ts';
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
@@ -87,11 +91,23 @@ export async function startProxies(deps: {
     issuer: () => wildcardIssuerOf(settings.acme.get().ca),
     logger,
   });
+  const orders = await openOrderGate({
+    paths: config,
+    arrivalId: arrivalIdOf(config.node, deps.tls?.ca),
+    storage: openCaddyStorage(config.caddyStorage),
+    acme: settings.acme.get,
+    previewHosts: () =>
+      (newestView ? previewWildcardsOf(withNextSites(newestView)) : []).map(({ host }) => host),
+    hasWildcardCertificate: wildcardCertificates.has,
+    reload: () => routes.reapply(),
+    logger,
+  });
   const caddy = createCaddy({
     paths: { ...paths.caddy, links: { http: paths.haproxy.caddyHttp, https: paths.haproxy.caddyHttps } },
     exec: execIn(config.caddyContainer),
     trusted: () => settings.edge.get().trusted,
     loadWildcardCertificates: wildcardCertificates.load,
+    orders,
     onLost: ({ message }) => {
       logger.error(`Reloading Caddy because it lost its configuration: ${message}`);
       routes.reapply();
@@ -254,6 +270,7 @@ export async function startProxies(deps: {
     served,
     reload: routes.reapply,
     detour: caddy.detour,
+    orders,
     outageCertificates,
     encryption: nodeTls.finding,
     waitForView: async (until) => {

@@ -1,8 +1,9 @@
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { defaultCaddyPaths } from '../../render/caddy.ts';
 import { restoreBraces } from '../../render/caddyfile/braces.ts';
 import { awaitBoth } from '../await-both.ts';
+import type { OrderGate } from '../certificates/order-gate.ts';
 import type { WildcardCertificateLoader } from '../certificates/wildcards.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
@@ -100,6 +101,8 @@ export interface CaddyDeps {
   trusted?: () => readonly string[];
   /** Default: no wildcard certificates. */
   loadWildcardCertificates?: WildcardCertificateLoader['load'];
+  /** Default: Caddy orders all missing certificates after each load. */
+  orders?: Pick<OrderGate, 'restrict' | 'previewWildcards'> | undefined;
   /** Overrides `SHUTDOWN_DELAY_MS` in tests. */
   leaving?: number;
   /**
@@ -115,6 +118,7 @@ export function createCaddy({
   pace = createReloadThrottle(),
   trusted = () => [],
   loadWildcardCertificates = async () => [],
+  orders,
   leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
   onLost = () => undefined,
 }: CaddyDeps): CaddyControl & CaddyDetour & CaddyRequests {
@@ -170,6 +174,17 @@ export function createCaddy({
     return { hasIdleLimits: status === 200 };
   };
 
+  /** Adds the wildcard certificates, and decides for which hosts Caddy obtains its own. */
+  const withCertificates = async (config: CaddyConfig, desired: CaddyConfig): Promise<CaddyConfig> => {
+    const tlsServers = Object.entries(desired.apps?.http?.servers ?? {})
+      .filter(([, { listen }]) => listen.some((address) => address.includes(basename(https))))
+      .map(([name]) => name);
+    const managed = withManagedCertificates(config);
+    const restricted = (await orders?.restrict(managed, { tlsServers, run: containerDirectory })) ?? managed;
+    const wildcards = [...wildcardsAcceptingCertificates(desired), ...(orders?.previewWildcards() ?? [])];
+    return withLoadedCertificates(restricted, await loadWildcardCertificates(wildcards));
+  };
+
   const send = async (desired: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
     const { hasIdleLimits } = await prepared;
     const signal = AbortSignal.timeout(LOAD_TIMEOUT_MS);
@@ -184,8 +199,7 @@ export function createCaddy({
       trusted: trusted(),
     });
     const addresses = caddyListenAddresses(config);
-    const certificates = await loadWildcardCertificates(wildcardsAcceptingCertificates(desired));
-    const complete = withLoadedCertificates(withManagedCertificates(config), certificates);
+    const complete = await withCertificates(config, desired);
     const payload = { type: 'application/json', text: serializeCaddyConfig(complete) };
     const loadResponse = callCaddyAdmin(paths.admin, '/load', signal, payload).then(assertCaddyAccepted);
     const polling = new AbortController();

@@ -12,11 +12,12 @@ const objectsIn = (value: unknown): JsonObject[] => (Array.isArray(value) ? valu
 const stringsIn = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
 
-const hostsOf = memoizeByObject((route: object): readonly string[] =>
+/** Returns the hosts that a top-level route matches. */
+export const hostsOfRoute = memoizeByObject((route: object): readonly string[] =>
   objectsIn(asObject(route).match).flatMap(({ host }) => stringsIn(host)),
 );
 
-const isWildcardSite = (route: object): boolean => hostsOf(route).some(isWildcardHost);
+const isWildcardSite = (route: object): boolean => hostsOfRoute(route).some(isWildcardHost);
 
 /** Returns the hosts that a wildcard site lists in a variable (`render/caddy.ts`). */
 function listedHosts(route: object, variable: string): string[] {
@@ -37,7 +38,7 @@ export function wildcardsAcceptingCertificates({ apps }: CaddyConfig): string[] 
   );
   // A CADDYFILE can set the variable too, so it applies only to the site's own host.
   return sites.flatMap((site) =>
-    listedHosts(site, WILDCARD_CERTIFICATE_VARIABLE).filter((host) => hostsOf(site).includes(host)),
+    listedHosts(site, WILDCARD_CERTIFICATE_VARIABLE).filter((host) => hostsOfRoute(site).includes(host)),
   );
 }
 
@@ -74,7 +75,7 @@ export function withExactHostsFirst(routes: readonly object[], scheme: 'http' | 
   const stop = (hosts: readonly string[], handler: object) =>
     hosts.length === 0 ? [] : [{ match: matchHosts(hosts), handle: [SKIP_LOG, handler], terminal: true }];
   if (scheme === 'http') return routes.toSpliced(first, 0, ...stop(exact, redirectToHttps));
-  const served = new Set(routes.flatMap(hostsOf));
+  const served = new Set(routes.flatMap(hostsOfRoute));
   const { local = [], remote = [] } = Object.groupBy(exact, (host) =>
     served.has(host) ? 'local' : 'remote',
   );
@@ -90,7 +91,7 @@ const sniOf = (policy: JsonObject): string[] => stringsIn(asObject(policy.match)
 
 /** Returns the hosts of a server's exact sites that one of its wildcard sites covers. */
 function coveredHosts({ routes }: Server): string[] {
-  const hosts = new Set(routes.flatMap(hostsOf));
+  const hosts = new Set(routes.flatMap(hostsOfRoute));
   return [...hosts].filter((host) => !isWildcardHost(host) && hosts.has(wildcardFor(host)));
 }
 

@@ -38,6 +38,8 @@ export interface CaddyStorage {
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
   /** Returns the complete certificates of exactly these hosts or wildcards, from all issuers. */
   certificatesNamed(hosts: readonly string[]): Promise<SiteCertificate[]>;
+  /** Returns the directory names of the hosts that have a certificate other than an internal one. */
+  acmeDirectories(): Promise<string[]>;
   /** Returns one issuer's certificate for exactly this host or wildcard, if it is complete. */
   certificate(issuer: string, host: string): Promise<SiteCertificate | undefined>;
   /**
@@ -158,6 +160,11 @@ export function openCaddyStorage(path: string): CaddyStorage {
     isAccessible: directories.isAccessible,
     certificates: (hosts) => readAll(hosts, hosts.filter(isWildcardHost)),
     certificatesNamed: (hosts) => readAll(hosts, []),
+    acmeDirectories: async () => {
+      const issuers = (await directories.list('certificates')).filter(isSafeDirectoryName);
+      const external = issuers.filter((issuer) => issuer !== LOCAL);
+      return (await Promise.all(external.map((issuer) => directories.list('certificates', issuer)))).flat();
+    },
     certificate: (issuer, host) => readConsistent(issuer, certificateDirectoryOf(host)),
     store: async (received) => {
       const { issuer, host, certificate, key, metadata } = received;

@@ -25,6 +25,8 @@ export function wildcardIssuerOf(directory: string = DEFAULT_ACME_DIRECTORY): st
 export interface WildcardCertificateLoader {
   /** Returns the valid certificates of these wildcards. Never throws. */
   load(wildcards: readonly string[]): Promise<KeyPair[]>;
+  /** Whether `load` would return a certificate for the wildcard. */
+  has(wildcard: string): Promise<boolean>;
   /** Whether a certificate has been stored, or is about to expire, since the last `load`. */
   isOutdated(): Promise<boolean>;
 }
@@ -56,6 +58,7 @@ export function createWildcardCertificateLoader(deps: {
       loaded = await readAll(wildcards);
       return [...loaded.values()].filter((pair) => pair !== undefined);
     },
+    has: async (wildcard) => (await read(wildcard)) !== undefined,
     isOutdated: async () => !isDeepStrictEqual(await readAll([...loaded.keys()]), loaded),
   };
 }

@@ -101,6 +101,7 @@ export async function startNode({
   pace = { haproxy: noPace, caddy: noPace },
   leaving = OLD_SERVER_GRACE_MS,
   loadWildcardCertificates = async () => [],
+  orders,
 }: {
   publish?: readonly number[];
   network?: string;
@@ -110,6 +111,7 @@ export async function startNode({
   pace?: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   leaving?: number;
   loadWildcardCertificates?: CaddyDeps['loadWildcardCertificates'];
+  orders?: CaddyDeps['orders'];
 } = {}): Promise<Node> {
   const dir = await mkdtemp(path.join(tmpdir(), 'covey-proxy-'));
   const outside = (name: string) => path.join(dir, name);
@@ -168,6 +170,7 @@ export async function startNode({
     trusted,
     leaving,
     loadWildcardCertificates,
+    orders,
   });
 
   const ports = new Map<number, number>();

@@ -47,6 +47,7 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     volumes: [],
     findings: [],
     faultyCertificates: [],
+    waitingOrders: [],
     sizes: [],
     standby: [],
     writes: [],

@@ -19,7 +19,7 @@ export const CA_LIMIT_PERIOD_MS = 7 * DAY_MS;
 const MAX_DUPLICATES = 3;
 
 /** The wait after a rate limit whose error names no time. */
-const RATE_LIMIT_WAIT_MS = 3 * HOUR_MS;
+export const RATE_LIMIT_WAIT_MS = 3 * HOUR_MS;
 
 const time = z.number().min(0).max(8e15);
 

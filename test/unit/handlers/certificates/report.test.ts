@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest';
-import { wildcardCertificateProblems } from '../../../../src/handlers/certificates/problems.ts';
+import {
+  certificateProblemSource,
+  wildcardCertificateProblems,
+} from '../../../../src/handlers/certificates/problems.ts';
 import {
   retryCertificatesHandler,
   servedCertificatesHandler,
@@ -108,5 +111,53 @@ it("a tenant sees only their own certificates, without the provider's output", a
   const cluster = guardedCluster({ SiteCertificates: { certificates } });
   expect(await callAs('agency', cluster, 'SiteCertificates', { app: '' })).toEqual([
     { certificates: [{ app: ownApp, detail: '' }] },
+  ]);
+});
+
+function setUpWaiting(rest: Parameters<typeof fakeMemory>[0] = {}) {
+  const memory = fakeMemory({
+    nodes: [{ name: 'n1', reachable: true }],
+    records: {
+      shop: record('n1', ['new.example.com', 'bad.example.com']),
+      wiki: record('n2', ['wiki.example.com']),
+    },
+    waitingOrders: {
+      n1: [
+        { host: 'new.example.com', dns: 'it has no A or AAAA record', error: '', orderAt: tomorrow },
+        { host: 'bad.example.com', dns: '', error: 'CAA forbids it', orderAt: tomorrow },
+      ],
+    },
+    ...rest,
+  });
+  const peer = fakePeers({
+    ServedCertificates: async () => ({ certificates: [] }),
+    RetryOrders: async (node) => ({ hosts: [`host of ${node}`], rateLimited: [] }),
+  });
+  return { ...setUp(), memory, peer };
+}
+
+it("lists a host that is waiting for DNS, and the CA's error for a failed order", async () => {
+  const { certificates } = await siteCertificatesHandler(setUpWaiting())({ app: 'shop' }, call);
+  expect(certificates).toMatchObject([
+    { state: 'waiting-for-dns', problem: expect.stringContaining('no A or AAAA record') },
+    { state: 'failed', detail: 'CAA forbids it', retryAt: tomorrow },
+  ]);
+});
+
+it('a retry calls only the masters that have waiting orders', async () => {
+  expect(await retryCertificatesHandler(setUpWaiting())({ app: '' }, call)).toEqual({
+    hosts: ['host of n1'],
+    rateLimited: [],
+  });
+});
+
+it.each([
+  ['certificate-waiting-for-dns', []],
+  ['certificate-missing', [{ app: 'shop', host: 'new.example.com', expiresAt: 0 }]],
+])('status reports a host that is waiting for DNS once, as %s', (reason, faulty) => {
+  const { memory } = setUpWaiting({ faultyCertificates: { n1: faulty } });
+  const cluster = { memory, view: memory.view(), apps: [], nodes: memory.nodes(), now: 0 };
+  expect(certificateProblemSource(cluster).flat()).toMatchObject([
+    { reason, app: 'shop', subject: 'new.example.com', message: expect.stringContaining('waiting for DNS') },
   ]);
 });

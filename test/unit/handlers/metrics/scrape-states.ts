@@ -59,6 +59,7 @@ export const populatedState: ScrapeState = {
     lacking: [],
     findings: [{ check: 'host disk', state: 'warning', found: 'it is nearly full', hint: 'make room' }],
     faultyCertificates: [],
+    waitingOrders: [],
     sizes: [],
     unchanged: [],
     compared: undefined,
