@@ -37,7 +37,7 @@ function withSshSession(command: Command): Command {
       import('./identities.ts'),
       import('./ssh-session.ts'),
     ]);
-    await startSshSession(await listIdentities(command.optsWithGlobals()));
+    startSshSession(await listIdentities(command.optsWithGlobals()));
   });
 }
 

@@ -7,7 +7,8 @@ import { runCommand } from '../../lib/command.ts';
 interface SshSession {
   /** The paths of private keys to offer in addition to the user's own. */
   identities: readonly string[];
-  socketDir: string;
+  /** Created for the first shared connection. */
+  socketDir?: Promise<string>;
   /** The position of a destination is the name of its socket. */
   targets: string[];
 }
@@ -18,12 +19,16 @@ const IDLE_SECONDS = 30;
 let session: SshSession | undefined;
 
 /** From now on, this process offers these keys, and its calls to a machine share one connection. */
-export async function startSshSession(identities: readonly string[]): Promise<void> {
+export function startSshSession(identities: readonly string[]): void {
+  session = { identities, targets: [] };
+}
+
+async function createSocketDir(): Promise<string> {
   // The path of a socket is limited to about 100 characters, which TMPDIR on macOS nearly uses up.
   const socketDir = await mkdtemp('/tmp/covey-ssh-');
   // The connections close when they are idle.
   process.once('exit', () => rmSync(socketDir, { recursive: true, force: true }));
-  session = { identities, socketDir, targets: [] };
+  return socketDir;
 }
 
 /** Returns a function that looks up the values of a setting, such as `hostname`, that `ssh` uses for a destination. */
@@ -42,19 +47,21 @@ export async function sshSessionOptions(
 ): Promise<string[]> {
   const settings = isShared ? [] : ['ControlPath=none'];
   if (session) {
-    const { identities, socketDir, targets } = session;
+    const { identities, targets } = session;
     const configured = await readSshConfig(target, signal);
     // ssh stops offering its default keys once a key is named, and other nodes may need them.
     const keys = [...identities.map((path) => path.replaceAll('%', '%%')), ...configured('identityfile')];
     if (identities.length > 0) settings.push(...keys.map((path) => `IdentityFile="${path}"`));
     if (!targets.includes(target)) targets.push(target);
     // The user's own shared connection may be the only way in, for example with a second factor.
-    if (isShared && configured('controlpath').length === 0)
+    if (isShared && configured('controlpath').length === 0) {
+      session.socketDir ??= createSocketDir();
       settings.push(
         'ControlMaster=auto',
-        `ControlPath=${socketDir}/${targets.indexOf(target)}`,
+        `ControlPath=${await session.socketDir}/${targets.indexOf(target)}`,
         `ControlPersist=${IDLE_SECONDS}`,
       );
+    }
   }
   return settings.flatMap((setting) => ['-o', setting]);
 }

@@ -63,10 +63,12 @@ describe('commands over SSH', () => {
   it('fail with a hint if the client key is rejected or the host key is unknown', async () => {
     const settings = await readFile(sshd.config, 'utf8');
     const connect = () => createSshMachine('root@bench').run(['true'], { label: 'it', signal });
-    await useSshConfig(settings.replace(/IdentityFile .*/, 'IdentityFile /dev/null\n  IdentitiesOnly yes'));
+    await useSshConfig(settings.replace(/IdentityFile .*/, 'IdentityFile none\n  IdentitiesOnly yes'));
     await expect(connect()).rejects.toMatchObject({
       hint: expect.stringContaining('ssh-copy-id root@bench'),
     });
+    await useSshConfig(settings.replace(/IdentityFile .*/, 'IdentityFile /dev/null\n  IdentitiesOnly yes'));
+    await expect(connect()).rejects.toMatchObject({ hint: expect.stringContaining('chmod 600') });
     await useSshConfig(settings.replace('StrictHostKeyChecking no', 'StrictHostKeyChecking yes'));
     await expect(connect()).rejects.toMatchObject({
       hint: expect.stringContaining('compare the fingerprint'),

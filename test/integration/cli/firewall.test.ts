@@ -173,5 +173,12 @@ describe.each(['nftables', 'ufw'])('with %s', (backend) => {
       await cluster?.extendTo(createSshMachine('root@server'));
       expect(await sh('ufw show added')).toContain("from 10.1.0.0/16 comment 'covey'");
     });
+
+    it('applies the rules twice in a row although ufw limits new SSH connections', async () => {
+      await sh('ufw insert 1 limit from 0.0.0.0/0 to any port 22,2222 proto tcp');
+      expect(await firewall(['--apply'])).toMatchObject(SUCCESS);
+      expect(await firewall(['--apply'])).toMatchObject(SUCCESS);
+      await sh('ufw delete limit from 0.0.0.0/0 to any port 22,2222 proto tcp');
+    });
   }
 });

@@ -63,7 +63,7 @@ describe('the ports', () => {
       const load = (name) => import('./src/cli/cluster/' + name + '.ts');
       const { createSshMachine } = await load('ssh');
       const { signal } = new AbortController();
-      await (await load('ssh-session')).startSshSession([process.cwd() + '/key']);
+      (await load('ssh-session')).startSshSession([process.cwd() + '/key']);
       const candidate = await (await load('candidates')).inspectCandidate(createSshMachine('root@node2'), { nodes: [] }, signal);
       const member = { name: 'node1', address: '10.88.1.2', isVoter: false, machine: createSshMachine('root@node1') };
       for (const skipsNodePorts of [false, true]) {
