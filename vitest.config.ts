@@ -44,6 +44,7 @@ const LONG = [
   'cli/cluster',
   'cli/recover',
   'cli/clusters',
+  'cli/deploy-token',
   'cli/import',
   'cli/import-network-volume',
   'cli/drain',

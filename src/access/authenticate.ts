@@ -1,5 +1,6 @@
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { matchUserName } from './binding.ts';
+import { DEPLOY_HASH_PREFIX, type DeployScope, deployScopeOf } from './deploy-token.ts';
 import {
   foldCase,
   NO_LIMITS,
@@ -52,6 +53,8 @@ export interface AuthenticatedCaller {
   user: string;
   /** The ID of the token that the caller presented. */
   tokenId?: string;
+  /** Set if that token can only deploy one app. The role then grants nothing else. */
+  deployScope?: DeployScope;
   /** Set if the person has no user, and the role comes from their groups at the provider. */
   fromGroups?: true;
 }
@@ -109,7 +112,7 @@ function holderOfToken(
   now: number,
 ): AuthenticatedCaller {
   const token = tokens.get(id);
-  if (token === undefined || 'error' in token || !matchesHash(token.hash)) {
+  if (token === undefined || 'error' in token || !matchesHash(secretHashOf(token))) {
     throw new CoveyError(
       'denied',
       `The token ${id} is not valid: it was revoked or belongs to another cluster.`,
@@ -126,8 +129,17 @@ function holderOfToken(
   const person = token.session
     ? signedInAs(users, token.user, token.session.role)
     : callerOf(token.user, users.get(token.user));
-  return { ...person, name: `${person.user} (token ${id})`, tokenId: id };
+  const deployScope = deployScopeOf(token);
+  return {
+    ...person,
+    name: `${person.user} (token ${id})`,
+    tokenId: id,
+    ...(deployScope && { deployScope }),
+  };
 }
+
+const secretHashOf = ({ hash, deploy }: TokenRecord): string =>
+  deploy ? hash.slice(DEPLOY_HASH_PREFIX.length) : hash;
 
 /**
  * Identifies a person who has signed in through the single sign-on provider.

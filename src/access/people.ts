@@ -82,7 +82,7 @@ export interface Tenant {
 const tokenSchema = z.looseObject({
   /** The user that the token authenticates. */
   user: z.string().min(1),
-  /** The hash of the token's secret. See `hashTokenSecret`. */
+  /** The hash of the token's secret. See `hashTokenSecret` and `DEPLOY_HASH_PREFIX`. */
   hash: z.string().min(1),
   note: z.string().default(''),
   /** The creator of the token, and the creation time (UTC). */
@@ -90,6 +90,8 @@ const tokenSchema = z.looseObject({
   since: z.string().default(''),
   /** The expiry time (UTC). If absent, the token never expires. */
   until: z.iso.datetime().optional(),
+  /** Set if the token can only deploy one app. See `DeployScope`. */
+  deploy: z.looseObject({ app: z.string().min(1), app_created_at: z.number() }).optional(),
   /** Set if the token is a single sign-on session. It is deleted when the user signs out. */
   session: z
     .looseObject({

@@ -2,6 +2,7 @@ import type { AppRef__Output as AppRef } from '../generated/covey/v1/AppRef.ts';
 import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import { CoveyError } from '../lib/errors.ts';
+import { type DeployScope, deployTokenError } from './deploy-token.ts';
 import type { Tenant, UserRole } from './people.ts';
 import { asPushedAddress, isRepositoryAllowed } from './repositories.ts';
 import { MAX_LIST_LIMIT } from './response-filters.ts';
@@ -28,6 +29,27 @@ export interface AccessRule<Request, Answer> {
   readonly staff: readonly Staff[];
   /** If absent, tenants may not make the call. */
   readonly tenant?: TenantAccessRule<Request, Answer>;
+  /** If absent, a deploy token may not make the call. It applies in addition to the user's role. */
+  readonly deployToken?: DeployTokenRule<Request, Answer>;
+}
+
+export interface DeployTokenRule<Request, Answer> {
+  /**
+   * Returns the request to run. For a request stream, it checks the first message and cannot change it.
+   * @throws CoveyError `denied`
+   */
+  admit(request: Request, caller: DeployTokenCaller): Request;
+  /** Returns the visible part of a response. `view` owns only the token's app. */
+  filterResponse?(answer: Answer, view: TenantView, caller: DeployTokenCaller): Answer;
+}
+
+export interface DeployTokenCaller {
+  /** The caller's name in the history. */
+  readonly name: string;
+  /** The token's app. */
+  readonly app: TenantViewApp & { readonly branch: string };
+  /** Returns the name of the app that a deploy of this branch would affect, if it is allowed at all. */
+  appOf(source: { repo: string; branch: string }): string | undefined;
 }
 
 /** The rules of some calls. Each feature has those of its calls in its `rules.ts`. */
@@ -77,6 +99,7 @@ export const byRepository = ({ repo, branch }: { repo: string; branch: string })
 
 export const noApps = { targetApps: () => [] };
 export const ownApp = { targetApps: byName };
+export const anyRequest = { admit: <Request>(request: Request): Request => request };
 
 const changeHint = (name: string, flag: string) =>
   `To change this, an admin can run \`covey user set ${name} ${flag}\`.`;
@@ -137,14 +160,20 @@ export const isValidLimit = ({ limit }: { limit: number }): boolean => limit >= 
 export const METRICS_ACCESS_RULE = { does: 'read metrics', staff: ALL_STAFF };
 
 /**
- * Rejects a caller whose role may never perform the action.
+ * Rejects a caller whose role or deploy token may never perform the action.
  * @throws CoveyError `denied`, stating the required role and who can grant it
  */
 export function assertRole(
-  { does, staff, tenant }: { does: string; staff: readonly Staff[]; tenant?: object },
-  caller: { name: string; user?: string | undefined; role: string },
+  {
+    does,
+    staff,
+    tenant,
+    deployToken,
+  }: { does: string; staff: readonly Staff[]; tenant?: object; deployToken?: object },
+  caller: { name: string; user?: string | undefined; role: string; deployScope?: DeployScope | undefined },
 ): void {
-  const { role } = caller;
+  const { role, deployScope } = caller;
+  if (deployScope && !deployToken) throw deployTokenError(deployScope.app, does);
   if (role === 'peer' || role === 'admin') return;
   if (role === 'tenant' ? tenant !== undefined : staff.some((each) => each === role)) return;
   const name = caller.user ?? caller.name;

@@ -1,4 +1,5 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from '@grpc/grpc-js';
+import type { DeployScope } from '../access/deploy-token.ts';
 import type { Tenant, UserRole } from '../access/people.ts';
 import type { ClusterHandlers } from '../generated/covey/v1/Cluster.ts';
 import type { PeerHandlers } from '../generated/covey/v1/Peer.ts';
@@ -17,6 +18,8 @@ export interface Caller {
   /** The plain user name. This and `tokenId` are set after authentication. */
   user?: string | undefined;
   tokenId?: string | undefined;
+  /** Set if the token can only deploy one app. The role then grants nothing else. */
+  deployScope?: DeployScope | undefined;
   /** Set if the role comes from the person's groups at the identity provider. */
   fromGroups?: boolean | undefined;
   /** Set for a tenant, who can see and change only their own apps. */

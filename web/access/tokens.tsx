@@ -17,7 +17,8 @@ import { type Column, Table } from '../ui/table.tsx';
 import { RelativeTime } from '../ui/time.tsx';
 import { NewTokenDialog } from './new-token-dialog.tsx';
 
-function Expiry({ until, error }: Token) {
+function Expiry({ until, error, appDestroyed }: Token) {
+  if (appDestroyed) return <Badge tone="warn">{t('Expired')}</Badge>;
   if (error) return <Badge tone="bad">{t('Invalid record')}</Badge>;
   if (until === 0) return t('Never');
   return until > Date.now() ? <RelativeTime at={until} /> : <Badge tone="warn">{t('Expired')}</Badge>;
@@ -36,7 +37,16 @@ const COLUMNS: readonly Column<Token>[] = [
       </span>
     ),
   },
-  { title: t('User'), sortBy: ({ user }) => user, cell: ({ user }) => user },
+  {
+    title: t('User'),
+    sortBy: ({ user }) => user,
+    cell: ({ user, deployApp }) => (
+      <>
+        {user}
+        {deployApp && <small>{t('Can only deploy {}', deployApp)}</small>}
+      </>
+    ),
+  },
   {
     title: t('Created'),
     from: 'wide',

@@ -59,6 +59,7 @@ export const FRENCH_ADMINISTRATION: Readonly<Record<string, string>> = {
   Token: 'Jeton',
   Created: 'Création',
   Expires: 'Expiration',
+  'Can only deploy {}': 'Peut seulement déployer {}',
   'Filter tokens': 'Filtrer les jetons',
   'To create a token, add a user first.': 'Pour créer un jeton, ajoutez d’abord un utilisateur.',
   'Revoke {}': 'Révoquer {}',

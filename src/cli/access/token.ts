@@ -1,39 +1,65 @@
 import { Command } from 'commander';
+import type { MakeTokenReply__Output as MakeTokenReply } from '../../generated/covey/v1/MakeTokenReply.ts';
 import type { Token__Output as Token } from '../../generated/covey/v1/Token.ts';
 import type { TokensReply__Output as TokensReply } from '../../generated/covey/v1/TokensReply.ts';
 import { parseInterval } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
-import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
+import { resolveAppName } from '../names/resolve.ts';
+import { formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 const help = `
 A token authenticates a program or a person as a user, without a certificate.
-Anyone who has the token has that user's permissions.
+Anyone who has the token has that user's permissions, unless the token is
+limited to deploying one app.
 
 Example:
   covey token add agency --note CI --for 90d > token`;
+
+const addHelp = `
+With \`--deploy\`, the token can run \`covey up\`, \`covey push\` and \`covey deploy\`
+for one existing app. It cannot destroy, restore, exec, read variables or change
+who has access. Deployed code can still read the app's data. Unless a tenant
+owns the app, that code can also become root on the node.
+
+Examples:
+  covey token add anna --note laptop --for 90d > token
+  covey token add ci --deploy shop --for 90d > token`;
+
+interface AddOptions {
+  note?: string;
+  for?: string;
+  deploy?: string;
+}
 
 export function tokenCommand(): Command {
   const command = new Command('token').description('manage access tokens').addHelpText('after', help);
   command
     .command('add')
     .description('create a token and print it once to standard output')
-    .addHelpText('after', '\nExample:\n  covey token add agency --note CI --for 90d > token')
+    .addHelpText('after', addHelp)
     .argument('<user>', 'user that the token authenticates as')
+    .option('--deploy <app>', 'limit the token to deploying this app')
     .option('--note <text>', "describe the token's purpose")
     .option('--for <time>', 'expire the token after this time, such as 12h or 90d (default: never)')
-    .action(async (user: string, options: { note?: string; for?: string }, subcommand: Command) => {
+    .action(async (user: string, options: AddOptions, subcommand: Command) => {
       const seconds = options.for === undefined ? 0 : parseInterval(options.for) / 1_000;
-      await callAndPrint(
-        subcommand,
-        clusterMethods.MakeToken,
-        { user, note: options.note ?? '', seconds },
-        (reply) => {
-          // The notice goes to standard error, so that the token alone can be piped.
-          if (reply.token) process.stderr.write(`${sanitizeLine(createdText(reply.token))}\n`);
-          return reply.text;
-        },
-      );
+      // An unset shell variable must not result in an unlimited token.
+      if (options.deploy === '')
+        throw new CoveyError('invalid', '`--deploy` needs the name of an app.', {
+          hint: 'Run `covey apps` to list the apps.',
+        });
+      await withPeer(subcommand, async (session) => {
+        const deployApp = await resolveAppName(options.deploy ?? '', session);
+        const reply = await createToken(session, { user, note: options.note ?? '', seconds, deployApp });
+        if (session.json) return printJson(reply);
+        // The notices go to standard error, so that the token alone can be piped.
+        for (const line of [...(reply.token ? [createdText(reply.token)] : []), ...reply.notices])
+          process.stderr.write(`covey: ${sanitizeLine(line)}\n`);
+        print(reply.text);
+      });
     });
   command
     .command('list')
@@ -55,21 +81,40 @@ export function tokenCommand(): Command {
   return command;
 }
 
-function createdText({ id, user, until }: Token): string {
+/** @throws CoveyError `refused` if an older peer has ignored the limit */
+async function createToken(
+  { connection, signal }: CliSession,
+  request: { user: string; note: string; seconds: number; deployApp: string },
+): Promise<MakeTokenReply> {
+  const reply = await connection.call(clusterMethods.MakeToken, request, { signal });
+  if (request.deployApp === '' || reply.token?.deployApp) return reply;
+  await connection.call(clusterMethods.RemoveToken, { id: reply.token?.id ?? '' }, { signal });
+  throw new CoveyError('refused', 'Cannot create a deploy token: the peer runs an older version of covey.', {
+    hint: 'Finish the upgrade of the cluster, and try again.',
+  });
+}
+
+function createdText({ id, user, until, deployApp }: Token): string {
   const validity = until === 0 ? 'valid until it is revoked' : `valid until ${formatUtcTime(until)}`;
-  return `covey: Created token ${id} for ${user}, ${validity}. It will not be shown again.`;
+  const limit = deployApp === '' ? '' : ` It can only deploy ${deployApp}.`;
+  return `Created token ${id} for ${user}, ${validity}.${limit} It will not be shown again.`;
 }
 
 function tokensText({ tokens }: TokensReply): string {
   const rows = tokens.map((each) => [
     each.id,
-    each.error === '' ? each.user : 'unreadable',
+    each.error === '' ? userText(each) : 'unreadable',
     each.note || '-',
     each.by || '-',
     formatUtcTime(each.since),
     untilText(each.until),
   ]);
   return formatTable(['TOKEN', 'USER', 'NOTE', 'BY', 'SINCE', 'UNTIL'], rows, 'No tokens.');
+}
+
+function userText({ user, deployApp, appDestroyed }: Token): string {
+  if (deployApp === '') return user;
+  return `${user} (deploys ${deployApp}${appDestroyed ? ', destroyed' : ''})`;
 }
 
 const untilText = (until: number): string =>

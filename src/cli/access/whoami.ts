@@ -14,8 +14,9 @@ export function whoamiCommand(): Command {
     });
 }
 
-function whoAmIText({ name, role, token, limits, apps, use }: WhoAmIReply): string {
-  const tokenNote = token === '' ? '' : `, authenticated with token ${token}`;
+function whoAmIText({ name, role, token, limits, apps, use, deployApp }: WhoAmIReply): string {
+  const limit = deployApp ? `, which can only deploy ${deployApp}` : '';
+  const tokenNote = token === '' ? '' : `, authenticated with token ${token}${limit}`;
   const title = sanitizeLine(
     role === 'peer' ? `${name}: node, with full access` : `${name}: ${role}${tokenNote}`,
   );

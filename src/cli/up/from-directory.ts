@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { otherAppError } from '../../access/deploy-token.ts';
 import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
@@ -126,7 +127,8 @@ export async function findOwner(
   { existing }: UpTarget,
 ): Promise<string | undefined> {
   if (existing) return existing.app.owner || undefined;
-  const { name, role } = await connection.call(clusterMethods.WhoAmI, {}, { signal });
+  const { name, role, deployApp } = await connection.call(clusterMethods.WhoAmI, {}, { signal });
+  if (deployApp) throw otherAppError(deployApp);
   return role === 'tenant' ? name : undefined;
 }
 

@@ -65,6 +65,8 @@ export async function describeLocalDataChanges(
     const changes = await findLocalChanges(local, read).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
       if (code === 'cancelled') throw thrown;
+      // A deploy token may not read volumes.
+      if (code === 'denied') return [];
       notes.push(`Cannot compare ./${directory} with the app's volume, which has that data. ${message}`);
       return [];
     });

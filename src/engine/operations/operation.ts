@@ -17,6 +17,7 @@ import { createdSnapshotsOf, runAndReportStep, runPlan, sentBytesOf, stepWarning
 import { findUnnamedVolumes, type RecordChange, recordUpdateOf } from './change.ts';
 import { createCoordinator } from './coordinate.ts';
 import { dataRiskError } from './data-risk-error.ts';
+import { assertInDeployScope, deployScopeError } from './deploy-scope.ts';
 import { loadDestroyedRevision, restoreKnownRecord } from './known-record.ts';
 import { acquireOperationLocks } from './locks.ts';
 import { isAutomaticOperation, openOperationLog, removeOldHistories } from './log.ts';
@@ -119,11 +120,12 @@ export async function runOperation(
       const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
       reportWarnings([createWarning('record-restored', { message })]);
     }
-    const { tenant } = request;
+    const { tenant, deployScope } = request;
     // Another owner may have claimed the app while the tenant was waiting for the lock.
     if (tenant)
       for (const each of [own, ...(source ? [source] : [])])
         await assertTenantOwnsApp(deps.kv, each.app, tenant, signal);
+    if (deployScope) await assertInDeployScope(deps.kv, app, deployScope, signal);
     const destroyed = await loadDestroyedRevision(deps, app, signal);
     logger.info(`The ${kind} operation started`);
     await body({
@@ -133,7 +135,7 @@ export async function runOperation(
       emit,
       dryRun,
       discardsWrites: request.discardsWrites,
-      refusesDataRisks: request.refusesDataRisks,
+      refusesDataRisks: request.refusesDataRisks || deployScope !== undefined,
       caller: request.caller,
       tenant,
       prepare: async (node, title, action, sourceApp) => {
@@ -155,7 +157,9 @@ export async function runOperation(
           existing?.record.accepted_warnings?.plan ?? [],
           { isMove: placement.from?.master !== placement.to?.master },
         );
-        const refusal = request.refusesDataRisks && dataRiskError(plan, existing);
+        const refusal = deployScope
+          ? deployScopeError(plan, existing, change)
+          : request.refusesDataRisks && dataRiskError(plan, existing);
         if (refusal) {
           for (const prepared of journal.prepared()) await undoPrepared(prepared);
           throw refusal;

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type Delegator, delegatorOf } from '../../access/delegation.ts';
+import type { DeployScope } from '../../access/deploy-token.ts';
 import type { Tenant } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext } from '../../rpc/handler.ts';
@@ -24,6 +25,8 @@ export interface OperationRequest {
   caller?: Delegator;
   /** Set if the requester is a tenant. The app must belong to that tenant or not exist yet. */
   tenant?: Tenant | undefined;
+  /** Set if the requester has a deploy token. See `deployScopeError`. */
+  deployScope?: DeployScope;
   /** Whether to wait if the app is locked. Otherwise a locked app is an error. */
   wait?: boolean;
   /** Changes and records nothing. An interrupted earlier operation is not recovered either. */
@@ -68,9 +71,18 @@ export function commonRequestFields(
   emit: EmitProgress,
 ): Pick<
   OperationRequest,
-  'requestId' | 'by' | 'caller' | 'tenant' | 'wait' | 'dryRun' | 'discardsWrites' | 'signal' | 'emit'
+  | 'requestId'
+  | 'by'
+  | 'caller'
+  | 'tenant'
+  | 'deployScope'
+  | 'wait'
+  | 'dryRun'
+  | 'discardsWrites'
+  | 'signal'
+  | 'emit'
 > {
-  const { name: by, tenant } = caller;
+  const { name: by, tenant, deployScope } = caller;
   const requester = { by, caller: delegatorOf(caller) };
   return {
     requestId: requestIdOf(requestId),
@@ -78,7 +90,8 @@ export function commonRequestFields(
     tenant,
     wait,
     dryRun: planOnly,
-    ...(discardWrites && { discardsWrites: true }),
+    ...(deployScope && { deployScope }),
+    ...(discardWrites && !deployScope && { discardsWrites: true }),
     signal,
     emit,
   };

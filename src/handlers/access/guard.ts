@@ -1,9 +1,12 @@
+import { type DeployScope, destroyedAppError, isInDeployScope } from '../../access/deploy-token.ts';
 import type { Tenant } from '../../access/people.ts';
 import {
   type AccessRule,
   type AccessRules,
   assertRole,
   type ClusterCallName,
+  type DeployTokenCaller,
+  type DeployTokenRule,
   type TargetApp,
   type TenantAccessRule,
   type TenantCaller,
@@ -13,20 +16,22 @@ import {
   mapMessageStrings,
   messageStrings,
   type TenantView,
+  type TenantViewApp,
 } from '../../access/tenant-view.ts';
-import { identify, nameInAddress } from '../../app/identity.ts';
+import { findIdentity, identify, nameInAddress } from '../../app/identity.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import {
   type AppRecords,
   appNotFoundError,
   type ExistingRecord,
+  existingAppsOf,
   findApp,
   findAppByRepo,
   loadRecords,
   recordsOf,
 } from '../../cluster/records.ts';
 import { redactError, toTenantViewApp } from '../../cluster/tenant-view.ts';
-import type { ClusterView } from '../../cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { appNameTakenError, assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -90,8 +95,8 @@ export function guardClusterHandlers(
   return Object.fromEntries(guarded) as RpcHandlers['Cluster'];
 }
 
-const isUnfiltered = ({ role }: Caller): boolean =>
-  role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
+const isUnfiltered = ({ role, deployScope }: Caller): boolean =>
+  deployScope === undefined && role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
 
 const guardUnary =
   (rule: CallRule, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
@@ -140,10 +145,70 @@ async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) 
 }
 
 /**
- * Checks the request and returns the response filters for a tenant, a viewer or a monitor.
+ * Checks the request and returns the response filters for a tenant, a viewer, a monitor or a deploy
+ * token. A tenant's deploy token is subject to the limits of both.
  * @throws CoveyError `denied`, or `not-found` for an app that the tenant does not own
  */
 async function admit(
+  rule: CallRule,
+  request: unknown,
+  call: CallContext,
+  deps: GuardDeps,
+): Promise<FilteredCall> {
+  const { deployScope } = call.caller;
+  if (deployScope === undefined) return await admitRole(rule, request, call, deps);
+  const token = await admitDeployToken(rule, request, deployScope, call, deps);
+  const role = await admitRole(rule, token.request, call, deps);
+  return {
+    request: role.request,
+    filterMessage: (message) => {
+      const visible = role.filterMessage(message);
+      return visible === undefined ? undefined : token.filterMessage(visible);
+    },
+    filterError: (thrown) => token.filterError(role.filterError(thrown)),
+  };
+}
+
+/** A deploy token sees the cluster like a tenant who owns only the token's app. */
+async function admitDeployToken(
+  { deployToken }: CallRule,
+  request: unknown,
+  scope: DeployScope,
+  { caller: { name }, signal }: CallContext,
+  deps: GuardDeps,
+): Promise<FilteredCall> {
+  // `assertRole` has rejected deploy tokens if the call has no rule for them.
+  const rule = deployToken as DeployTokenRule<unknown, unknown>;
+  const records = await loadRecords(deps.kv, signal);
+  const own = records.readable.find((app) => isInDeployScope(scope, app));
+  if (own === undefined) throw destroyedAppError(scope);
+  const caller: DeployTokenCaller = {
+    name,
+    app: { ...toTenantViewApp(own), branch: own.record.branch },
+    appOf: ({ repo, branch }) => {
+      try {
+        return findIdentity(repo, branch, existingAppsOf(records)).name;
+      } catch {
+        return undefined; // the error could name another app
+      }
+    },
+  };
+  const currentView = trackTenantView(name, messageStrings(request), deps, (app) => ({
+    ...toTenantViewApp(app),
+    owner: app.name === own.name ? name : undefined,
+  }));
+  return {
+    request: rule.admit(request, caller),
+    filterMessage: (message) => {
+      const view = currentView();
+      const visible = rule.filterResponse?.(message, view, caller) ?? message;
+      return mapMessageStrings(redactForTenant(visible, view), redactText);
+    },
+    filterError: (thrown) => redactError(thrown, (text) => redactText(currentView().redact(text))),
+  };
+}
+
+async function admitRole(
   rule: CallRule,
   request: unknown,
   { caller, signal }: CallContext,
@@ -265,12 +330,17 @@ function assertBranchNotDeployed({ readable }: AppRecords, source: { repo: strin
  * record is deleted during the call stays in the tenant's view, so that its removal is reported
  * too.
  */
-function trackTenantView(tenant: string, requestText: string, { memory }: GuardDeps): () => TenantView {
+function trackTenantView(
+  tenant: string,
+  requestText: string,
+  { memory }: GuardDeps,
+  toViewApp: (app: ViewedApp) => TenantViewApp = toTenantViewApp,
+): () => TenantView {
   let last: { view: ClusterView; tenantView: TenantView } | undefined;
   return () => {
     const view = memory.view();
     if (last?.view === view) return last.tenantView;
-    const present = view.apps.map(toTenantViewApp);
+    const present = view.apps.map(toViewApp);
     const names = new Set(present.map(({ name }) => name));
     const removed = last?.tenantView.apps.filter(({ name }) => !names.has(name)) ?? [];
     const nodes = ifAvailable(() => memory.members()) ?? [];

@@ -1,7 +1,15 @@
-import { type AccessRules, ADMINS_ONLY, ALL_STAFF, noApps } from '../../access/rules.ts';
+import { type AccessRules, ADMINS_ONLY, ALL_STAFF, anyRequest, noApps } from '../../access/rules.ts';
 
 export const USER_ACCESS_RULES: AccessRules = {
-  WhoAmI: { does: 'view their own identity', staff: ALL_STAFF, tenant: noApps },
+  WhoAmI: {
+    does: 'view their own identity',
+    staff: ALL_STAFF,
+    tenant: noApps,
+    deployToken: {
+      ...anyRequest,
+      filterResponse: ({ name, role, token }, _view, { app }) => ({ name, role, token, deployApp: app.name }),
+    },
+  },
   Users: { does: 'list users', staff: ADMINS_ONLY },
   SetUser: { does: 'change users', staff: ADMINS_ONLY },
   RemoveUser: { does: 'remove users', staff: ADMINS_ONLY },

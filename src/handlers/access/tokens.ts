@@ -1,7 +1,10 @@
-import type { TokenRecord } from '../../access/people.ts';
+import { DEPLOY_HASH_PREFIX, deployScopeOf, isInDeployScope } from '../../access/deploy-token.ts';
+import type { TokenRecord, User } from '../../access/people.ts';
 import { makeToken } from '../../access/token.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
+import type { Token } from '../../generated/covey/v1/Token.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import {
@@ -9,6 +12,7 @@ import {
   loadToken,
   loadTokens,
   loadUser,
+  type TokenEntry,
   toTokenMessage,
   userNotFoundError,
 } from './user-store.ts';
@@ -20,10 +24,22 @@ const MAX_NOTE_LENGTH = 200;
 export function tokensHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers['Cluster']['Tokens'] {
   return async ({ user }, { signal }) => {
     const all = (await loadTokens(kv, signal)).filter((token) => user === '' || isTokenOf(token, user));
+    const { readable } = await loadRecords(kv, signal);
     return {
-      tokens: all.map(toTokenMessage).toSorted((a, b) => Number(a.since ?? 0) - Number(b.since ?? 0)),
+      tokens: all
+        .map((token) => toListedToken(token, readable))
+        .toSorted((a, b) => Number(a.since ?? 0) - Number(b.since ?? 0)),
     };
   };
+}
+
+/** Adds the current name of a deploy token's app. */
+function toListedToken(token: TokenEntry, apps: readonly ExistingRecord[]): Token {
+  const message = toTokenMessage(token);
+  const scope = 'value' in token && deployScopeOf(token.value);
+  if (!scope) return message;
+  const app = apps.find((each) => isInDeployScope(scope, each));
+  return app ? { ...message, deployApp: app.name } : { ...message, appDestroyed: true };
 }
 
 /** Creates a token. Only the response contains the token, and Consul stores its hash. */
@@ -35,7 +51,7 @@ export function makeTokenHandler({
   /** Returns the certificate of the cluster's CA as PEM, or an empty string without TLS. */
   authority: () => string;
 }): RpcHandlers['Cluster']['MakeToken'] {
-  return async ({ user, note, seconds }, { signal, caller }) => {
+  return async ({ user, note, seconds, deployApp }, { signal, caller }) => {
     assertTokenRequest(note, seconds);
     const found = await loadUser(kv, user, signal);
     if (found === undefined || !('value' in found) || found.value.removed) throw userNotFoundError(user);
@@ -44,6 +60,8 @@ export function makeTokenHandler({
         hint: `Run \`covey user unblock ${user}\` first.`,
       });
     }
+    const app = deployApp ? findApp(await loadRecords(kv, signal), deployApp) : undefined;
+    if (app) assertMayDeploy(user, found.value, app);
     const pem = authority();
     if (pem === '') {
       throw new CoveyError('refused', 'Cannot create a token: the peers have no TLS certificates.', {
@@ -54,7 +72,8 @@ export function makeTokenHandler({
     const now = Date.now();
     const value: TokenRecord = {
       user,
-      hash,
+      hash: app ? `${DEPLOY_HASH_PREFIX}${hash}` : hash,
+      ...(app && { deploy: { app: app.name, app_created_at: app.record.created_at ?? 0 } }),
       note,
       by: caller.name,
       since: new Date(now).toISOString(),
@@ -73,9 +92,35 @@ export function makeTokenHandler({
         hint: 'Try again.',
       });
     }
-    logger.info({ user, token: id, until: value.until, by: caller.name }, 'Created a token');
-    return { token: toTokenMessage({ name: id, index: 0, value }), text };
+    logger.info({ user, token: id, app: app?.name, until: value.until, by: caller.name }, 'Created a token');
+    return {
+      token: toTokenMessage({ name: id, index: 0, value }),
+      text,
+      ...(app && { notices: deployNoticesOf(app) }),
+    };
   };
+}
+
+/** @throws CoveyError `refused` */
+function assertMayDeploy(user: string, { role }: User, { name, record }: ExistingRecord): void {
+  if (role === 'admin' || role === 'operator' || (role === 'tenant' && record.owner === user)) return;
+  throw new CoveyError(
+    'refused',
+    `Cannot create the token: ${user} has the role ${role}, and may not deploy ${name}.`,
+    {
+      hint: 'Choose a user with the role operator, or the tenant who owns the app.',
+    },
+  );
+}
+
+/** Returns the access that the holder of a deploy token gets through the code that they deploy. */
+function deployNoticesOf({ name, record: { owner } }: ExistingRecord): string[] {
+  return [
+    `Deployed code can still read, change and delete the data of ${name}, and read its variables and secrets.`,
+    owner
+      ? `That code runs within the limits of the tenant ${owner}.`
+      : `${name} belongs to no tenant, so it is not sandboxed: its compose file can request privileged mode and host mounts, and its update.sh runs on the node. Anyone who has this token can become root on a node that way, and so control the cluster. Only a tenant's app prevents that.`,
+  ];
 }
 
 /** @throws CoveyError `invalid` */

@@ -109,6 +109,14 @@ export const toUnixMs = (text: string | undefined): number => Date.parse(text ??
 /** Converts a token to its API message, which does not contain the hash. */
 export function toTokenMessage(token: TokenEntry): Token {
   if ('error' in token) return { id: token.name, error: token.error };
-  const { user, note, by, since, until } = token.value;
-  return { id: token.name, user, note, by, since: toUnixMs(since), until: toUnixMs(until) };
+  const { user, note, by, since, until, deploy } = token.value;
+  return {
+    id: token.name,
+    user,
+    note,
+    by,
+    since: toUnixMs(since),
+    until: toUnixMs(until),
+    ...(deploy && { deployApp: deploy.app }),
+  };
 }

@@ -2,6 +2,7 @@ import {
   type AccessRules,
   assertWithinLimits,
   byRepository,
+  type DeployTokenCaller,
   ownApp,
   type TargetApp,
   type TenantCaller,
@@ -9,6 +10,7 @@ import {
 } from '../../access/rules.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../../generated/covey/v1/MigrateRequest.ts';
+import { assertOnlyFields, assertSameNodes, assertTokenApp } from '../access/deploy-requests.ts';
 
 export const deployRule = {
   targetApps: (request: DeployRequest): TargetApp[] =>
@@ -20,13 +22,36 @@ export const deployRule = {
   },
 };
 
+/** The operation ignores `discardWrites`. */
+const DEPLOY_TOKEN_FIELDS: readonly (keyof DeployRequest)[] = [
+  'repo',
+  'branch',
+  'master',
+  'slave',
+  'update',
+  'wait',
+  'planOnly',
+  'requestId',
+  'sameCommit',
+  'newestImages',
+  'discardWrites',
+];
+
+/** Uses the stored URL and nodes, because a deploy would store those of the request. */
+function admitDeploy(request: DeployRequest, caller: DeployTokenCaller): DeployRequest {
+  assertTokenApp(caller.appOf(request), caller);
+  assertOnlyFields(request, DEPLOY_TOKEN_FIELDS, caller);
+  assertSameNodes(request, caller);
+  return { ...request, repo: caller.app.repo, branch: caller.app.branch, master: '', slave: '' };
+}
+
 export const migrateTargets = ({ source, target }: MigrateRequest): TargetApp[] => {
   const empty = { name: '', repo: '', branch: '' };
   return [source ?? empty, target ?? empty];
 };
 
 export const APP_ACCESS_RULES: AccessRules = {
-  Deploy: { does: 'deploy apps', staff: WRITERS, tenant: deployRule },
+  Deploy: { does: 'deploy apps', staff: WRITERS, tenant: deployRule, deployToken: { admit: admitDeploy } },
   Destroy: { does: 'destroy apps', staff: WRITERS, tenant: { targetApps: byRepository } },
   Rollback: { does: 'roll back apps', staff: WRITERS, tenant: ownApp },
   Migrate: { does: 'migrate data', staff: WRITERS, tenant: { targetApps: migrateTargets } },

@@ -25,7 +25,7 @@ const AUDITED_CALLS: {
   SetUser: ({ user }) => ['user set', user?.name, user?.role, user?.blocked && 'blocked'],
   RemoveUser: ({ name }) => ['user remove', name],
   BindUser: ({ name }) => ['user bind', name],
-  MakeToken: ({ user }) => ['token add', user],
+  MakeToken: ({ user, deployApp }) => ['token add', user, deployApp && `deploys ${deployApp}`],
   RemoveToken: ({ id }) => ['token remove', id],
   SetConfig: ({ set, unset }) => [
     Object.keys(set).length > 0 ? 'config set' : 'config unset',

@@ -1,5 +1,6 @@
 import { filterHistoryForTenant, MAX_LIST_LIMIT } from '../../access/response-filters.ts';
 import { type AccessRules, byNameOrAll, isValidLimit, ownApp, READERS } from '../../access/rules.ts';
+import { admitOwnApp } from '../access/deploy-requests.ts';
 
 export const OPERATION_ACCESS_RULES: AccessRules = {
   Steps: { does: 'view the progress of operations', staff: READERS, tenant: ownApp },
@@ -11,6 +12,13 @@ export const OPERATION_ACCESS_RULES: AccessRules = {
       rewriteRequest: (request) =>
         request.app === '' && isValidLimit(request) ? { ...request, limit: MAX_LIST_LIMIT } : request,
       filterResponse: filterHistoryForTenant,
+    },
+    // The CLI reads the result of an interrupted deploy. Other entries contain commands and their output.
+    deployToken: {
+      admit: admitOwnApp,
+      filterResponse: ({ operations = [] }, _view, { name }) => ({
+        operations: operations.filter(({ by }) => by === name),
+      }),
     },
   },
 };

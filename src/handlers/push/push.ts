@@ -16,6 +16,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
+import { assertInDeployScope } from '../../engine/operations/deploy-scope.ts';
 import { assertTenantOwnsApp, formerOwnerWrite } from '../../engine/operations/ownership.ts';
 import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
@@ -88,6 +89,7 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
     const recordPush = async () => {
       // The client decides how long a push takes, so the name may have another owner by now.
       if (caller.tenant) await assertTenantOwnsApp(kv, app, caller.tenant, signal);
+      if (caller.deployScope) await assertInDeployScope(kv, app, caller.deployScope, signal);
       const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
       const next = { commit, at: Date.now(), by: caller.name, wanted: keepers, ...(upload && { upload }) };
       await changePushed(

@@ -122,6 +122,7 @@ function readerOf(
 ): AuthenticatedCaller | undefined {
   try {
     const caller = authenticate();
+    if (caller.deployScope) return undefined;
     const isStaff = ['admin', ...READERS].includes(caller.role);
     const isOwner = caller.tenant !== undefined && caller.tenant.name === record.owner;
     return isStaff || isOwner ? caller : undefined;

@@ -9,6 +9,8 @@ import {
 } from '../../access/rules.ts';
 import { namedAppSource } from '../../app/identity.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
+import { admitOwnApp } from '../access/deploy-requests.ts';
+import { admitUp } from './deploy-token-rule.ts';
 
 /** An upload needs the permission to push. Without a source, the app's current one is checked. */
 export const upRule = {
@@ -23,6 +25,12 @@ export const upRule = {
 };
 
 export const UP_ACCESS_RULES: AccessRules = {
-  Up: { does: 'deploy apps', staff: WRITERS, tenant: upRule },
-  Settings: { does: 'read the settings of apps', staff: READERS, tenant: ownApp },
+  Up: { does: 'deploy apps', staff: WRITERS, tenant: upRule, deployToken: { admit: admitUp } },
+  Settings: {
+    does: 'read the settings of apps',
+    staff: READERS,
+    tenant: ownApp,
+    // A comparison would confirm a guessed value.
+    deployToken: { admit: (request, caller) => ({ ...admitOwnApp(request, caller), compare: [] }) },
+  },
 };

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { deployTokenError } from '../../access/deploy-token.ts';
 import { readToken } from '../../access/token.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -127,7 +128,9 @@ export function createWebUiServer(deps: {
       try {
         // An existing session is not locked out by failed attempts from the same address.
         if (!sessions.has(token)) attempts.assertAllowed(clientAddress);
-        access.recognise({ token });
+        const { deployScope } = access.recognise({ token });
+        if (deployScope)
+          throw deployTokenError(deployScope.app, 'use the web UI', 'Sign in with your own token.');
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (code === 'denied' || code === 'invalid') attempts.recordFailure(clientAddress, token);

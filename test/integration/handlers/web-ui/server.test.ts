@@ -65,6 +65,18 @@ test("serves the web UI on the gRPC port and runs its API calls as the token's u
   }
 });
 
+test('rejects a deploy token', async () => {
+  const deployScope = { app: 'shop', appCreatedAt: 1, since: 2 };
+  const response = await peer.ask(
+    '/api/Apps',
+    peer.people.tokenFor({ name: 'ci', role: 'admin', deployScope }),
+  );
+  expect(response.statusCode).toBe(401);
+  expect(await json(response)).toMatchObject({
+    error: { message: expect.stringContaining('may not use the web UI') },
+  });
+});
+
 test('rate-limits a client that tries many invalid tokens, but still accepts a valid one', async () => {
   const { ask: send, token } = peer;
   expect((await send('/api/Apps', token)).statusCode).toBe(200);

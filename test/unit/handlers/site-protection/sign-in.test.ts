@@ -15,10 +15,11 @@ const tenant = (name: string) => ({ role: 'tenant', tenant: { name, limits: NO_L
 
 /** Returns a tenant's app that requires the sign-in. Each token and its ID equal its user's name. */
 function createSite() {
-  const users = new Map<string, Pick<AuthenticatedCaller, 'role' | 'tenant'>>([
+  const users = new Map<string, Pick<AuthenticatedCaller, 'role' | 'tenant' | 'deployScope'>>([
     ...(['admin', 'operator', 'viewer', 'monitor'] as const).map((role) => [role, { role }] as const),
     ['owner', tenant('owner')],
     ['rival', tenant('rival')],
+    ['ci', { role: 'admin', deployScope: { app: 'shop', appCreatedAt: 0, since: 0 } }],
   ]);
   const authenticate = (name: string) => {
     const user = users.get(name);
@@ -76,6 +77,7 @@ test.each([
   ['owner', 205],
   ['monitor', 401],
   ['rival', 401],
+  ['ci', 401],
   ['unknown', 401],
 ])('the token of the user %s gets the status %i', async (user, status) => {
   expect(await createSite().visit('https://shop.com/', withToken(user))).toMatchObject({ status });

@@ -1,0 +1,56 @@
+import { CoveyError } from '../lib/errors.ts';
+import type { TokenRecord } from './people.ts';
+
+/** The only app that a deploy token may deploy. */
+export interface DeployScope {
+  /** The app's name when the token was created. */
+  readonly app: string;
+  /** The `created_at` of the app's record, or 0 if it has none. */
+  readonly appCreatedAt: number;
+  /** When the token was created, in Unix milliseconds. */
+  readonly since: number;
+}
+
+/**
+ * Precedes the stored hash of a deploy token. A peer of 0.3.0 ignores the field `deploy`, and would
+ * grant all of the user's permissions. With this prefix, no secret matches the hash there.
+ */
+export const DEPLOY_HASH_PREFIX = 'deploy:';
+
+/** Returns the scope of a deploy token, or undefined for a token with all of its user's permissions. */
+export const deployScopeOf = ({ deploy, since }: TokenRecord): DeployScope | undefined =>
+  deploy && { app: deploy.app, appCreatedAt: deploy.app_created_at, since: Date.parse(since) };
+
+interface ScopedApp {
+  name: string;
+  record: {
+    created_at?: number | null | undefined;
+    former_names?: readonly { name: string; until: number }[] | null | undefined;
+  };
+}
+
+/** Whether a token may deploy the app. It follows a rename, but not a reuse of the name. */
+export function isInDeployScope(scope: DeployScope, { name, record }: ScopedApp): boolean {
+  const nameAtCreation = record.former_names?.find(({ until }) => until > scope.since)?.name ?? name;
+  return nameAtCreation === scope.app && (record.created_at ?? 0) === scope.appCreatedAt;
+}
+
+/** @param action a phrase that completes "may not …" */
+export const deployTokenError = (
+  app: string,
+  action: string,
+  hint = 'Run the command with your own certificate or token.',
+): CoveyError =>
+  new CoveyError('denied', `This token can only deploy ${app}, and may not ${action}.`, { hint });
+
+export const otherAppError = (app: string): CoveyError =>
+  deployTokenError(
+    app,
+    'create or use another app',
+    "Check the app's name (`--name`), or its repository and branch.",
+  );
+
+export const destroyedAppError = ({ app }: DeployScope): CoveyError =>
+  new CoveyError('denied', `This token was created for the app ${app}, which has been destroyed.`, {
+    hint: `For a new app with that name, ask an admin to run \`covey token add USER --deploy ${app}\`.`,
+  });

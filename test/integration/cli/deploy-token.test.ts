@@ -1,0 +1,176 @@
+import { randomBytes } from 'node:crypto';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { beforeAll, expect, test, vi } from 'vitest';
+import { identify, projectOf } from '../../../src/app/identity.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { useDisk } from '../../support/disk-fixture.ts';
+import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
+import { certificates, cleanup, useNodes } from '../handlers/secrets/secret-nodes.ts';
+import { startServer } from '../peer/support.ts';
+import { startDeployNode } from './deploy-token-node.ts';
+import { cliPath } from './run-cli.ts';
+
+useDisk();
+useNodes();
+vi.setConfig({ testTimeout: 300_000 });
+
+const suffix = randomBytes(3).toString('hex');
+const [shop, blog, wiki] = ['shop', 'blog', 'wiki'].map((name) => `${name}${suffix}`) as [
+  string,
+  string,
+  string,
+];
+const wikiUrl = `https://git.example.com/${wiki}`;
+const engine = createDockerEngine();
+let root: string;
+let env: Record<string, string>;
+
+/** Runs the CLI without a terminal, as the admin or with only a token. */
+function covey(args: string[], { cwd = root, token }: { cwd?: string; token?: string } = {}) {
+  const credentials = token ? { COVEY_TOKEN: token } : { COVEY_TLS_DIR: certificates.dir('alice') };
+  const options = { cwd, extendEnv: false, reject: false, stdin: 'ignore', all: true } as const;
+  return execa(process.execPath, [cliPath, ...args], { ...options, env: { ...env, ...credentials } });
+}
+
+async function succeed(...args: Parameters<typeof covey>) {
+  const result = await covey(...args);
+  expect(result.exitCode, result.all).toBe(0);
+  return result;
+}
+
+const git = (cwd: string, ...args: string[]) =>
+  runCommand('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd });
+
+/** Commits a compose file whose container has the variable VERSION. */
+async function commit(name: string, version: number, more = ''): Promise<string> {
+  const dir = join(root, name);
+  await mkdir(dir, { recursive: true });
+  await git(dir, 'init', '-q', '-b', 'main');
+  const service = `image: ${TINY_IMAGE}, command: [/bin/sleep, "600"], stop_grace_period: 0s, network_mode: none`;
+  await writeFile(
+    join(dir, 'compose.yaml'),
+    `services:\n  web: {${service}, environment: {VERSION: "${version}"}${more}}\n`,
+  );
+  await git(dir, 'add', 'compose.yaml');
+  await git(dir, 'commit', '-qm', `Version ${version}`);
+  return dir;
+}
+
+async function freshCheckout(name: string): Promise<string> {
+  const dir = await mkdtemp(join(root, 'job-'));
+  await git(dir, 'clone', '-q', join(root, name), '.');
+  return dir;
+}
+
+async function environmentOf(app: string): Promise<string[]> {
+  const [container] = await engine.containers({ project: projectOf(app) });
+  const { stdout } = await runCommand('docker', [
+    'inspect',
+    '-f',
+    '{{json .Config.Env}}',
+    container?.id ?? '',
+  ]);
+  return JSON.parse(stdout);
+}
+
+const apps = [shop, identify(`covey:${blog}`, 'main').name, identify(wikiUrl, 'main').name] as const;
+
+beforeAll(async () => {
+  const { dockerConfig } = await dockerTools();
+  root = await mkdtemp(join(tmpdir(), 'covey-deploy-token-'));
+  cleanup.add(() => rm(root, { recursive: true }));
+  cleanup.add(async () => {
+    for (const project of apps.map(projectOf)) {
+      for (const { id } of await engine.containers({ project }))
+        await engine.removeContainer(id, { force: true });
+      for (const image of await engine.imageNames(`covey-kept/${project}`)) await engine.untagImage(image);
+    }
+  });
+  const gitConfig = join(root, 'gitconfig');
+  await writeFile(gitConfig, `[url "file://${join(root, wiki)}"]\n\tinsteadOf = ${wikiUrl}\n`);
+  const port = await startDeployNode({ state: join(root, 'state'), dockerConfig, gitConfig });
+  await certificates.of('alice', 'operator');
+  env = {
+    PATH: process.env.PATH ?? '',
+    HOME: root,
+    DOCKER_CONFIG: dockerConfig,
+    COVEY_PEERS: `127.0.0.1:${port}`,
+  };
+  await succeed(['user', 'add', 'ci', '--role', 'operator']);
+});
+
+const createToken = async (app: string) => (await succeed(['token', 'add', 'ci', '--deploy', app])).stdout;
+
+test('covey push and covey deploy work with the deploy token of their app, and with no other', async () => {
+  await succeed(['push', '--master', 'n1'], { cwd: await commit(blog, 1) });
+  await commit(wiki, 1);
+  await succeed(['deploy', wikiUrl, 'main', '--master', 'n1']);
+  const [blogToken, wikiToken] = await Promise.all([createToken(blog), createToken(wiki)]);
+  await commit(blog, 2);
+  await commit(wiki, 2);
+  const cwd = await freshCheckout(blog);
+
+  const pushed = await succeed(['push', '--name', blog, '--wait'], { cwd, token: blogToken });
+  expect(pushed.stdout).toContain('done, deploy');
+  expect(await environmentOf(apps[1])).toContain('VERSION=2');
+  await succeed(['deploy', wikiUrl, 'main', '--wait'], { token: wikiToken });
+  expect(await environmentOf(apps[2])).toContain('VERSION=2');
+
+  const otherApp = await covey(['push', '--name', blog], { cwd, token: wikiToken });
+  expect(otherApp.stderr).toContain('may not create or use another app');
+  const listed = await succeed(['apps', '--json'], { token: wikiToken });
+  expect(JSON.parse(listed.stdout).apps).toMatchObject([{ name: apps[2] }]);
+});
+
+test('covey up from a checkout without .env keeps the variables, and the token dies with its app', async () => {
+  const laptop = await commit(shop, 1, ', env_file: .env');
+  await writeFile(join(laptop, '.env'), 'PASSWORD=made-up-value\n');
+  await succeed(['up', '--yes'], { cwd: laptop });
+  const { stdout: token, stderr: notice } = await succeed(['token', 'add', 'ci', '--deploy', shop]);
+  expect(notice).toContain(`Deployed code can still read, change and delete the data of ${shop}`);
+  expect(notice).toContain('can become root on a node');
+  await commit(shop, 2, ', env_file: .env');
+  const job = { cwd: await freshCheckout(shop), token };
+  const up = ['up', '--name', shop, '--yes', '--wait'];
+
+  const { all } = await succeed([...up, '--verbose'], job);
+  expect(all).toContain('done, deploy');
+  expect(all).not.toContain('made-up-value');
+  expect(await environmentOf(shop)).toEqual(expect.arrayContaining(['VERSION=2', 'PASSWORD=made-up-value']));
+
+  await writeFile(join(job.cwd, '.env'), '');
+  expect((await covey(up, job)).stderr).toContain('may not delete variables (PASSWORD)');
+  expect((await covey(['destroy', shop, '--yes'], job)).stderr).toContain('may not destroy apps');
+  expect((await covey(['up', '--name', 'other', '--yes'], job)).stderr).toContain('use another app');
+  expect(await environmentOf(shop)).toContain('PASSWORD=made-up-value');
+
+  await succeed(['destroy', shop, '--yes']);
+  await succeed(['up', '--yes'], { cwd: laptop });
+  expect((await covey(up, job)).stderr).toContain('which has been destroyed');
+  expect((await succeed(['token', 'list'])).stdout).toContain(`ci (deploys ${shop}, destroyed)`);
+});
+
+test('the CLI revokes the token and does not print it if an older peer ignores --deploy', async () => {
+  const revoked: string[] = [];
+  const older = await startServer(await certificates.of('old'), {
+    Cluster: {
+      MakeToken: async () => ({ token: { id: 'abc', user: 'ci' }, text: 'unlimited-token' }),
+      RemoveToken: async ({ id }) => {
+        revoked.push(id);
+        return {};
+      },
+    },
+  });
+  cleanup.add(() => older.stop(0));
+  const result = await covey(['token', 'add', 'ci', '--deploy', 'shop', '--peer', `127.0.0.1:${older.port}`]);
+  expect(result).toMatchObject({
+    exitCode: 72,
+    stdout: '',
+    stderr: expect.stringContaining('older version'),
+  });
+  expect(revoked).toEqual(['abc']);
+});
