@@ -15,6 +15,7 @@ import type { Plan } from '../plan.ts';
 import { type RecordChange, recordUpdateOf } from './change.ts';
 
 const HINT = 'Nothing was changed. Deploy this change once with your own certificate or token.';
+const PATH_HINT = 'For a mounted path, add `--data PATH` to keep its data, or else `--release-path PATH`.';
 
 /**
  * Checks that a name still refers to the app of a deploy token.
@@ -44,7 +45,11 @@ export function deployScopeError(
   const { settings, volumes } = existing.record;
   const risks = dataRisksOf({ warnings, paths: summary?.paths }, { paths: settings?.paths ?? [], volumes });
   if (risks.length > 0)
-    return deployTokenError(app, 'drop data or end its protection', joinSentences([...risks, HINT]));
+    return deployTokenError(
+      app,
+      'drop data or end its protection',
+      joinSentences([...risks, HINT, PATH_HINT]),
+    );
   const action = forbiddenChangeOf(existing.record, next);
   return action === undefined ? undefined : deployTokenError(app, action, HINT);
 }

@@ -137,11 +137,15 @@ test('covey up from a checkout without .env keeps the variables, and the token d
   const job = { cwd: await freshCheckout(shop), token };
   const up = ['up', '--name', shop, '--yes', '--wait'];
 
-  const { all } = await succeed([...up, '--verbose'], job);
+  const planned = await succeed(['up', '--name', shop, '--plan', '--json'], job);
+  expect(planned.stdout).toContain('"plan"');
+  expect(planned.all).not.toContain('made-up-value');
+  const { all } = await succeed(['up', '--name', shop, '--verbose'], job);
   expect(all).toContain('done, deploy');
   expect(all).not.toContain('made-up-value');
   expect(await environmentOf(shop)).toEqual(expect.arrayContaining(['VERSION=2', 'PASSWORD=made-up-value']));
 
+  await succeed([...up, '--env', 'TAG=v2'], job);
   await writeFile(join(job.cwd, '.env'), '');
   expect((await covey(up, job)).stderr).toContain('may not delete variables (PASSWORD)');
   expect((await covey(['destroy', shop, '--yes'], job)).stderr).toContain('may not destroy apps');
