@@ -17,6 +17,7 @@ import {
   formatHaproxySection,
   UNLIMITED_MAXCONN,
 } from './parts.ts';
+import { frontendFor } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 import { RELAY_HEADER, relaySocket } from './shared-hosts.ts';
 
@@ -300,7 +301,7 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
       caddyServer(caddyHttp),
       `server waiting ${waiting} send-proxy-v2 backup`,
     ]),
-    formatHaproxySection('frontend wait-http', [
+    formatHaproxySection(`frontend ${frontendFor('wait-http')}`, [
       ...[
         'mode http',
         UNLIMITED_MAXCONN,
@@ -315,7 +316,7 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
       ...awaitCaddy(caddyHttp, settings),
     ]),
     formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...awaitCaddy(caddyHttps, settings)]),
-    // Caddy repeats interrupted requests through this frontend and through `wait-http`.
+    // Caddy repeats interrupted requests through this frontend and through the one for HTTP.
     formatHaproxySection('frontend wait-https', [
       'mode tcp',
       UNLIMITED_MAXCONN,

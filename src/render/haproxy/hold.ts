@@ -8,6 +8,7 @@ import {
   type PortBackend,
   UNLIMITED_MAXCONN,
 } from './parts.ts';
+import { frontendFor } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**
@@ -107,7 +108,7 @@ export function holdSections(
     const [name, pass] = [`hold-${id}-${scheme}`, `pass-${id}-${scheme}`];
     const bind = `bind unix@${holdSocket(paths.run, id, scheme)} mode 600`;
     const waiting = [
-      make('frontend', name, [
+      make('frontend', frontendFor(name), [
         'mode http',
         // With several threads, two requests could both take the last place in the queue.
         `${bind} thread 1`,
@@ -142,14 +143,14 @@ export function holdSections(
       ...(passesTo === undefined
         ? waiting
         : [
-            make('frontend', name, [
+            make('frontend', frontendFor(name), [
               'mode http',
               bind,
               UNLIMITED_MAXCONN,
               `http-request return status ${HOLD_RELEASED_STATUS}`,
             ]),
           ]),
-      make('frontend', pass, [
+      make('frontend', frontendFor(pass), [
         ...[
           'mode tcp',
           `bind unix@${forwardSocket(paths.run, id, scheme)} mode 600 accept-proxy`,
@@ -220,7 +221,7 @@ export function heldPortSections(
   }
   return [
     make('backend', name, [...AWAIT_SERVER_LINES, ...choice, ...options, ...servers]),
-    make('frontend', exit, [
+    make('frontend', frontendFor(exit), [
       // Held connections were already limited in the frontend that accepted them.
       'maxconn 1000000',
       `bind ${exitAddress} accept-proxy`,

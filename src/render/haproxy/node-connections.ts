@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { nodeBackend } from './domains.ts';
 import { encryptsTo, FORCE_HTTP1, nodeServer, tunnelServerOptions } from './node-tls.ts';
 import { formatHaproxyHost, formatHaproxySection, UNLIMITED_MAXCONN } from './parts.ts';
+import { frontendFor } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 
 // HAProxy's connect timeout includes the TLS handshake. A lost node needs a short timeout. A busy
@@ -57,7 +58,7 @@ export function tcpProxySections({ name, address }: NodeAddress, settings: Hapro
   if (settings.nodeTls === undefined) return [];
   const proxy = `${nodeBackend(name)}-tcp`;
   return [
-    formatHaproxySection(`frontend ${proxy}`, [
+    formatHaproxySection(`frontend ${frontendFor(proxy)}`, [
       'mode tcp',
       UNLIMITED_MAXCONN,
       `bind ${tcpProxySocket(name, settings)} mode 600`,

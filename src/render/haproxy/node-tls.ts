@@ -1,5 +1,6 @@
 import { nodeServerOptions, requireNodeSecret } from './node-secret.ts';
 import { formatHaproxyHost, formatHaproxySection, UNLIMITED_MAXCONN } from './parts.ts';
+import { frontendFor } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 
 // All encrypted traffic between nodes goes to the HTTPS port for nodes: a PROXY header, followed by
@@ -121,7 +122,7 @@ export function tunnelSections(settings: HaproxySettings): string[] {
     backend('http'),
     backend('https'),
     backend('port', `set-proxy-v2-tlv-fmt(${CHANNEL_TLV}) %[var(txn.alpn),bytes(${ALPN_PREFIX.length})]`),
-    formatHaproxySection('frontend tunnel-port', [
+    formatHaproxySection(`frontend ${frontendFor('tunnel-port')}`, [
       // A renewal changes this line, which causes a reload.
       `description certificate ${settings.nodeTls.digest}`,
       'mode tcp',

@@ -59,6 +59,9 @@ export function frontendBinds({ bind = [], options = [] }: Partial<HaproxyFronte
   return [...bind, ...options.flatMap((option) => /^\s*bind\s+(.*)$/.exec(option)?.[1] ?? [])];
 }
 
+/** Returns the name of the frontend that leads to one of covey's backends. HAProxy 3.3 rejects equal names. */
+export const frontendFor = (backend: string): string => `${backend}-in`;
+
 /** Returns `front-<name>`, or `swarm-front-<name>` for a swarm key. */
 export function frontendName(key: string, swarm: boolean): string {
   return `${swarm ? 'swarm-' : ''}front-${key}`;
@@ -72,7 +75,8 @@ export function backendName(key: string, { name, ct }: HaproxyBackend, swarm: bo
   const baseName = name ?? ct;
   if (baseName === undefined)
     throw new CoveyError('invalid', `HAPROXY ${key}: a backend needs either "name" or "ct"`);
-  if (isBuiltInFrontend(key))
-    return `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${baseName}`;
-  return `${swarm ? 'swarm-' : ''}backend-${baseName}`;
+  if (!isBuiltInFrontend(key)) return `${swarm ? 'swarm-' : ''}backend-${baseName}`;
+  const backend = `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${baseName}`;
+  // A backend that is called `in` would have the name of its frontend.
+  return backend === key ? `${backend}:backend` : backend;
 }

@@ -17,7 +17,7 @@ afterEach(() => held.dispose());
 
 /** Returns the current number of sessions in the frontend or the backend of the app's hold. */
 const countSessions = (side: 'FRONTEND' | 'BACKEND') =>
-  readStatistic(held.nodes.n1, `hold-${id}-http,${side}`, 'scur');
+  readStatistic(held.nodes.n1, `hold-${id}-http${side === 'FRONTEND' ? '-in' : ''},${side}`, 'scur');
 
 /** Sends Caddy's subrequest on an open connection, and returns the status of the response. */
 async function sendSubrequest(socket: Socket): Promise<number | undefined> {

@@ -294,7 +294,7 @@ describe('the ports of an app during a cutover', () => {
     expect(live.haproxy).not.toContain('x:22');
     expect(await apply('', 'open', port('x'))).toEqual([]);
     expect(live.haproxy.match(/x:22\n/g)).toHaveLength(2);
-    expect(live.haproxy).toMatch(/^frontend exit-[0-9a-f]+-port$/m);
+    expect(live.haproxy).toMatch(/^frontend exit-[0-9a-f]+-port-in$/m);
     expect(await apply('', undefined, port('x'))).toEqual([]);
     expect(live.haproxy).toBe(before);
   });

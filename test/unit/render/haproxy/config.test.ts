@@ -65,7 +65,7 @@ backend node-node1-http
     server caddy unix@/var/lib/covey/haproxy/caddy-http.sock send-proxy-v2 check inter 60s fastinter 100ms downinter 100ms fall 1 rise 1 observe layer4 error-limit 1 on-error mark-down
     server waiting unix@/run/covey/wait-http.sock send-proxy-v2 backup
 
-frontend wait-http
+frontend wait-http-in
     mode http
     maxconn 1000000
     bind unix@/run/covey/wait-http.sock mode 600 accept-proxy

@@ -36,7 +36,7 @@ describe("connections to an app's own ports during a cutover", () => {
     tcp-request inspect-delay 1s
     tcp-request content unset-var(txn.none) if { nbsrv gt 0 } || WAIT_END
     server n1 a-git-1:22 send-proxy check
-frontend exit-66e50b173842-port
+frontend exit-66e50b173842-port-in
     mode tcp
     maxconn 1000000
     bind 127.102.229.12:7756 accept-proxy

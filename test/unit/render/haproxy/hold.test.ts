@@ -7,7 +7,7 @@ const app = { name: 'a', master: 'n1', ip: '192.0.2.1', domains: [], maintenance
 const textsOf = (waits: 'closed' | 'open') =>
   renderHaproxyApp({ ...app, waits }, 'n1', settings).sections.map(({ text }) => text);
 
-const pass = `frontend pass-ca978112ca1b-http
+const pass = `frontend pass-ca978112ca1b-http-in
     mode tcp
     bind unix@/run/covey/pass-ca978112ca1b-http.sock mode 600 accept-proxy
     maxconn 1000000
@@ -17,7 +17,7 @@ const pass = `frontend pass-ca978112ca1b-http
 it('holds requests within the configured time and queue limits, and can resend them to the local Caddy', () => {
   const texts = textsOf('closed');
   expect(texts.slice(0, 4)).toEqual([
-    `frontend hold-ca978112ca1b-http
+    `frontend hold-ca978112ca1b-http-in
     mode http
     bind unix@/run/covey/hold-ca978112ca1b-http.sock mode 600 thread 1
     maxconn 1020
@@ -63,7 +63,7 @@ it('forwards requests to the other node, whether or not requests were held here 
     );
   const texts = textsTo();
   expect(texts.slice(0, 3)).toEqual([
-    `frontend hold-ca978112ca1b-http
+    `frontend hold-ca978112ca1b-http-in
     mode http
     bind unix@/run/covey/hold-ca978112ca1b-http.sock mode 600
     maxconn 1000000
