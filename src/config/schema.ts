@@ -231,7 +231,8 @@ export const configSchema = settingsGroup({
   edge: settingsGroup({
     /**
      * Addresses and networks (CIDR) of CDNs and load balancers that are trusted to send the
-     * client's address in `X-Forwarded-For`. The header is not trusted from any other source.
+     * client's address in `X-Forwarded-For` and its scheme in `X-Forwarded-Proto`. These headers are
+     * not trusted from any other source.
      */
     trusted: networksSetting().prefault([]),
     /**

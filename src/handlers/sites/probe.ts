@@ -2,7 +2,14 @@ import { once } from 'node:events';
 import { readlink } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
-import { ignoreLateError, isFailureStatus, redirectTargetOf, requestSite } from './request.ts';
+import { OFFLOAD_SERVER_NAME } from '../../proxy/caddy/offloaded.ts';
+import {
+  ignoreLateError,
+  isFailureStatus,
+  redirectTargetOf,
+  requestSite,
+  type SiteExchange,
+} from './request.ts';
 
 /** `unknown` means that Caddy rejected the connection, which shows nothing about the app. */
 export type SiteProbeResult = { state: 'passed' | 'unknown' } | { state: 'failed'; cause: string };
@@ -24,6 +31,9 @@ interface CaddySocketLinks {
 const PROBE_TIMEOUT_MS = 10_000;
 const MAX_REDIRECTS = 3;
 
+/** Caddy's response if a site accepts only connections for its own host, as with client certificates. */
+const MISDIRECTED = 421;
+
 /** The `cause` of a failure that is not the app's. */
 export const CADDY_UNREACHABLE = 'Caddy is unreachable';
 
@@ -44,13 +54,21 @@ export function createSiteProbe(links: CaddySocketLinks, timeoutMs: number = PRO
     }
   }
 
+  /** Behind a trusted proxy, a site serves its clients even if it has no certificate. */
+  async function requestAsOffloaded(url: URL, signal: AbortSignal): Promise<SiteExchange> {
+    const socket = await connectToCaddy(true, signal);
+    const exchange = socket ? await requestSite(socket, url, signal, OFFLOAD_SERVER_NAME) : {};
+    return exchange.response?.status === MISDIRECTED ? {} : exchange;
+  }
+
   return async (first, mayFollow, signal) => {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
     for (let url = first, redirects = 0; ; redirects++) {
       const isTls = url.protocol === 'https:';
       const socket = await connectToCaddy(isTls, deadline);
       if (!socket) return { state: 'failed', cause: CADDY_UNREACHABLE };
-      const exchange = await requestSite(socket, url, deadline);
+      const direct = await requestSite(socket, url, deadline);
+      const exchange = isTls && !direct.certificate ? await requestAsOffloaded(url, deadline) : direct;
       const { certificate, response } = exchange;
       if (!response && deadline.aborted && (!isTls || certificate))
         return { state: 'failed', cause: `no response within ${timeoutMs / 1_000} s` };

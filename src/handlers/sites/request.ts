@@ -33,13 +33,19 @@ export function redirectTargetOf({ response }: SiteExchange, url: URL): URL | un
 /** `once` throws the errors that precede the awaited event. Later ones do not affect the result. */
 export const ignoreLateError = (): void => undefined;
 
+const serverNameOf = ({ hostname }: URL): string => (isIP(hostname.replace(/^\[|\]$/g, '')) ? '' : hostname);
+
 /** Requests a URL over an open connection, and closes the connection. Never throws. */
-export async function requestSite(connection: Socket, url: URL, signal: AbortSignal): Promise<SiteExchange> {
+export async function requestSite(
+  connection: Socket,
+  url: URL,
+  signal: AbortSignal,
+  servername: string = serverNameOf(url),
+): Promise<SiteExchange> {
   const exchange: SiteExchange = {};
   let socket = connection;
   try {
     if (url.protocol === 'https:') {
-      const servername = isIP(url.hostname.replace(/^\[|\]$/g, '')) ? '' : url.hostname;
       // An invalid certificate is a result to report, and must not hide the response.
       const tls = connectTls({ socket, servername, secureContext, rejectUnauthorized: false });
       socket = tls.on('error', ignoreLateError);

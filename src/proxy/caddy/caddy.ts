@@ -5,6 +5,7 @@ import { restoreBraces } from '../../render/caddyfile/braces.ts';
 import { awaitBoth } from '../await-both.ts';
 import type { OrderGate } from '../certificates/order-gate.ts';
 import type { WildcardCertificateLoader } from '../certificates/wildcards.ts';
+import type { KeyPair } from '../certificates/x509.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
 import { type CaddyfileSections, createCaddyfileAdapter } from './adapter.ts';
@@ -21,6 +22,7 @@ import type { CaddyConfig } from './config-schema.ts';
 import { closeIdleConnections } from './idle-connections.ts';
 import { serializeCaddyConfig } from './json.ts';
 import { withManagedCertificates } from './managed.ts';
+import { createOffloadCertificate } from './offloaded.ts';
 import { CADDY_UPSTREAMS_PATH, parseUpstreamRequests, type UpstreamRequests } from './requests.ts';
 import { type CaddySocketPaths, caddyNotListening, createCaddySockets, newSocketSlot } from './sockets.ts';
 import { wildcardsAcceptingCertificates, withLoadedCertificates } from './wildcards.ts';
@@ -137,6 +139,12 @@ export function createCaddy({
     return done;
   };
 
+  let offloadCertificate: KeyPair | undefined;
+  const loadOffloadCertificate = async () => {
+    offloadCertificate ??= await createOffloadCertificate();
+    return offloadCertificate;
+  };
+
   const callAdapt = async (caddyfile: string) => {
     const text = { type: 'text/caddyfile', text: caddyfile };
     const response = await callCaddyAdmin(paths.admin, '/adapt', AbortSignal.timeout(LOAD_TIMEOUT_MS), text);
@@ -187,6 +195,7 @@ export function createCaddy({
 
   const send = async (desired: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
     const { hasIdleLimits } = await prepared;
+    const trustedProxies = trusted();
     const signal = AbortSignal.timeout(LOAD_TIMEOUT_MS);
     const slot = newSocketSlot();
     const asides = { run: containerDirectory, pages };
@@ -196,10 +205,11 @@ export function createCaddy({
       https,
       asides,
       hasIdleLimits,
-      trusted: trusted(),
+      trusted: trustedProxies,
     });
     const addresses = caddyListenAddresses(config);
-    const complete = await withCertificates(config, desired);
+    const offloadCertificates = trustedProxies.length > 0 ? [await loadOffloadCertificate()] : [];
+    const complete = withLoadedCertificates(await withCertificates(config, desired), offloadCertificates);
     const payload = { type: 'application/json', text: serializeCaddyConfig(complete) };
     const loadResponse = callCaddyAdmin(paths.admin, '/load', signal, payload).then(assertCaddyAccepted);
     const polling = new AbortController();

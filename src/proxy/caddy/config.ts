@@ -20,6 +20,7 @@ import { withPermissionServer } from './permission.ts';
 import { closingEntryRoute } from './pools.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
+import { trustSettings } from './trusted-proxies.ts';
 import { withUnreachablePage } from './unreachable.ts';
 import { DEFAULT_UPSTREAM_POOL, SINGLE_UPSTREAM_DIAL_TIMEOUT } from './upstream-defaults.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
@@ -288,9 +289,17 @@ export function prepareCaddyConfig(
   const http = adapted.apps?.http;
   if (http === undefined) return adapted;
   const own = caddyListenAddresses(adapted);
-  const trust = trustSettings(trusted);
+  const { tls: tlsServers = [], plain: plainServers = [] } = Object.groupBy(
+    Object.values(http.servers),
+    (server) => (isTlsServer(server) ? 'tls' : 'plain'),
+  );
+  const sites = {
+    https: tlsServers.flatMap(({ routes }) => routes),
+    http: plainServers.flatMap(({ routes }) => routes),
+  };
   const servers = Object.entries(http.servers).map(([name, server]) => {
     const scheme = isTlsServer(server) ? 'https' : 'http';
+    const trust = trustSettings(trusted, { scheme, sites, run: holdPaths.run });
     const routes = withExactHostsFirst(withSelfDialsInSlot(server.routes, own, slot), scheme);
     const hasProtectedSites = server.routes.some((each) => traitsOf(each).isProtected);
     const siteErrors = withUnreachablePage(server.errors, repeatRoute(scheme, holdPaths));
@@ -331,22 +340,4 @@ export function prepareCaddyConfig(
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
   return withPermissionServer({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
-}
-
-/**
- * Returns the settings that make a server trust these addresses and CIDR networks to report the
- * client's address, scheme and host. Only the last untrusted address in X-Forwarded-For is used.
- * Anyone can forge the entries before it, so apps do not receive them.
- */
-function trustSettings(ranges: readonly string[]): { server: object; routes: object[] } {
-  if (ranges.length === 0) return { server: {}, routes: [] };
-  return {
-    server: { trusted_proxies: { source: 'static', ranges }, trusted_proxies_strict: 1 },
-    routes: [
-      {
-        match: [{ remote_ip: { ranges }, header: { 'X-Forwarded-For': ['*'] } }],
-        handle: [{ handler: 'headers', request: { set: { 'X-Forwarded-For': ['{http.vars.client_ip}'] } } }],
-      },
-    ],
-  };
 }

@@ -13,6 +13,7 @@ import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
+import { isOffloaded } from './offloaded.ts';
 import {
   accessCheckRoute,
   isAdmitted,
@@ -59,7 +60,7 @@ const STARTUP_CALL_VARIABLE = 'covey_startup_call';
  * HAProxy listens before requests are diverted to it, but on a reload the old process may release
  * the socket just before the new one binds it.
  */
-const RETRY_UNTIL_HAPROXY_LISTENS = { try_duration: '2s', try_interval: '50ms' };
+export const RETRY_UNTIL_HAPROXY_LISTENS = { try_duration: '2s', try_interval: '50ms' };
 
 /**
  * Counts the subrequests of a held request, with one `1` per attempt. A held request survives one
@@ -213,12 +214,7 @@ function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObj
         routes: [
           {
             match: [{ not: [fileExists(run, stayMarkerName(HOLD_ID))] }],
-            handle: [
-              forwardHandler(scheme, {
-                socket: forwardSocket(run, HOLD_ID, scheme),
-                serverName: '{http.request.host}',
-              }),
-            ],
+            handle: [forwardToSite(scheme, (to) => forwardSocket(run, HOLD_ID, to))],
             terminal: true,
           },
         ],
@@ -248,10 +244,7 @@ function holdHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObj
  */
 export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): JsonObject {
   const errorMatches = (pattern: string) => ({ vars_regexp: { '{http.error.message}': { pattern } } });
-  const forward = forwardHandler(scheme, {
-    socket: localCaddySocket(run, scheme),
-    serverName: '{http.request.host}',
-  });
+  const forward = forwardToSite(scheme, (to) => localCaddySocket(run, to));
   const routes = [
     // The site has already set its response headers once.
     { handle: [{ handler: 'headers', response: { delete: ['*'] } }] },
@@ -317,7 +310,7 @@ const REDIRECT_TO_SAME_URL = {
  * this must not remove an address that a load balancer added. It removes the last address of
  * X-Forwarded-For only if the request comes from that address.
  */
-const stripForwardingHeaders: JsonObject[] = [
+export const stripForwardingHeaders: JsonObject[] = [
   {
     handle: [
       {
@@ -342,6 +335,21 @@ const restoreForwardedHeaders: ConditionalRoute = {
   match: [wasForwarded],
   handle: [{ handler: 'subroute', routes: stripForwardingHeaders }],
 };
+
+/**
+ * Returns the handler that sends a request to its own site again. An offloaded request goes over
+ * plain HTTP, as it has arrived, because its host may have no certificate.
+ */
+function forwardToSite(
+  scheme: 'http' | 'https',
+  socketFor: (scheme: 'http' | 'https') => string,
+): JsonObject {
+  const forward = (to: 'http' | 'https') =>
+    forwardHandler(to, { socket: socketFor(to), serverName: '{http.request.host}' });
+  if (scheme === 'http') return forward('http');
+  const routes = [{ match: [isOffloaded], handle: [forward('http')] }, { handle: [forward('https')] }];
+  return { handler: 'subroute', routes };
+}
 
 /** How a request reaches the Caddy that serves it. */
 interface ForwardTarget {

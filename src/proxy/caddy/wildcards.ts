@@ -29,7 +29,8 @@ function listedHosts(route: object, variable: string): string[] {
   });
 }
 
-const listedExactHosts = (route: object): string[] => listedHosts(route, EXACT_HOSTS_VARIABLE);
+/** Returns the hosts of other apps that a wildcard site covers. */
+export const listedExactHosts = (route: object): string[] => listedHosts(route, EXACT_HOSTS_VARIABLE);
 
 /** Returns the wildcards whose sites accept a certificate from the peer. */
 export function wildcardsAcceptingCertificates({ apps }: CaddyConfig): string[] {

@@ -7,6 +7,7 @@ import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { createDiversions } from '../../../src/proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../../src/proxy/cutover/hold-server.ts';
+import type { CaddySettings } from '../../../src/render/caddy.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
@@ -54,6 +55,10 @@ interface HoldOptions {
    * none.
    */
   names?: number;
+  /** The proxies in front of the nodes. */
+  trusted?: readonly string[];
+  /** Default: certificates come from Caddy's internal CA. */
+  caddySettings?: CaddySettings;
 }
 
 /** Starts three nodes with real proxies, each with its own instance of the same app. */
@@ -63,10 +68,17 @@ export async function startHoldNodes({
   leaving = 30,
   tcp = 0,
   names: dnsPort,
+  trusted = [],
+  caddySettings = { internalCa: true },
   ...appOptions
 }: HoldOptions = {}) {
   // The apps run on this machine.
-  const options = { publish: [2222], leaving, hosts: { [CONTAINER]: 'host-gateway' } };
+  const options = {
+    publish: [2222],
+    leaving,
+    hosts: { [CONTAINER]: 'host-gateway' },
+    trusted: () => trusted,
+  };
   const nodes = {
     n1: await startNode(options),
     n2: await startNode(options),
@@ -86,11 +98,13 @@ export async function startHoldNodes({
       ...haproxyDefaults,
       nameserver,
       hold,
+      trusted,
       proof: NODE_SECRET,
       questions: `${apps.n1.host}:${questions.port}`,
     };
     return {
       ...nodeApplier(node, nodes[node], state, {
+        settings: caddySettings,
         haproxySettings,
         nodeTls: nodeTls[node],
         diversions: asides,
