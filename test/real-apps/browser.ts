@@ -12,14 +12,17 @@ export interface Browser {
   ask(node: NodeName, path: string, request?: BrowserRequest): Promise<Page>;
 }
 
-/** Returns a browser that trusts only the CAs of the lab's machines. */
-export async function browser(host: string): Promise<Browser> {
+/**
+ * Returns a browser that trusts only the CAs of the lab's machines.
+ * @param send replaces the direct connection to a node
+ */
+export async function browser(host: string, send = requestVia): Promise<Browser> {
   const ca = (await Promise.all(NODES.map(rootCertificate))).join('\n');
   const cookies = new Map<string, string>();
 
   const open: Browser['visit'] = async (node, path, { headers, ...request } = {}) => {
     const cookie = [...cookies].map(([name, value]) => `${name}=${value}`).join('; ');
-    const page = await requestVia(node, {
+    const page = await send(node, {
       host,
       path,
       ca,

@@ -25,6 +25,7 @@ test.each([
   ['nextcloud', ['https://cloud.example.com web:80']],
   ['moodle', ['https://moodle.example.com web:80']],
   ['odoo', ['https://erp.example.com web:8069', 'https://erp.example.com/websocket web:8072']],
+  ['cloudflare-tunnel', []],
   ['gitlab', ['https://git.example.com web:80', 'https://registry.git.example.com web:80']],
 ])('the command in the README of %s serves its sites and protects its data', async (name, sites) => {
   const { problems, unprotected, summary } = await checkExample(name);

@@ -24,7 +24,11 @@ export function servedDomains(
   const { candidates, isCertain } = guessUpstream(model, host);
   const [best] = candidates;
   if (best === undefined) return { domains: requested, warnings: [] };
-  const hasNetworkMode = Boolean(model.services[networkOwnerOf(model, best.service)]?.network_mode);
+  const owner = model.services[networkOwnerOf(model, best.service)];
+  const hasNetworkMode = Boolean(owner?.network_mode);
+  // An agent in the network of several nodes, such as a tunnel connector, is not a site.
+  if (isCertain && hasNetworkMode && owner?.labels?.['covey.nodes'] !== undefined)
+    return { domains: requested, warnings: [] };
   if (isCertain && !hasNetworkMode) {
     const withheld = withhold({ host, path: '', ...best });
     if (withheld === undefined) return { domains: [...stored], warnings: [] };

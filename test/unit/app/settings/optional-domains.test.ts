@@ -33,6 +33,21 @@ test.each<[string, object, string[], string[], boolean]>([
     [],
     false,
   ],
+  [
+    'is omitted without a warning for a tunnel connector on every node',
+    {
+      services: {
+        connector: {
+          image: 'cloudflare/cloudflared',
+          network_mode: 'host',
+          labels: { 'covey.nodes': 'all' },
+        },
+      },
+    },
+    [],
+    [],
+    false,
+  ],
 ])('the default domain %s', (_, model, addDomains, urls, warns) => {
   const initial = withDefaultDomain(changeSettings(undefined, {}), 'shop.apps.example.com');
   const settings = changeSettings(initial, { addDomains });

@@ -1,0 +1,3 @@
+FROM debian:trixie-slim
+COPY connector.pl /srv/
+CMD ["perl", "/srv/connector.pl"]
