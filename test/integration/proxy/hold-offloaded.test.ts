@@ -24,7 +24,7 @@ beforeAll(async () => {
     leaving: 500,
   });
   await held.apply(...names);
-}, 120_000);
+});
 afterAll(() => held?.dispose());
 
 const visitAll = (path: string) =>

@@ -12,7 +12,7 @@ const SCHEMES = ['http', 'https'] as const;
 let held: HoldNodes;
 beforeAll(async () => {
   held = await startHoldNodes({ tcp: 2222 });
-}, 120_000);
+});
 afterAll(() => held?.dispose());
 
 /** Loads a node's configuration with the names of covey 0.3.0. Returns a function that upgrades it. */
