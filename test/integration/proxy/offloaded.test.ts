@@ -12,6 +12,7 @@ import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { siteAccessSocket } from '../../../src/proxy/caddy/protection.ts';
+import { type OrderGate, openOrderGate } from '../../../src/proxy/certificates/order-gate.ts';
 import { createSelfSignedCertificate } from '../../../src/proxy/certificates/self-signed.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { dockerGateway } from '../../support/gateway.ts';
@@ -26,6 +27,7 @@ const NODES = ['n1', 'n2'] as const;
 type NodeName = (typeof NODES)[number];
 
 const PASSWORD = 'correct horse battery';
+const logger = createLogger({ level: 'silent' });
 const signer = createSiteSigner('key');
 const cleanup = new AsyncDisposableStack();
 const appliers: Applier[] = [];
@@ -118,9 +120,20 @@ beforeAll(async () => {
   cleanup.defer(() => rm(state, { recursive: true, force: true }));
   proxy = await dockerGateway();
   trusted = [proxy];
-  const start = async () =>
-    cleanup.adopt(await startNode({ trusted: () => trusted }), (node) => node.dispose());
-  const [n1, n2] = await Promise.all([start(), start()]);
+  const start = async (orders?: OrderGate) =>
+    cleanup.adopt(await startNode({ trusted: () => trusted, orders }), (node) => node.dispose());
+  // The hosts of n1 are waiting for DNS. The orders of n2 fail.
+  const gate = await openOrderGate({
+    paths: { state, run: state },
+    arrivalId: 'n1',
+    storage: { isAccessible: async () => true, acmeDirectories: async () => [] },
+    acme: () => WITHOUT_CERTIFICATES.acme ?? {},
+    previewHosts: () => [],
+    hasWildcardCertificate: async () => false,
+    reload: () => undefined,
+    logger,
+  });
+  const [n1, n2] = await Promise.all([start(gate), start()]);
   nodes = { n1, n2 };
   const other = Object.values(networkInterfaces())
     .flatMap((found) => found ?? [])
@@ -136,7 +149,6 @@ beforeAll(async () => {
     authenticateTokenId: viewer,
     webUi: () => 'https://covey.test',
   });
-  const logger = createLogger({ level: 'silent' });
   cleanup.adopt(await serveSiteAccess(check, siteAccessSocket(n1.run), logger), (each) => each.close());
   const haproxySettings = { ...haproxyDefaults, proof: NODE_SECRET, trusted };
   for (const name of NODES)
