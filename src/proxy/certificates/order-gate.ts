@@ -15,7 +15,7 @@ import { findOrderError, ORDER_LOG_FILE, parseOrderLog } from './order-log.ts';
 import type { CaddyStorage } from './storage.ts';
 import type { WildcardCertificateLoader } from './wildcards.ts';
 
-/** Caddy places 10 orders in 10 seconds, so many new hosts can take minutes. */
+/** Caddy places 10 orders in 10 seconds, and a large batch of new hosts takes minutes. */
 const ORDER_TIMEOUT_MS = 10 * MINUTE_MS;
 
 /** An attempt outlives its site, so that deploying the site again does not reset the backoff. */

@@ -5,6 +5,7 @@ import {
 } from '../../../../src/handlers/certificates/problems.ts';
 import {
   retryCertificatesHandler,
+  retryOrdersHandler,
   servedCertificatesHandler,
   siteCertificatesHandler,
 } from '../../../../src/handlers/certificates/report.ts';
@@ -142,6 +143,15 @@ it("lists a host that is waiting for DNS, and the CA's error for a failed order"
     { state: 'waiting-for-dns', problem: expect.stringContaining('no A or AAAA record') },
     { state: 'failed', detail: 'CAA forbids it', retryAt: tomorrow },
   ]);
+});
+
+it.each([
+  ['', ['new.example.com', 'bad.example.com']],
+  ['wiki', []],
+])('a master retries only the hosts of its own apps for the app name %j', async (app, expected) => {
+  const retry = async (hosts: readonly string[]) => ({ hosts: [...hosts], rateLimited: [] });
+  const handler = retryOrdersHandler({ node: 'n1', view: setUpWaiting().memory.view, retry });
+  expect((await handler({ app }, call)).hosts).toEqual(expected);
 });
 
 it('a retry calls only the masters that have waiting orders', async () => {
