@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { isInNetworks, isPrivateAddress } from '../../lib/ip-addresses.ts';
 import type { TcpConnection, TcpPortState } from '../../lib/tcp-port.ts';
 import { withTimeout } from '../../lib/timeout.ts';
+import type { Arrival } from '../../proxy/arrival-probe.ts';
 import { canonicalHost, isLocalOrMetadataHost } from '../../render/hosts.ts';
 import type { Caller } from '../../rpc/handler.ts';
 import { redirectTargetOf, requestSite, type SiteExchange } from '../sites/request.ts';
@@ -23,11 +24,16 @@ export interface AddressProbe {
   ports: PortProbe[];
   /** The probe of the port that serves the site. Undefined if the caller may not probe the address. */
   site: PortProbe | undefined;
+  /** Which server a request to an address outside the cluster has reached, if it got a response. */
+  arrival?: 'cluster' | 'other' | undefined;
 }
 
 export interface AddressProbeDeps {
   node: string;
   connect(address: string, port: number, signal: AbortSignal): Promise<TcpConnection>;
+  probeArrival(target: { host: string; address: string }, signal: AbortSignal): Promise<Arrival>;
+  /** Returns the values by which the Caddies of this cluster identify themselves. */
+  arrivalIds(): string[];
   /** Returns the addresses of this machine's network interfaces. */
   localAddresses(): string[];
 }
@@ -80,19 +86,28 @@ export function probeAddresses(
     return { port, url, state, ...exchange };
   }
 
+  async function findArrival(address: string): Promise<AddressProbe['arrival']> {
+    const arrival = await deps.probeArrival({ host: target.url.hostname, address }, signal);
+    if (arrival.kind === 'covey') return deps.arrivalIds().includes(arrival.id) ? 'cluster' : 'other';
+    return arrival.kind === 'other' ? 'other' : undefined;
+  }
+
   async function probeAddress(address: string): Promise<AddressProbe> {
     const node = cluster.nodes.get(address);
     if (node === undefined && !allowed.includes(address))
       return { address, node, ports: [], site: undefined };
     const timeoutMs = node === undefined ? PROXY_RESPONSE_TIMEOUT_MS : NODE_RESPONSE_TIMEOUT_MS;
-    const results = await Promise.all(urls.map((url) => probePort(address, url, timeoutMs)));
+    const [results, arrival] = await Promise.all([
+      Promise.all(urls.map((url) => probePort(address, url, timeoutMs))),
+      node === undefined ? findArrival(address) : undefined,
+    ]);
     // Many NAT gateways do not send a machine's packets back to it.
     const isBehindNat = node === deps.node && !deps.localAddresses().includes(address);
     const isInconclusive = isBehindNat && results.every(({ state }) => state !== 'open');
     const ports = isInconclusive
       ? results.map((probe) => ({ ...probe, state: 'untested' as const }))
       : results;
-    return { address, node, ports, site: ports.at(-1) };
+    return { address, node, ports, site: ports.at(-1), arrival };
   }
 
   return Promise.all(addresses.map(probeAddress));

@@ -23,7 +23,7 @@ import {
 } from './host-dns.ts';
 
 /**
- * - `cluster`: a node, or NAT or a TCP load balancer through which the cluster's certificate arrives
+ * - `cluster`: a node, or NAT or a TCP load balancer that forwards connections to one
  * - `proxy`: a CDN, a tunnel or another load balancer
  * - `other`: a server that responds in place of the cluster
  * - `unknown`: it was not probed, or did not respond
@@ -49,21 +49,22 @@ const headersOf = ({ ports }: AddressProbe): IncomingHttpHeaders[] =>
 const cdnNameOf = (probe: AddressProbe): string | undefined =>
   Object.entries(CDN_HEADERS).find(([name]) => headersOf(probe).some((headers) => name in headers))?.[1];
 
-/** @param served the certificate that the app's master serves */
+/**
+ * @param served the certificate that the app's master serves
+ * @param isRoutable whether the cluster could have responded to the arrival probe
+ */
 export function identifyAddress(
   probe: AddressProbe,
   cluster: ClusterAddresses,
-  served: CertificateStatus | undefined,
+  { served, isRoutable }: { served: CertificateStatus | undefined; isRoutable: boolean },
 ): IdentifiedAddress {
   const leaf = probe.site?.certificate;
   const isOwnCertificate =
     leaf && issuerNameOf(leaf) === served?.issuer && leaf.validToDate.getTime() === served.expiresAt;
   if (probe.node !== undefined || isOwnCertificate) return { ...probe, role: 'cluster' };
   if (cdnNameOf(probe) || isProxyAddress(probe.address, cluster)) return { ...probe, role: 'proxy' };
-  const headers = headersOf(probe);
-  // The response may be the cluster's, but the previous server may run Caddy too.
-  const isCaddy = headers.some(({ server, via }) => /caddy/i.test(`${server} ${via}`));
-  return { ...probe, role: headers.length === 0 || isCaddy ? 'unknown' : 'other' };
+  if (probe.arrival === 'cluster') return { ...probe, role: leaf ? 'proxy' : 'cluster' };
+  return { ...probe, role: probe.arrival === 'other' && isRoutable ? 'other' : 'unknown' };
 }
 
 const addressesWith = (probes: readonly IdentifiedAddress[], ...roles: AddressRole[]): string[] =>
@@ -113,7 +114,8 @@ export function dnsVerdict(
 
 const FIREWALL_FIX =
   "Set the CDN's origin to the public address of a node, and allow TCP 80 and 443 from the CDN in the nodes' firewall.";
-const CERTIFICATE_FIX = 'Fix the step `certificate`, or use an SSL mode that does not verify the origin.';
+const CERTIFICATE_FIX =
+  'Fix the step `certificate`. To obtain the first one, turn off the CDN\'s own redirect to HTTPS ("Always Use HTTPS").';
 
 /** The statuses with which Cloudflare reports a problem between itself and the origin. */
 const ORIGIN_ERRORS: Readonly<Record<number, readonly [cause: string, fix: string]>> = {
@@ -125,16 +127,46 @@ const ORIGIN_ERRORS: Readonly<Record<number, readonly [cause: string, fix: strin
   522: ['the connection to the origin timed out', FIREWALL_FIX],
   523: ['the origin is unreachable', FIREWALL_FIX],
   524: ['the origin did not respond in time', 'Fix the step `container`.'],
-  525: ['the TLS handshake with the origin failed', 'Fix the step `certificate`.'],
-  526: ["the origin's certificate is not trusted", CERTIFICATE_FIX],
+  525: ['the TLS handshake with the origin failed', CERTIFICATE_FIX],
+  526: [
+    "the origin's certificate is not trusted",
+    `${CERTIFICATE_FIX} An internal certificate needs the SSL mode Full.`,
+  ],
   530: [
     'it cannot resolve the origin, or no tunnel is connected',
     "Check the CDN's DNS record of the origin, and that the tunnel's connector is running.",
   ],
 };
 
-/** @param isOriginFailing whether the site also fails without the proxy */
-function proxyFault(probe: AddressProbe, name: string, isOriginFailing: boolean): StepVerdict | undefined {
+/** Evaluates a proxy that responds, but has not passed the arrival probe on to the cluster. */
+function otherOriginVerdict(name: string, status: number): StepVerdict {
+  const fix =
+    'Set its origin to the public address of a node, and exempt `/.well-known/acme-challenge/` from its login, bot check and cache.';
+  // A login or a bot check responds with a redirect or a denial, and hides the origin.
+  return status < 300 || status === 404
+    ? failedVerdict(
+        `${name} responds with HTTP ${status}, but a request through it did not reach this cluster.`,
+        fix,
+      )
+    : warningVerdict(
+        `${name} responds with HTTP ${status}, and covey cannot confirm that it forwards to this cluster.`,
+        fix,
+      );
+}
+
+/** The state of the site inside the cluster, which determines what a proxy's response shows. */
+interface OriginState {
+  /** Whether the site also fails without the proxy. */
+  isOriginFailing: boolean;
+  /** Whether the app's master would have responded to the arrival probe. */
+  respondsToProbes: boolean;
+}
+
+function proxyFault(
+  probe: AddressProbe,
+  name: string,
+  { isOriginFailing, respondsToProbes }: OriginState,
+): StepVerdict | undefined {
   if (probe.site?.state !== 'open') return undefined; // The step `ports` reports this.
   const { url, certificate, response } = probe.site;
   const isInvalid = !certificate?.checkHost(url.hostname) || certificate.validToDate.getTime() < Date.now();
@@ -151,25 +183,25 @@ function proxyFault(probe: AddressProbe, name: string, isOriginFailing: boolean)
     );
   const [cause, fix] = ORIGIN_ERRORS[response?.status ?? 0] ?? [];
   if (cause && fix) return failedVerdict(`${name} responds with HTTP ${response?.status}: ${cause}.`, fix);
-  if (response?.headers['cf-mitigated'])
-    return warningVerdict(
-      `${name} responds with a challenge, so the request did not reach the cluster.`,
-      'Open the site in a browser to test it.',
-    );
-  if (isOriginFailing || (response && !isFailureStatus(response.status))) return undefined;
+  if (response && !isFailureStatus(response.status))
+    return probe.arrival === 'other' && respondsToProbes
+      ? otherOriginVerdict(name, response.status)
+      : undefined;
+  if (isOriginFailing) return undefined;
   const result = response ? `responds with HTTP ${response.status}` : 'does not respond';
   return failedVerdict(`${name} ${result}, although the site works on its node.`, FIREWALL_FIX);
 }
 
 export function cdnVerdict(
   probes: readonly IdentifiedAddress[],
-  { cluster, isOriginFailing }: { cluster: ClusterAddresses; isOriginFailing: boolean },
+  cluster: ClusterAddresses,
+  origin: OriginState,
 ): StepVerdict {
   const proxies = probes.filter(({ role }) => role === 'proxy');
   const [first] = proxies;
   if (first === undefined) return skippedVerdict('No CDN or proxy was found in front of the nodes.');
   const nameOf = (probe: AddressProbe) => cdnNameOf(probe) ?? `The proxy at ${probe.address}`;
-  const faults = proxies.flatMap((probe) => proxyFault(probe, nameOf(probe), isOriginFailing) ?? []);
+  const faults = proxies.flatMap((probe) => proxyFault(probe, nameOf(probe), origin) ?? []);
   const fault = faults.find(({ state }) => state === 'failed') ?? faults[0];
   if (fault) return fault;
   const responding = proxies.find(({ site }) => site?.response);

@@ -46,6 +46,8 @@ const DNS_TIMEOUT_MS = 5_000;
 const ORIGIN_TIMEOUT_MS = 12_000;
 
 const NOT_PROBED: ProbeSiteReply = { state: 'unknown', cause: '' };
+/** An older master supports neither `ProbeSite` nor the arrival probe. */
+const NO_REPLY: ProbeSiteReply = { state: 'unknown', cause: 'the master did not reply' };
 
 /** Handles `CheckDomain`. Every step runs even if an earlier one fails, so that one call shows all faults. */
 export function checkDomainHandler(deps: DomainCheckDeps): RpcHandlers['Cluster']['CheckDomain'] {
@@ -66,7 +68,10 @@ export function checkDomainHandler(deps: DomainCheckDeps): RpcHandlers['Cluster'
       probeAddresses(deps, { target, addresses: dns?.addresses ?? [], cluster }, call),
       caaVerdict(deps, target, certificate, signal),
     ]);
-    const addresses = probes.map((probe) => identifyAddress(probe, cluster, certificate));
+    const isRoutable = currentReportOf(memory.nodes(), target.app?.record.master ?? null) !== undefined;
+    const addresses = probes.map((probe) =>
+      identifyAddress(probe, cluster, { served: certificate, isRoutable }),
+    );
     const entries = addresses.filter(({ role }) => role === 'cluster');
     const hasHandshake = entries.some(({ site }) => site?.certificate);
     // A handshake would order the certificate of a host that may not reach the cluster yet.
@@ -85,7 +90,10 @@ export function checkDomainHandler(deps: DomainCheckDeps): RpcHandlers['Cluster'
         ? dnsVerdict(dns, addresses, { cluster, needsPublicAddress })
         : skippedVerdict(`Clients resolve ${host} without DNS.`),
       caa: adjust(caa),
-      cdn: cdnVerdict(addresses, { cluster, isOriginFailing: isOriginFailing(origin, inside) }),
+      cdn: cdnVerdict(addresses, cluster, {
+        isOriginFailing: isOriginFailing(origin, inside),
+        respondsToProbes: isRoutable && origin !== NO_REPLY,
+      }),
       ports: portsVerdict(ports, node),
       ...inside,
       certificate: adjust(inside.certificate),
@@ -129,6 +137,7 @@ const isOriginFailing = (origin: ProbeSiteReply, verdicts: SiteVerdicts): boolea
 /** Whether proxies with their own certificates serve the site, so that clients do not need the cluster's. */
 function isServedByProxies(addresses: readonly IdentifiedAddress[]): boolean {
   const isServing = (probe: IdentifiedAddress): boolean =>
+    probe.arrival !== 'other' &&
     probe.site?.response !== undefined &&
     !isFailureStatus(probe.site.response.status) &&
     !isRedirectLoop(probe);
@@ -186,9 +195,9 @@ async function probeOrigin(
       { signal, deadline: ORIGIN_TIMEOUT_MS },
     );
   } catch (thrown) {
-    // An older master does not have this call. The site monitor's last report then applies.
+    // The site monitor's last report applies instead.
     logger.debug({ app: app.name }, `Cannot probe ${url.href}: ${asCoveyError(thrown).message}`);
-    return NOT_PROBED;
+    return NO_REPLY;
   }
 }
 

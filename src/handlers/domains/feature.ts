@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { cachedPeers } from '../../cluster/node-support.ts';
 import { canonicalAddress, isPrivateAddress } from '../../lib/ip-addresses.ts';
 import { connectToPort } from '../../lib/tcp-port.ts';
+import { arrivalIdOf, probeArrival } from '../../proxy/arrival-probe.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { FloatingIpFeature } from '../floating-ip/feature.ts';
@@ -21,7 +22,7 @@ export interface DomainsFeature extends Feature, HostDnsChecks {}
 
 /** `covey domain check`, and the DNS checks that deploys and the web UI share with it. */
 export function domainsFeature(
-  { config, settings, gossip, cluster, assembled }: Core,
+  { config, settings, gossip, peers, cluster, assembled }: Core,
   ingress: IngressFeature,
   floatingIp: FloatingIpFeature,
 ): DomainsFeature {
@@ -52,6 +53,8 @@ export function domainsFeature(
     ...cluster,
     ...dnsDeps,
     connect: connectToPort,
+    probeArrival,
+    arrivalIds: () => cachedPeers(gossip).map(({ member }) => arrivalIdOf(member.name, peers.tls?.ca)),
     localAddresses: () =>
       Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
     siteCertificates: (request, call) => assembled().calls.SiteCertificates(request, call),

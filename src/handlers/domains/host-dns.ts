@@ -34,7 +34,7 @@ export interface HostDnsChecks {
    * @param hosts as `HOST[:PORT]`
    */
   resolveHosts(hosts: readonly string[]): Promise<HostDns[]>;
-  /** Like `resolveHosts`, with a warning for each address or CAA record that is in the way. */
+  /** Like `resolveHosts`, with a warning for each address or CAA record that blocks a host. */
   checkNewHosts(
     hosts: readonly string[],
     record: Pick<AppRecord, 'caddyfile'>,

@@ -58,7 +58,7 @@ export function certificateVerdict(findings: SiteFindings): StepVerdict {
   if (state === 'on-demand') return onDemandVerdict(findings);
   if (state === 'not-renewed') return warningVerdict(cause, fix);
   if (state === 'unknown') return skippedVerdict(cause);
-  // The report's own text names the address that is in the way.
+  // The report's own text names the record to change.
   if (state === 'waiting-for-dns') return failedVerdict(cause, fix);
   const result =
     state === 'expired' ? `The certificate of ${host} has expired.` : `${host} has no certificate yet.`;

@@ -17,6 +17,7 @@ import { createDomainResolver } from '../../../src/handlers/domains/resolver.ts'
 import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { connectToPort } from '../../../src/lib/tcp-port.ts';
+import { probeArrival, withArrivalRoute } from '../../../src/proxy/arrival-probe.ts';
 import { createSiteCa } from '../../support/certificates.ts';
 import { fakeKv } from '../../support/fake-kv.ts';
 import { freePort } from '../../support/free-port.ts';
@@ -53,11 +54,22 @@ const recordOf = (host: string, directive: string) =>
     caddyfile: `https://${host} {\n\t${directive}\n}`,
   });
 
+const orders: NonNullable<Parameters<typeof startNode>[0]>['orders'] = {
+  restrict: async (config) => withArrivalRoute(config, 'n1'),
+  previewWildcards: () => [],
+};
+
+/** Forwards a request to the node's port 80, as a proxy that terminates TLS. */
+const forwardToNode: RequestListener = async ({ url }, response) => {
+  const { status, headers, body } = await node.visit(HOST, url);
+  response.writeHead(status, headers).end(body);
+};
+
 beforeAll(async () => {
   const state = await mkdtemp(join(tmpdir(), 'covey-domain-check-'));
   cleanup.defer(() => rm(state, { recursive: true }));
   [node, dns] = await Promise.all([
-    startNode().then((started) => cleanup.adopt(started, () => started.dispose())),
+    startNode({ orders }).then((started) => cleanup.adopt(started, () => started.dispose())),
     startDnsServer({ loopbackPort: await freePort() }).then((started) =>
       cleanup.adopt(started, started.remove),
     ),
@@ -145,6 +157,12 @@ async function check(host: string, records: string[], internalCa = true) {
     issuer: () => ({ internalCa, acme: {} }),
     expectsProxyHeader: () => false,
     localAddresses: () => [],
+    arrivalIds: () => ['n1'],
+    probeArrival: (target, signal) => {
+      const portOf = (port: number) => forwards.get(`${target.address} ${port}`) ?? 0;
+      const ports = { http: portOf(80), https: portOf(443) };
+      return probeArrival({ ...target, address: '127.0.0.1', ports }, signal);
+    },
     connect: async (address, port, signal) => {
       const forwarded = forwards.get(`${address} ${port}`);
       return forwarded ? await connectToPort('127.0.0.1', forwarded, signal) : { state: 'timeout' };
@@ -192,10 +210,7 @@ it("applies the parent's CAA records, unless the host has its own", async () => 
 });
 
 it('reports the redirect loop of a CDN that connects over plain HTTP', async () => {
-  respondAsCdn = async (_, response) => {
-    const { status, headers } = await node.visit(HOST);
-    response.writeHead(status, { location: headers.location }).end();
-  };
+  respondAsCdn = forwardToNode;
   expect((await check(HOST, [`A ${CDN}`])).failed).toMatchObject({
     name: 'cdn',
     message: expect.stringContaining('Cloudflare returns a redirect loop'),
@@ -212,10 +227,29 @@ it.each([502, 520, 521, 522, 523, 524, 525, 526, 530])('reports the status %d of
 });
 
 it("behind a working CDN or tunnel, tests no node's port and only warns about CAA", async () => {
-  respondAsCdn = (_, response) => response.end();
+  respondAsCdn = (request, response) =>
+    request.url === '/' ? response.end() : forwardToNode(request, response);
   const { reply, states } = await check(HOST, [`A ${CDN}`, 'CAA 0 issue ";"'], false);
   expect(states).toMatch(/caa warning, cdn warning, ports ok, certificate ok, route ok, container ok$/);
   expect(reply).toMatchObject({ failedStep: '', ports: [{ address: CDN }, { address: CDN }] });
+});
+
+it.each([
+  [200, 'cdn failed'],
+  [403, 'cdn warning'],
+])('a CDN that responds with %d without reaching the cluster gives "%s"', async (status, expected) => {
+  respondAsCdn = (_, response) => response.writeHead(status).end();
+  expect((await check(HOST, [`A ${CDN}`])).states).toContain(expected);
+});
+
+it('recognizes a proxy without the header of a known CDN', async () => {
+  respondAsCdn = (request, response) => {
+    response.removeHeader('cf-ray');
+    forwardToNode(request, response);
+  };
+  expect((await check(HOST, [`A ${CDN}`])).failed?.message).toContain(
+    `The proxy at ${CDN} returns a redirect loop`,
+  );
 });
 
 it('reports a CDN that has no certificate for the host', async () => {

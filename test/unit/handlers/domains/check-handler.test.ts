@@ -70,6 +70,11 @@ async function check(host: string, scenario: Scenario = {}) {
       connected.push(address);
       return { state: 'timeout' };
     },
+    probeArrival: async ({ address }) => {
+      connected.push(address);
+      return { kind: 'silent' };
+    },
+    arrivalIds: () => [],
     siteCertificates: async () => ({
       certificates: [
         { host: 'shop.test', state: 'valid', issuer: 'CA', ...scenario.certificate },
