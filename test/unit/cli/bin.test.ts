@@ -30,6 +30,7 @@ async function startWithNodeVersion(version: string, platform: string = process.
     {
       all: true,
       reject: false,
+      env: { TEMP: directory }, // On Windows, Node.js writes its compile cache there.
     },
   );
   return { exitCode, all };
