@@ -9,7 +9,7 @@ import { redirectTargetOf, requestSite, type SiteExchange } from '../sites/reque
 import type { ClusterAddresses } from './host-dns.ts';
 import type { DomainTarget } from './target.ts';
 
-export interface PortProbe extends SiteExchange {
+interface PortProbe extends SiteExchange {
   port: number;
   url: URL;
   state: TcpPortState;

@@ -60,8 +60,10 @@ describe('the diversion route of a site', () => {
 
   it('defines each handler once, because Caddy provisions all of them on each load', () => {
     const text = JSON.stringify(namedHoldRoutes('https', paths));
-    const parts = ['hold-{', 'pass-{', '"file_server"', 'This site is under maintenance.'];
-    expect(parts.map((part) => text.split(part).length - 1)).toEqual([1, 1, 1, 1]);
+    // A request whose TLS a proxy has terminated is forwarded over HTTP.
+    const forwarders = ['http', 'https'].map((scheme) => `pass-{http.vars.covey_aside}-${scheme}.sock`);
+    const parts = ['hold-{', ...forwarders, '"file_server"', 'This site is under maintenance.'];
+    expect(parts.map((part) => text.split(part).length - 1)).toEqual([1, 1, 1, 1, 1]);
   });
 
   it("forwards with the direct sender's address, so that the receiver still trusts a load balancer", () => {
