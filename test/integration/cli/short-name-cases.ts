@@ -55,6 +55,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'snapshot delete app': 'snapshot delete APP --all --yes',
   'snapshots app': 'snapshots APP',
   'source app': 'source APP --branch next --yes',
+  'token add --deploy': 'token add ci --deploy APP',
   'update app': 'update APP',
   'verify app': 'verify APP',
   'volumes app': 'volumes APP',

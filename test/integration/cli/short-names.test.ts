@@ -45,6 +45,7 @@ async function run(
     App: call,
     Follow: call,
     Maintenance: call,
+    MakeToken: async ({ deployApp }) => ({ ...select(deployApp), token: { deployApp } }),
     Outdated: call,
     SiteCertificates: call,
     Releases: call,
