@@ -24,6 +24,7 @@ export async function startEdge(address: string, host: string) {
   const idle = new Set<Socket>();
   const open = new Set<Socket>();
   const tokens = new WeakMap<Socket, string>();
+  let clientAddress: string | undefined;
 
   const connectors = createServer((socket) => {
     open.add(socket);
@@ -47,7 +48,8 @@ export async function startEdge(address: string, host: string) {
   async function forward(scheme: string, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const { [NODE_HEADER]: node, ...own } = incoming.headers;
     const socket = await eventually(async () => takeConnection(String(node)), Boolean, 15_000, 20);
-    const forwarded = { 'x-forwarded-for': incoming.socket.remoteAddress, 'x-forwarded-proto': scheme };
+    clientAddress = incoming.socket.remoteAddress;
+    const forwarded = { 'x-forwarded-for': clientAddress, 'x-forwarded-proto': scheme };
     const outgoing = request({
       method: incoming.method,
       path: incoming.url,
@@ -73,6 +75,8 @@ export async function startEdge(address: string, host: string) {
   return {
     /** The address and port to which connectors connect. */
     endpoint: `${address}:${portOf(connectors)}`,
+    /** Returns the last client's address. Docker's masquerading can change it, even on this machine. */
+    clientAddress: () => clientAddress,
     /** Returns the addresses of the nodes whose connector has presented this token, sorted. */
     nodesWith: (token: string): string[] => [
       ...new Set(

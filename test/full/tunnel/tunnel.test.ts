@@ -17,8 +17,6 @@ const CLOSED_PORT_RULES = ['80', '443'].map((port) => [
 const press = useDeployment('wordpress', 'press');
 const addresses = new Map<string, string>();
 let edge: Edge;
-/** This machine's address in the lab's network. The edge listens there, and its clients come from there. */
-let ownAddress: string;
 
 const viaTunnel: typeof requestVia = (node, request) => edge.send(addresses.get(node) ?? '', request);
 
@@ -37,8 +35,7 @@ async function clean(): Promise<void> {
 
 beforeAll(async () => {
   await clean();
-  ownAddress = `${await ensureNetwork()}.1`;
-  edge = await startEdge(ownAddress, HOST);
+  edge = await startEdge(`${await ensureNetwork()}.1`, HOST);
   for (const node of NODES) {
     addresses.set(node, await lab.address(node));
     for (const rule of CLOSED_PORT_RULES) await must(node, 'iptables', '-w', '-I', ...rule);
@@ -75,7 +72,8 @@ it('serves WordPress with https:// URLs through every connector, and redirects p
 
 it("logs the client's address instead of the connector's", async () => {
   const log = await must('node1', 'sh', '-c', 'docker logs --tail 200 covey-caddy 2>&1');
-  expect(log).toContain(`"client_ip":"${ownAddress}"`);
+  expect(edge.clientAddress()).not.toBe('127.0.0.1');
+  expect(log).toContain(`"client_ip":"${edge.clientAddress()}"`);
 });
 
 it('fails no request in a move', async () => {
