@@ -100,7 +100,9 @@ export async function createSystemdMachines(
   };
 
   try {
-    const subnet = isCloud ? ['--subnet', CLOUD_NETWORK.publicRange] : [];
+    const subnet = isCloud
+      ? ['--subnet', CLOUD_NETWORK.publicRange, '--gateway', CLOUD_NETWORK.nameServer]
+      : [];
     await docker(['network', 'create', ...subnet, '--opt', `com.docker.network.driver.mtu=${mtu}`, network]);
     // This empty network keeps the host's packets to the servers' private addresses inside the lab.
     if (isCloud)

@@ -1,0 +1,177 @@
+// Follows the README on servers as a cloud delivers them: behind NAT and a closed firewall, without
+// Docker, with Docker Hub's pull limit and with a public CA. Each test continues the previous one.
+import { join } from 'node:path';
+import { connect } from 'node:tls';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { ensureImages } from '../../../lab/host/images.ts';
+import { requestSite } from '../../../lab/http-client.ts';
+import { images } from '../../../lab/settings.ts';
+import { CLOUD_NETWORK, type FirewallRule } from '../../../lab/systemd/cloud.ts';
+import { folder } from '../../integration/peer/installed.ts';
+import { type AcmeCa, startPebble } from '../../integration/proxy/acme-ca.ts';
+import {
+  addresses,
+  covey,
+  dns,
+  expectHealthy,
+  guestbook,
+  HOST,
+  LONG_TEST_MS,
+  machines,
+  must,
+  placement,
+  query,
+  SERVERS,
+  underLoad,
+  useServers,
+  WAIT,
+  writeProject,
+} from './servers.ts';
+
+vi.setConfig({ testTimeout: LONG_TEST_MS });
+useServers(['trixie', 'trixie', 'trixie'], { isCloud: true });
+
+const PORTS_BETWEEN_NODES = [1080, 1443, 7700, 8300, 8301];
+/** The rules that docs/guides/network.md asks for. */
+const RULES: FirewallRule[] = [
+  ...[80, 443, 7700].map((port) => ({ protocol: 'tcp', port, from: 'anywhere' })),
+  ...PORTS_BETWEEN_NODES.map((port) => ({ protocol: 'tcp', port, from: 'servers' })),
+  { protocol: 'udp', port: 8301, from: 'servers' },
+];
+/** Caddy renews a certificate with less than 50 minutes left when it loads it, and every 10 minutes. */
+const CERTIFICATE_SECONDS = 45 * 60;
+
+let ca: AcmeCa;
+beforeAll(async () => {
+  await ensureImages(console.error, undefined, images.pebble);
+  ca = await startPebble({
+    network: machines.network,
+    dnsServer: dns.server,
+    address: CLOUD_NETWORK.acmeCa,
+    lifetimeSeconds: CERTIFICATE_SECONDS,
+  });
+}, LONG_TEST_MS);
+afterAll(() => ca?.dispose());
+
+const init = () => [
+  ...['cluster', 'init', ...SERVERS.map((server) => `admin@${server}`)],
+  ...['--identity', machines.sshKey, '--store-size', '3G'],
+];
+const shell = (server: string, script: string) => machines.on(server, 'sh', '-ec', script);
+const setFirewalls = (rules) => Promise.all(SERVERS.map((server) => machines.setFirewall(server, rules)));
+const visit = (server: string, options = {}) =>
+  requestSite({ via: addresses[server], host: HOST, path: '/notes', ca: ca.root, ...options });
+
+/** Returns the serial number of the certificate that a verifying client gets. */
+const servedSerial = (server: string) =>
+  new Promise<string>((resolve, reject) => {
+    const socket = connect({ host: addresses[server], port: 443, servername: HOST, ca: ca.root }, () => {
+      resolve(socket.getPeerCertificate().serialNumber);
+      socket.destroy();
+    }).on('error', reject);
+  });
+
+async function expectInitRefused(): Promise<string> {
+  const { exitCode, all } = await covey(init());
+  expect(exitCode, all).toBe(72);
+  for (const server of SERVERS) expect(await shell(server, 'ls /opt; command -v docker || true')).toBe('');
+  expect(await machines.dockerHub.pulls()).toEqual([]);
+  return all;
+}
+
+it('`cluster init` lists all closed ports at once, and changes nothing', async () => {
+  const output = await expectInitRefused();
+  for (const port of PORTS_BETWEEN_NODES) expect.soft(output).toContain(`${port}`);
+});
+
+it("`cluster init` finds that Docker Hub's pull limit is used up, and changes nothing", async () => {
+  await setFirewalls(RULES);
+  await machines.dockerHub.setPullLimit(2);
+  const output = await expectInitRefused();
+  expect(output).toContain('Docker Hub');
+  expect(output).not.toContain('8300');
+});
+
+it('`cluster init` sets up servers behind NAT within ten pulls each, with the containerd image store', async () => {
+  await machines.dockerHub.setPullLimit(10);
+  await must(init());
+  console.error((await machines.dockerHub.pulls()).join('\n'));
+  expect((await query('nodes')).nodes).toMatchObject(
+    SERVERS.map((name) => ({ name, state: 'alive', address: expect.stringMatching(/^10\.88\./) })),
+  );
+  for (const server of SERVERS)
+    expect(await shell(server, 'docker info')).toContain('containerd.snapshotter');
+  // A later command needs no `--identity`.
+  await must(['cluster', 'reboot', '--plan']);
+});
+
+it('`up` orders no certificate while the domain has no DNS record', async () => {
+  await must(['config', 'set', `acme.ca=${ca.directory}`, 'acme.caRoot', '--file', ca.serverRoot]);
+  await writeProject(guestbook({ ports: ['8000:8000'] }, { volumes: { data: {} } }));
+  const output = await must(['up', '--domain', HOST, '--master', 'server1', '--slave', 'server2', '--yes']);
+  expect.soft(output).toContain('no DNS record');
+  const check = await covey(['domain', 'check', HOST]);
+  expect.soft(check).toMatchObject({ exitCode: 1, all: expect.stringContaining('no DNS record') });
+  expect(await ca.orders()).toBe(0);
+});
+
+it('HTTPS works within a minute after DNS has the public addresses', async () => {
+  const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', HOST, '--ttl', '5'];
+  await must(['dns', 'set', dns.zone, ...zone], { input: dns.credentialsText });
+  expect(await dns.query(HOST)).toEqual(Object.values(addresses).sort());
+  const publishedAt = Date.now();
+  await expect.poll(() => visit('server3'), { ...WAIT, timeout: 60_000 }).toMatchObject({ status: 200 });
+  console.error(`HTTPS worked after ${Date.now() - publishedAt} ms.`);
+  for (const server of SERVERS) expect(await visit(server)).toMatchObject({ status: 200 });
+  await expectHealthy();
+});
+
+it("`domain check` passes, and names a port that the cloud's firewall closes", async () => {
+  console.error(await must(['domain', 'check', HOST]));
+  await machines.setFirewall(
+    'server3',
+    RULES.filter(({ port }) => port !== 443),
+  );
+  const { exitCode, all } = await covey(['domain', 'check', HOST]);
+  await setFirewalls(RULES);
+  console.error(all);
+  expect(exitCode).toBe(1);
+  expect(all).toMatch(new RegExp(`443.*${addresses.server3}|${addresses.server3}.*443`));
+});
+
+it('a CI job deploys with a token that cannot run commands or destroy the app', async () => {
+  await must(['user', 'add', 'ci', '--role', 'operator']);
+  const { stdout: token } = await covey(['token', 'add', 'ci', '--deploy', 'book']);
+  const env = { HOME: join(folder, 'runner'), COVEY_TOKEN: token, COVEY_PEERS: addresses.server3 };
+  const web = { ports: ['8000:8000'], environment: { RELEASE: 'from-ci' } };
+  await writeProject(guestbook(web, { volumes: { data: {} } }));
+  await must(['up', '--name', 'book', '--yes', '--wait'], { env });
+  expect(await must(['exec', 'book', 'web', '--', 'printenv', 'RELEASE'])).toContain('from-ci');
+  for (const command of ['exec book web -- true', 'destroy book --yes'])
+    expect((await covey(command.split(' '), { env })).all).toContain('can only deploy book');
+});
+
+it('a move fails no request, and pulls no image', async () => {
+  const pulls = await machines.dockerHub.pulls();
+  await underLoad(() => must(['move', 'book', '--to', 'server3', '--yes']), { siteRoot: ca.root });
+  expect((await placement()).master).toBe('server3');
+  expect(await machines.dockerHub.pulls()).toEqual(pulls);
+});
+
+it('the slave takes over without Docker Hub, and renews the certificate', async () => {
+  await expect
+    .poll(async () => (await query('status')).risks, WAIT)
+    .toMatchObject([{ failover: 'automatic' }]);
+  const { master, slave } = await placement();
+  const notes = JSON.parse((await visit(master)).body);
+  await machines.dockerHub.setPullLimit(0);
+  const serial = await servedSerial(master);
+  const since = new Date().toISOString();
+  await machines.cutPower(master);
+  await expect.poll(() => visit(slave), WAIT).toMatchObject({ status: 200 });
+  expect(JSON.parse((await visit(slave)).body)).toContainEqual(notes[0]);
+  await expect.poll(() => dns.query(HOST), WAIT).not.toContain(addresses[master]);
+  const readCaddyLog = () => shell(slave, `docker logs --since ${since} covey-caddy 2>&1`);
+  await expect.poll(readCaddyLog, WAIT).toContain('certificate renewed successfully');
+  await expect.poll(() => servedSerial(slave), WAIT).not.toBe(serial);
+});
