@@ -1,6 +1,6 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sshSessionOptions, startSshSession } from '../../../src/cli/cluster/ssh-session.ts';
 
@@ -17,7 +17,11 @@ it("a session keeps the user's default keys and shared connections, and can open
   vi.stubEnv('PATH', `${dir}:${process.env.PATH}`);
   startSshSession(['/aws.pem']);
 
-  expect(await sshSessionOptions('root@a', signal)).toEqual(
+  const shared = await sshSessionOptions('root@a', signal);
+  const socket = shared.find((each) => each.startsWith('ControlPath=')).replace('ControlPath=', '');
+  // The session removes this directory when its process exits, but vitest kills its workers.
+  onTestFinished(() => rmdir(dirname(socket)));
+  expect(shared).toEqual(
     expect.arrayContaining([
       'IdentityFile="/aws.pem"',
       'IdentityFile="~/.ssh/id_ed25519"',
