@@ -154,7 +154,7 @@ test('shows the warnings of a change of the source before it deploys', async () 
   expect(sent.ChangeSource).toMatchObject({ app, repo: '', branch: 'next' });
 });
 
-test('a viewer gets no actions, and requests no secrets', async () => {
+test('a viewer gets only actions that change nothing, and requests no secrets', async () => {
   const { page, shows, sent, navigate } = await openPage('#/new', { role: 'viewer' });
   await shows('Your role cannot create apps.');
   for (const [tab, text] of Object.entries({
@@ -164,8 +164,12 @@ test('a viewer gets no actions, and requests no secrets', async () => {
   })) {
     await navigate(`#/app/${app}/${tab}`);
     await shows(text);
-    const buttons = await page.$$eval('main button', (all) => all.map((each) => each.textContent));
-    expect(buttons).toEqual(tab === 'settings' ? ['Check for updates'] : []);
+    // The button that opens a menu is not an action, but the menu's items are.
+    const buttons = await page.$$eval('main button:not([popovertarget])', (all) =>
+      all.map((each) => each.textContent),
+    );
+    const checks = { variables: [], domains: ['Check the domain'], settings: ['Check for updates'] };
+    expect([...new Set(buttons)]).toEqual(checks[tab]);
   }
   expect(sent.Secrets).toBeUndefined();
 });
