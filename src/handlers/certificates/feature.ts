@@ -1,6 +1,7 @@
 import { siteHosts } from '../../app/shared-hosts.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import { certificateSteps } from '../../engine/actions/table.ts';
+import { lookupAuthoritative, lookupCached } from '../../lib/dns-lookup.ts';
 import { canonicalAddress } from '../../lib/ip-addresses.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { probeArrival } from '../../proxy/arrival-probe.ts';
@@ -12,7 +13,6 @@ import type { IngressFeature } from '../ingress/feature.ts';
 import { loadTenantLimits } from '../tenants/node-tenants.ts';
 import { createSiteCertificates, type SiteCertificates } from './certificates.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
-import { lookupAuthoritative, lookupCached } from './orders/lookup.ts';
 import { createFirstOrders } from './orders/orders.ts';
 import { checkReadiness, type ReadinessDeps } from './orders/readiness.ts';
 import { certificateProblemSource, wildcardCertificateProblems } from './problems.ts';

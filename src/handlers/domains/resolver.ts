@@ -1,5 +1,4 @@
-import { Resolver } from 'node:dns/promises';
-import { canonicalAddress } from '../../lib/ip-addresses.ts';
+import { createResolver, lookupCached } from '../../lib/dns-lookup.ts';
 
 export interface CaaRecord {
   /** In lower case, such as `issue`. */
@@ -17,34 +16,18 @@ export interface DomainResolver {
 const NO_RECORD_CODES: readonly unknown[] = ['ENOTFOUND', 'ENODATA'];
 const CRITICAL_FLAG = 128;
 
-/** Queries the node's name servers directly, because a call to `getaddrinfo` cannot be cancelled. */
-export function createDomainResolver(servers?: readonly string[]): DomainResolver {
-  async function query<T>(send: (resolver: Resolver) => Promise<T[]>, signal: AbortSignal) {
-    if (signal.aborted) return undefined;
-    const resolver = new Resolver();
-    if (servers) resolver.setServers(servers);
-    const cancel = () => resolver.cancel();
-    signal.addEventListener('abort', cancel);
-    try {
-      return await send(resolver);
-    } catch (thrown) {
-      return NO_RECORD_CODES.includes((thrown as NodeJS.ErrnoException).code) ? [] : undefined;
-    } finally {
-      signal.removeEventListener('abort', cancel);
-    }
-  }
-
+/**
+ * Queries the node's resolver, which returns what clients get, including outdated records.
+ * @param server replaces the node's resolver in tests
+ */
+export function createDomainResolver(server?: string): DomainResolver {
   return {
-    addresses: async (host, signal) => {
-      const results = await Promise.all([
-        query((resolver) => resolver.resolve4(host), signal),
-        query((resolver) => resolver.resolve6(host), signal),
-      ]);
-      const addresses = results.flatMap((result) => result ?? []).map(canonicalAddress);
-      return addresses.length > 0 || !results.includes(undefined) ? addresses : undefined;
-    },
+    addresses: (host, signal) => lookupCached(host, { resolver: server, signal }),
     caa: async (name, signal) => {
-      const records = await query((resolver) => resolver.resolveCaa(name), signal);
+      if (signal.aborted) return undefined;
+      const records = await createResolver(server, signal)
+        .resolveCaa(name)
+        .catch(({ code }: NodeJS.ErrnoException) => (NO_RECORD_CODES.includes(code) ? [] : undefined));
       // Node.js uses a record's tag as the name of a property.
       return records?.flatMap(({ critical, ...properties }) =>
         Object.entries(properties)

@@ -148,7 +148,7 @@ async function check(host: string, records: string[], internalCa = true) {
     peer,
     siteCertificates,
     logger: createLogger({ level: 'silent' }),
-    resolver: createDomainResolver([dns.server]),
+    resolver: createDomainResolver(dns.server),
     addresses: () => ({
       nodes: new Map([NODE, FIREWALLED].map((address) => [address, 'n1'])),
       recommended: [NODE],

@@ -74,7 +74,7 @@ test.each([
     server.send(query, port, address);
   });
   await once(server, 'listening');
-  const { addresses, caa } = createDomainResolver([`127.0.0.1:${server.address().port}`]);
+  const { addresses, caa } = createDomainResolver(`127.0.0.1:${server.address().port}`);
   const signal = AbortSignal.timeout(1_500);
   const results = await Promise.all([addresses('shop.example.com', signal), caa('example.com', signal)]);
   expect(results).toEqual([records, records]);

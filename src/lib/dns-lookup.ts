@@ -1,5 +1,5 @@
 import { Resolver } from 'node:dns/promises';
-import { canonicalAddress } from '../../../lib/ip-addresses.ts';
+import { canonicalAddress } from './ip-addresses.ts';
 
 const QUERY_LIMITS = { timeout: 1_000, tries: 2 };
 const MAX_NAME_SERVERS = 4;
@@ -12,9 +12,11 @@ export interface LookupOptions {
   /** The servers to query before a zone's own, as `IP` or `IP:PORT`. */
   nameServers?: readonly string[];
   /** Replaces the node's resolver in tests. */
-  resolver?: string;
+  resolver?: string | undefined;
   /** Replaces port 53 of a zone's name servers in tests. */
   port?: number;
+  /** Cancels the queries, which then count as unanswered. */
+  signal?: AbortSignal;
 }
 
 /**
@@ -39,9 +41,9 @@ export async function lookupAuthoritative(
 /** Like `lookupAuthoritative`, but queries the node's resolver. */
 export async function lookupCached(
   host: string,
-  { resolver }: LookupOptions = {},
+  { resolver, signal }: LookupOptions = {},
 ): Promise<string[] | undefined> {
-  const answer = await queryServer(host, resolver);
+  const answer = await queryServer(host, resolver, signal);
   if (answer === 'no-response') return undefined;
   return answer !== 'no-data' && 'addresses' in answer ? answer.addresses : [];
 }
@@ -50,14 +52,14 @@ export async function lookupCached(
 async function queryZones(host: string, options: LookupOptions) {
   const labels = host.split('.');
   const zones = labels.slice(1).map((_, index) => labels.slice(-index - 2).join('.'));
-  let answer = await queryServers(host, options.nameServers ?? []);
-  for (const zone of zones) answer ??= await queryServers(host, await nameServersOf(zone, options));
+  let answer = await queryServers(host, options.nameServers ?? [], options);
+  for (const zone of zones) answer ??= await queryServers(host, await nameServersOf(zone, options), options);
   return answer;
 }
 
 /** Merges the answers, because a CA may query any server. Returns undefined if none has one. */
-async function queryServers(host: string, servers: readonly string[]) {
-  const all = await Promise.all(servers.map((server) => queryServer(host, server)));
+async function queryServers(host: string, servers: readonly string[], { signal }: LookupOptions) {
+  const all = await Promise.all(servers.map((server) => queryServer(host, server, signal)));
   const answers = all.filter((answer) => typeof answer !== 'string');
   const lists = answers.flatMap((answer) => ('addresses' in answer ? [answer.addresses] : []));
   if (lists.length === 0) return answers[0];
@@ -65,8 +67,8 @@ async function queryServers(host: string, servers: readonly string[]) {
   return { addresses: isMissing ? [] : [...new Set(lists.flat())].sort() };
 }
 
-async function nameServersOf(zone: string, { resolver: server, port = 53 }: LookupOptions) {
-  const resolver = createResolver(server);
+async function nameServersOf(zone: string, { resolver: server, port = 53, signal }: LookupOptions) {
+  const resolver = createResolver(server, signal);
   // Most names are not zones. After any other failure, the lookup falls back to the resolver.
   const none = (): string[] => [];
   const names = (await resolver.resolveNs(zone).catch(none)).sort().slice(0, MAX_NAME_SERVERS);
@@ -74,8 +76,9 @@ async function nameServersOf(zone: string, { resolver: server, port = 53 }: Look
   return addresses.flatMap((all) => all.slice(0, 1)).map((address) => `${address}:${port}`);
 }
 
-async function queryServer(host: string, server: string | undefined): Promise<Answer> {
-  const resolver = createResolver(server);
+async function queryServer(host: string, server?: string, signal?: AbortSignal): Promise<Answer> {
+  if (signal?.aborted) return 'no-response';
+  const resolver = createResolver(server, signal);
   const results = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)]);
   const addresses = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
   if (addresses.length > 0) return { addresses: addresses.map(canonicalAddress) };
@@ -87,9 +90,13 @@ async function queryServer(host: string, server: string | undefined): Promise<An
   return alias === undefined ? 'no-data' : { alias };
 }
 
-/** Each query gets a new resolver, because a resolver has its own cache. */
-function createResolver(server: string | undefined): Resolver {
+/**
+ * Returns a resolver for one lookup, because a resolver has its own cache. Unlike `getaddrinfo`, it
+ * can be cancelled.
+ */
+export function createResolver(server?: string, signal?: AbortSignal): Resolver {
   const resolver = new Resolver(QUERY_LIMITS);
   if (server !== undefined) resolver.setServers([server]);
+  signal?.addEventListener('abort', () => resolver.cancel(), { once: true });
   return resolver;
 }

@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import dnsPacket, { type Answer } from 'dns-packet';
 import { expect, it, onTestFinished } from 'vitest';
-import { lookupAuthoritative, lookupCached } from '../../../../../src/handlers/certificates/orders/lookup.ts';
+import { lookupAuthoritative, lookupCached } from '../../../src/lib/dns-lookup.ts';
 
 const [NXDOMAIN, REFUSED] = [3, 5];
 const a = (name: string, data: string): Answer => ({ type: 'A', name, data });
