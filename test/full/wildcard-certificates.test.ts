@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { connect } from 'node:tls';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ensureNetwork } from '../../lab/containers.ts';
 import { type DnsServer, startDnsServer } from '../../lab/dns-server.ts';
 import { ensureImages } from '../../lab/host/images.ts';
@@ -19,6 +19,7 @@ import {
   NODES,
   type PublishedApp,
   publish,
+  record,
   requestVia,
   runOn,
 } from '../e2e/support.ts';
@@ -27,6 +28,10 @@ import { type AcmeCa, startPebble } from '../integration/proxy/acme-ca.ts';
 /** Unique, so that no certificates from earlier runs exist for it. */
 const DOMAIN = `w${Date.now().toString(36)}.apps.covey.test`;
 const CA_ROOT = '/etc/covey/acme/pebble.pem';
+
+/** The lab uses the internal CA for sites without a `tls` directive. */
+const siteFile = (host: string) =>
+  composeFile(host).replace(/ +reverse_proxy/, '            tls ops@covey.test\n$&');
 
 const cleanup = new AsyncDisposableStack();
 let dns: DnsServer;
@@ -51,9 +56,7 @@ beforeAll(async () => {
     acme: { ca: ca.directory, caRoot: CA_ROOT, nameServers: [dns.server] },
   }));
   await dns.update(`update add *.apps.covey.test. 5 A ${await lab.address('node1')}`);
-  // The lab uses the internal CA for sites without a `tls` directive.
-  const compose = composeFile(`*.${DOMAIN}`).replace(/ +reverse_proxy/, '            tls ops@covey.test\n$&');
-  app = await publish('wildcard-certificates', { compose });
+  app = await publish('wildcard-certificates', { compose: siteFile(`*.${DOMAIN}`) });
   cleanup.defer(() => destroy(app.http));
   await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
 });
@@ -142,6 +145,25 @@ it('after the fix and a retry, new hosts get the wildcard certificate and no req
     /"problems":\s*\[[^\]]*wildcard certificate/,
   );
   expect(await dns.query(`_acme-challenge.${DOMAIN}`, 'TXT')).toEqual([]);
+});
+
+it('a preview on another node uses the wildcard certificate without an order', async () => {
+  const compose = siteFile(DOMAIN);
+  const site = await publish('wildcard-site', { compose });
+  const preview = await publish('wildcard-site', { compose, branch: 'cart', release: 'cart' });
+  onTestFinished(async () => {
+    for (const branch of ['cart', 'master']) await destroy(site.http, branch);
+  });
+  await deploy('node1', site.http, '--master', 'node1');
+  await must('node1', 'covey', 'preview', site.name, 'cart', '--master', 'node3', '--public');
+  expect(await record(preview.name)).toMatchObject({ master: 'node3' });
+  const request = { host: `cart.${DOMAIN}`, path: '/release', ca: ca.root };
+  await eventually(
+    () => requestVia('node2', request),
+    ({ body }) => body.trim() === 'cart',
+    45_000,
+  );
+  expect(await presented('cart')).toEqual({ names: `DNS:*.${DOMAIN}`, serial });
 });
 
 it('a move retains the certificate, and no request fails', async () => {

@@ -108,8 +108,11 @@ it('`cluster firewall` closes the internal ports to everyone except the nodes', 
   await must(['cluster', 'firewall', '--apply']);
   for (const address of Object.values(addresses))
     expect(await isMachineReachable(address, 8301, 2_000)).toBe(false);
+  // A node that does not reply in time has only the finding `peer`, which a failure must show.
   const connections = async () =>
-    (await query('doctor', '--all')).findings.filter(({ check }) => check === 'connections');
+    (await query('doctor', '--all')).findings.filter(
+      ({ check, state }) => check === 'connections' || (check === 'peer' && state !== 'ok'),
+    );
   await expect.poll(connections, WAIT).toMatchObject(SERVERS.map(() => ({ state: 'ok' })));
 });
 
