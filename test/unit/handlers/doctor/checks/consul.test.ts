@@ -63,7 +63,7 @@ describe('the Consul checks', () => {
     const members = Array.from({ length: 6 }, () => ({ state: 'alive', server: true }) as const);
     expect(checkConsulServers(members)).toMatchObject({
       state: 'warning',
-      hint: expect.stringContaining('voters.md'),
+      hint: expect.stringContaining('docs/guides/nodes.md'),
     });
   });
 
