@@ -30,7 +30,7 @@ const caseFile = z.record(
      * bytes to send.
      */
     visits: z.array(z.string()).default([]),
-    /** The requests for which `docs/reference/caddy1.md` documents a different response. */
+    /** The requests for which `docs/reference/proxy-rules.md` documents a different response. */
     differs: z.array(z.string()).default([]),
     /** The expected error, if covey cannot convert the file. */
     refused: z.string().optional(),
