@@ -6,9 +6,10 @@ const catalog = Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) =>
   reasons.map((reason) => [kind, reason]),
 );
 
-test('docs/reference/warnings.md has one row for each warning in the catalog', () => {
-  const page = readFileSync(new URL('../../../docs/reference/warnings.md', import.meta.url), 'utf8');
-  const rows = [...page.matchAll(/^\| `([a-z]+)` \| `([a-z-]+)` \| .+\. \|$/gm)];
+test('docs/reference/problems.md has one row for each warning in the catalog', () => {
+  const page = readFileSync(new URL('../../../docs/reference/problems.md', import.meta.url), 'utf8');
+  const section = page.split(/^### /m).find((part) => part.startsWith('Warning reasons')) ?? '';
+  const rows = [...section.matchAll(/^\| `([a-z]+)` \| `([a-z-]+)` \| .+\. \|$/gm)];
   expect(rows.map(([, kind, reason]) => [kind, reason])).toEqual(catalog);
 });
 
