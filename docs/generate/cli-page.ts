@@ -13,7 +13,7 @@ same text as \`covey COMMAND --help\`. The [manual](../../README.md#documentatio
 covey [options] COMMAND …
 \`\`\`
 
-Commands accept [short names](../guides/remote-cli.md#short-app-names) for apps and volumes.
+Commands accept [short names](apps.md#short-app-names) for apps and volumes.
 `;
 
 const streams = `## Output

@@ -107,14 +107,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The check of the backup repository failed. Backups may not be restorable."
-          action: "covey status; see docs/guides/backup-repository.md"
+          action: "covey status; see docs/guides/backups.md"
       - alert: CoveyBackupPruneFailing
         expr: max(covey_backup_repository_task_failed{task="prune"}) == 1
         for: 3d
         labels: { severity: warning }
         annotations:
           summary: "Old backups cannot be removed, so the backup repository keeps growing."
-          action: "covey status; see docs/guides/backup-repository.md"
+          action: "covey status; see docs/guides/backups.md"
       - alert: CoveyUpdateFailed
         expr: covey_update_failed == 1
         # A failed update check is retried, and one rejection by a registry is not worth an alert.
@@ -182,21 +182,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The volume store on {{ $labels.node }} has less than 10% free space. When it is full, writes and snapshots fail."
-          action: "covey volumes --retention; see docs/guides/retention.md"
+          action: "covey volumes --retention; see docs/guides/snapshots.md"
       - alert: CoveyHostDiskFull
         expr: covey_finding{check="host disk"} > 0
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "A host disk on {{ $labels.node }} is nearly full ({{ $labels.state }}). If it contains a sparse volume store file, running out of space stops all apps that have data."
-          action: "covey doctor {{ $labels.node }}; see docs/guides/disk-space.md"
+          action: "covey doctor {{ $labels.node }}; see docs/guides/nodes.md"
       - alert: CoveyDiskAtRisk
         expr: covey_finding{state="warning", check=~"disk growth|disk maintenance|store errors|store metadata"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "The check '{{ $labels.check }}' reports a warning on {{ $labels.node }}."
-          action: "covey doctor {{ $labels.node }}; see docs/guides/disk-health.md"
+          action: "covey doctor {{ $labels.node }}; see docs/guides/nodes.md"
       - alert: CoveyNodeUnwell
         expr: covey_finding{state="error", check!="host disk"} > 0
         for: 5m
@@ -209,4 +209,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The node certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
-          action: 'covey ca renew; see "Renewal" in docs/guides/node-certificates.md'
+          action: 'covey ca renew; see "Renew certificates" in docs/guides/access.md'

@@ -1,7 +1,7 @@
 import { singleLine } from './output-block.ts';
 import { type Problem, problemText } from './problem.ts';
 
-/** The reasons of all warnings, by kind. docs/reference/warnings.md explains each one. */
+/** The reasons of all warnings, by kind. "Warnings" in docs/reference/problems.md explains each one. */
 export const WARNING_REASONS = {
   compose: [
     'no-routes',

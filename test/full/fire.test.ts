@@ -59,7 +59,7 @@ afterAll(() => stack.disposeAsync());
 interface BackupTarget {
   url: string;
   credentials: Record<string, string>;
-  /** Gives a machine access to the store, as described in docs/guides/restore-backup.md. */
+  /** Gives a machine access to the store, as described in docs/guides/backups.md. */
   admit(node: string): Promise<void>;
   /** Runs just before the machines are destroyed. */
   save?(): Promise<void>;

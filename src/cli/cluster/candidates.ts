@@ -163,7 +163,7 @@ export function findClusterConflicts(
   // The package would overwrite the clone.
   if (isNode && facts.files === 'other' && (action === 'upgrade' || !isRunningNode(facts)))
     problems.push(
-      'The node was installed from a clone of covey. Upgrade it manually (docs/guides/nodes.md, "Upgrade").',
+      'The node was installed from a clone of covey. Upgrade it manually (docs/guides/upgrades.md, "Upgrade a single node").',
     );
   return problems;
 }

@@ -76,7 +76,7 @@ type Problem = string | undefined;
 
 function systemProblem({ isRoot, systems, title }: MachineFacts): Problem {
   if (!systems.some((system) => system === 'debian' || system === 'ubuntu'))
-    return `The machine runs ${title}, but this command supports only Debian and Ubuntu. Install the node manually (docs/getting-started/manual-install.md).`;
+    return `The machine runs ${title}, but this command supports only Debian and Ubuntu. Install the node manually (docs/getting-started/install.md, "Manual installation").`;
   return isRoot ? undefined : NOT_ROOT_PROBLEM;
 }
 

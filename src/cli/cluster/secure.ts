@@ -98,7 +98,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
   if (outdated.length > 0)
     return outdated.map(
       ({ machine }) =>
-        `${machine.target} has an older version of covey. Upgrade it first (docs/guides/nodes.md, "Upgrade").`,
+        `${machine.target} has an older version of covey. Upgrade it first (docs/guides/upgrades.md, "Upgrade a single node").`,
     );
   // After an interrupted run, a node in the `ready` state may not be able to list the nodes yet.
   const queried = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];

@@ -19,7 +19,7 @@ Validates the event and then fires it, as \`consul event\` does. One peer runs t
 operation, after any earlier events for the same app. The printed ID is also the
 operation's ID in \`covey history --json\`.
 
-The payload is limited to about 400 bytes. docs/reference/consul.md describes
+The payload is limited to about 400 bytes. "Consul keys" in docs/reference/files.md describes
 its fields.
 
 Examples:

@@ -102,7 +102,9 @@ async function extractArchive(
         throw new CoveyError(
           'refused',
           `The data for volume ${volume} would use more than half of the free space in the volume store.`,
-          { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
+          {
+            hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".',
+          },
         );
       yield chunk;
     }

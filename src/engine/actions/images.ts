@@ -421,7 +421,7 @@ export async function pullOrBuild(
     if (cgroup === undefined)
       report(
         -1,
-        'This node cannot limit the resources that RUN instructions use. See docs/reference/tenants.md.',
+        'This node cannot limit the resources that RUN instructions use. See docs/guides/tenants.md, "Rules for tenant apps".',
       );
   }
   const options = { signal, onLine: createLineReporter(report), services: others, tenant, newest };

@@ -108,7 +108,7 @@ export async function removeAddedVolumes(
 }
 
 const savedRemark = (volume: string, snapshot: string) =>
-  `saved volume ${volume} before the undo, as snapshot ${snapshot}. See docs/guides/volumes.md`;
+  `saved volume ${volume} before the undo, as snapshot ${snapshot}. See docs/guides/data.md, "Recover data from a removed volume or an undone operation"`;
 
 /**
  * Returns the running containers that can write to each volume. An undo waits for those that do not

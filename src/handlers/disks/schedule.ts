@@ -92,7 +92,7 @@ export async function openDiskSchedule(
       if (failing.length > 0)
         return warningFinding(
           failing.join('; '),
-          'The peer retries every hour. See docs/guides/disk-health.md.',
+          'The peer retries every hour. See docs/guides/nodes.md, "Disk health".',
         );
       const runs = states.map(
         ({ name, succeededAt }) =>

@@ -75,7 +75,7 @@ export function clockProblems(nodes: readonly NodeStatus[]): Problem[] {
       node,
       volume,
       message: `${node} has stopped purging the snapshots of volume ${volume} of ${app}: ${clockDoubt}`,
-      fix: `Check the clock of ${node}. See docs/guides/retention.md, "Clocks".`,
+      fix: `Check the clock of ${node}. See docs/guides/snapshots.md, "Clocks".`,
     });
   });
 }
@@ -117,7 +117,7 @@ export function subvolumeNotices(nodes: readonly NodeStatus[]): Problem[] {
       message:
         `Volume ${volume} of ${app} on ${node} contains nested BTRFS subvolumes: ${paths.join(', ')}${more}. ` +
         'Every snapshot copies them file by file, and a move or restore turns them into directories.',
-      fix: 'To convert them permanently, see docs/guides/volumes.md, "Nested subvolumes".',
+      fix: 'To convert them permanently, see docs/guides/data.md, "Nested subvolumes".',
     });
   });
 }

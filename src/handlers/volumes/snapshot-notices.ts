@@ -161,7 +161,7 @@ function snapshotsSavedWith(snapshot: string, volumes: readonly ReportedVolume[]
 
 const recoveryFix = ({ app = '', master }: ReportedVolume, snapshots: readonly string[]): string =>
   master === undefined
-    ? 'To recover the data, see docs/guides/volumes.md.'
+    ? 'To recover the data, see docs/guides/data.md, "Recover data from a removed volume or an undone operation".'
     : `To restore the data, run \`${restoreCommandOf(app, snapshots)}\`.`;
 
 const deletionFix = (snapshots: readonly string[]): string =>

@@ -105,7 +105,7 @@ export function createVolumeCreationCheck(
       .flatMap((each) => latestSnapshot(each) ?? []);
     const restoreHint =
       latestSnapshot(volume) === undefined
-        ? `Fail over to ${replica}, which has a replica. See docs/guides/failures.md, "When a volume is lost".`
+        ? `Fail over to ${replica}, which has a replica. See docs/guides/recovery.md, "When a volume is lost".`
         : 'To restore it and start the app, ' +
           `run \`covey restore ${app.name} ${lost.map((name) => `--snapshot ${name}`).join(' ')}\`.`;
     throw new CoveyError('refused', `Volume ${volume} of ${app.name} is missing from this node.`, {

@@ -78,7 +78,7 @@ function checkExit(
   const isFull = /no space left on device|disk quota exceeded/i.test(output);
   if (isFull && result.exitCode !== 0 && !result.isCanceled) {
     throw new CoveyError('refused', withOutput(`The volume store is full, so \`${label}\` failed.`, output), {
-      hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/disk-space.md.',
+      hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/nodes.md, "Disk space".',
     });
   }
   assertCommandSucceeded(result, { file: 'btrfs', label, signal });

@@ -34,7 +34,7 @@ test.each(pages)('every link in %s points to an existing file and heading', (pag
 
 /**
  * Matches a reference to a page in a hint or an alert, with or without a heading:
- * `docs/guides/network.md, "Renewal"`, `"Disks" in docs/…`, `README, "Run it"`.
+ * `docs/guides/nodes.md, "Disk space"`, `"Disks" in docs/…`, `README, "Run it"`.
  */
 const mention =
   /(?:"(?<before>[^"\n]+)" in )?(?<page>docs\/[\w/-]+\.md|\bREADME\b)(?:, "(?<behind>[^"\n]+)")?/g;

@@ -14,7 +14,7 @@ export async function upgradeJob(): Promise<RollingJob> {
     isNeeded: ({ facts }) => facts.running !== files.digest,
     problem({ node, facts }) {
       if (facts.files === 'other')
-        return `${node.name} was installed from a clone of covey. Upgrade it manually (docs/guides/nodes.md, "Upgrade").`;
+        return `${node.name} was installed from a clone of covey. Upgrade it manually (docs/guides/upgrades.md, "Upgrade a single node").`;
       if (node.version.localeCompare(version, 'en', { numeric: true }) > 0)
         return `${node.name} runs ${node.version}, which is newer than this CLI (${version}). Install the newer CLI.`;
       return undefined;

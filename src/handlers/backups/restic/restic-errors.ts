@@ -143,14 +143,14 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
       });
     case 'full':
       return new CoveyError('unavailable', withOutput(`The backup store ${url} is full.`, detail), {
-        hint: 'Enlarge the store, or shorten the retention, which deletes older backups: see docs/guides/backup-repository.md, "A full store".',
+        hint: 'Enlarge the store, or shorten the retention, which deletes older backups: see docs/guides/backups.md, "A full store".',
       });
     case 'local-full':
       return new CoveyError(
         'unavailable',
         withOutput(`This node has no space for restic's temporary files.`, detail),
         {
-          hint: 'Free space in the volume store: see docs/guides/disk-space.md.',
+          hint: 'Free space in the volume store: see docs/guides/nodes.md, "Disk space".',
         },
       );
     case 'untrusted':

@@ -133,7 +133,7 @@ export function createRepositoryFiles({
           `Cannot reserve space for pruning in the backup store ${repository.url}: ${asCoveyError(thrown).message}`,
           {
             cause: thrown,
-            hint: 'The store may be full: see docs/guides/backup-repository.md, "A full store".',
+            hint: 'The store may be full: see docs/guides/backups.md, "A full store".',
           },
         );
       }

@@ -36,7 +36,7 @@ export function backupSource(deps: BackupSourceDeps, { app, id }: { app: string;
       variables: `Run \`covey backup ${app}\`, and check its warnings.`,
       secret: (name) => `Run \`covey secret set ${app} ${name}\`, then \`covey backup ${app}\`.`,
       response:
-        'Restore the backup into another volume to inspect its data. See docs/guides/restore-backup.md.',
+        'Restore the backup into another volume to inspect its data. See docs/guides/backups.md, "Restore from a backup".',
     },
     async load({ directory, memory, assertFreeSpace }, signal) {
       const { repository } = await backupStore.open(signal);

@@ -3,7 +3,7 @@ import { z } from 'zod';
 const KIB = 1024;
 const DAY_MS = 24 * 60 * 60_000;
 
-/** The limits of saved logs. docs/guides/logs.md and `covey logs --help` state them. */
+/** The limits of saved logs. "Logs" in docs/guides/operate.md and `covey logs --help` state them. */
 export const SAVED_LOG_LIMITS = {
   lineCharacters: 16 * KIB,
   containerLines: 1_000,

@@ -45,7 +45,7 @@ export function checkConsulLeader(leader: string | undefined): Finding {
   return errorFinding(
     'Consul has no leader, so nothing can be deployed or changed',
     'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +
-      'If they are permanently lost, run `covey cluster recover`. See docs/guides/failures.md.',
+      'If they are permanently lost, run `covey cluster recover`. See docs/guides/recovery.md.',
   );
 }
 
@@ -83,7 +83,7 @@ export function checkConsulServers(members: readonly Pick<Member, 'state' | 'ser
   if (count > MAX_VOTERS)
     return warningFinding(
       `${count} Consul servers, which covey has not yet reduced to ${MAX_VOTERS}`,
-      'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/guides/voters.md.',
+      'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/guides/nodes.md, "Consul voters".',
     );
   const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';
   if (count === 0)
@@ -106,6 +106,6 @@ export function checkConsulAccess({ server, api }: ConsulExposure, insecure = fa
   return warningFinding(
     `${open.join(' and ')} can change all records`,
     'Run `covey cluster secure root@NODE`, with one argument for each node, on a machine with SSH access to them. ' +
-      'See docs/guides/secure-consul.md, "Close an open cluster".',
+      'See docs/guides/access.md, "Close an open cluster".',
   );
 }

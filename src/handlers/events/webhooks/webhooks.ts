@@ -94,7 +94,8 @@ export function createWebhooks(
     sendTest: async (signal) => {
       if (hooks.get().length > 0)
         return await Promise.all(hooks.get().map((hook) => testWebhook(hook, node, signal)));
-      const hint = 'Add a receiver with `covey config set webhooks.NAME`. See docs/guides/webhooks.md.';
+      const hint =
+        'Add a receiver with `covey config set webhooks.NAME`. See docs/guides/monitoring.md, "Add a webhook".';
       return [{ node, error: `${node} has no webhooks or email settings.`, hint }];
     },
     operation: ({ app, kind, requestId: id, by, phase, durationMs: elapsedMs = 0, error }) => {

@@ -118,7 +118,7 @@ describe('creating a volume', () => {
 
   it('is refused with a failover hint if only another node has a replica', async () => {
     expect(await create(ownApp, { replica: 'n2' })).toBe(
-      `${missingMessage}Fail over to n2, which has a replica. See docs/guides/failures.md, "When a volume is lost". ${emptyHint}`,
+      `${missingMessage}Fail over to n2, which has a replica. See docs/guides/recovery.md, "When a volume is lost". ${emptyHint}`,
     );
   });
 
