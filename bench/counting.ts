@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { run } from '../lab/run.ts';
 import { readApp } from '../src/cluster/view.ts';
 import { createDockerEngine } from '../src/docker/engine.ts';
-import { openUsageHistoryFile } from '../src/handlers/usage/history-file.ts';
-import { createTrafficCounter } from '../src/handlers/usage/traffic-counter.ts';
+import { openUsageHistoryFile } from '../src/handlers/metrics/usage/history-file.ts';
+import { createTrafficCounter } from '../src/handlers/metrics/usage/traffic-counter.ts';
 import { createLogger } from '../src/lib/logger.ts';
 import { markdown } from './markdown.ts';
 

@@ -2,7 +2,7 @@ import { CRON_PREFIX, FAILOVER_TEST_PREFIX, FOLLOW_PREFIX, MAINTENANCE_PREFIX } 
 import type { BackupDeps } from '../../src/handlers/backups/catalog.ts';
 import type { followHandler } from '../../src/handlers/follow/follow.ts';
 import type { Membership } from '../../src/handlers/nodes/membership.ts';
-import type { pushHandler } from '../../src/handlers/push/push.ts';
+import type { pushHandler } from '../../src/handlers/releases/push/push.ts';
 import type { appHandler } from '../../src/handlers/status/apps.ts';
 import { createLogger } from '../../src/lib/logger.ts';
 import { fakeMemory } from './memory.ts';

@@ -1,8 +1,8 @@
 import { type DnsServer, startDnsServer } from '../../lab/dns-server.ts';
 import { aptInstall } from '../../lab/host/apt.ts';
 import { ensureDocker } from '../../lab/host/engine.ts';
-import type { DnsProvider } from '../../src/handlers/dns/providers/provider.ts';
-import { createRfc2136Provider } from '../../src/handlers/dns/providers/rfc2136.ts';
+import type { DnsProvider } from '../../src/handlers/ingress/dns/providers/provider.ts';
+import { createRfc2136Provider } from '../../src/handlers/ingress/dns/providers/rfc2136.ts';
 import { freePort } from './free-port.ts';
 
 export type TestDnsServer = DnsServer & { provider: DnsProvider };

@@ -8,7 +8,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { isUnknownCall } from '../../workflows/calls.ts';
-import { loadBaseDomain } from '../up/base-domain.ts';
+import { loadBaseDomain } from '../apps/base-domain.ts';
 import { formatConfigValue } from './node/overrides.ts';
 import type { SettingsStore } from './store.ts';
 

@@ -10,8 +10,8 @@ import type { Kv, KvOp } from '../../consul/kv.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { loadBaseDomain } from '../apps/base-domain.ts';
 import type { Vault } from '../secrets/vault/vault.ts';
-import { loadBaseDomain } from '../up/base-domain.ts';
 import {
   loadSettingsDocument,
   missingSettingSecretError,

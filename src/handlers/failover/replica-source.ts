@@ -14,7 +14,7 @@ import { pathExists } from '../../lib/files.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { deleteSubvolume, snapshotSubvolume } from '../../volumes/btrfs.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
-import type { CopySource } from '../isolated-copies/copy.ts';
+import type { CopySource } from '../containers/isolated-copies/copy.ts';
 import type { Vault } from '../secrets/vault/vault.ts';
 
 export interface ReplicaSourceDeps {

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
 import { byteStringToText, isPathWithin, toByteString } from '../../lib/file-copy/entries.ts';
-import { type DeclaredMounts, mountContaining } from '../copy/mounts.ts';
+import { type DeclaredMounts, mountContaining } from './copy/mounts.ts';
 
 /**
  * Returns a service that can write to a path of a volume, and the path in its container.

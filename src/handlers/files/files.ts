@@ -9,11 +9,11 @@ import type { readVolumePath, VolumeEntry } from '../../volumes/read-path.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { type BackupDeps, readBackupFiles } from '../backups/catalog.ts';
-import { mountsOfComposeModel } from '../copy/mounts.ts';
 import { assertMasterAlive } from '../operations/placement.ts';
 import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
 import { type HolderLookupDeps, holderOf, querySnapshotsElsewhere } from '../volumes/history/holders.ts';
 import { findContainerPath } from './container-path.ts';
+import { mountsOfComposeModel } from './copy/mounts.ts';
 
 /**
  * Reads files from an app's volume or release directory on its master, from a snapshot on any live

@@ -1,7 +1,7 @@
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
 import type { AccessFeature } from '../access/feature.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { PushFeature } from '../push/feature.ts';
+import type { PushFeature } from '../releases/push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
 import { branchPollJobs } from './branch-poll-jobs.ts';
 import { declaredFollowJobs } from './declared-follow-jobs.ts';

@@ -1,7 +1,7 @@
 import type { AppsFeature } from '../apps/feature.ts';
+import type { LifecycleFeature } from '../apps/lifecycle/feature.ts';
 import type { BackupsFeature } from '../backups/feature.ts';
 import type { Feature } from '../feature.ts';
-import type { LifecycleFeature } from '../lifecycle/feature.ts';
 import type { UpFeature } from '../up/feature.ts';
 import type { VolumesFeature } from '../volumes/feature.ts';
 import { planHandler } from './plan.ts';

@@ -1,9 +1,9 @@
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { DomainsFeature } from '../domains/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { OperationsFeature } from '../operations/feature.ts';
-import type { PushFeature } from '../push/feature.ts';
+import type { PushFeature } from '../releases/push/feature.ts';
 import type { SecretsFeature } from '../secrets/feature.ts';
+import type { DomainsFeature } from '../sites/domains/feature.ts';
 import { UP_ACCESS_RULES } from './rules.ts';
 import { settingsHandler } from './settings-handler.ts';
 import { upHandler } from './up-handler.ts';

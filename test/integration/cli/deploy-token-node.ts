@@ -14,8 +14,8 @@ import { makeTokenHandler, tokensHandler } from '../../../src/handlers/access/to
 import { setUserHandler, usersHandler, whoAmIHandler } from '../../../src/handlers/access/users.ts';
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
-import { pushHandler } from '../../../src/handlers/push/push.ts';
-import { createPushedCommits } from '../../../src/handlers/push/pushed-commits.ts';
+import { pushHandler } from '../../../src/handlers/releases/push/push.ts';
+import { createPushedCommits } from '../../../src/handlers/releases/push/pushed-commits.ts';
 import { createAppVariables } from '../../../src/handlers/secrets/variable-versions.ts';
 import { appHandler, appsHandler } from '../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../src/handlers/status/problem-times.ts';

@@ -4,18 +4,18 @@ import { aptInstall } from '../../../lab/host/apt.ts';
 import {
   createHolderConfirmations,
   type HolderConfirmations,
-} from '../../../src/handlers/floating-ip/confirmations.ts';
+} from '../../../src/handlers/ingress/floating-ip/confirmations.ts';
 import {
   type FloatingIpNode,
   type HolderDeps,
   runFloatingIpHolder,
-} from '../../../src/handlers/floating-ip/holder.ts';
-import { createHostNetwork } from '../../../src/handlers/floating-ip/network.ts';
+} from '../../../src/handlers/ingress/floating-ip/holder.ts';
+import { createHostNetwork } from '../../../src/handlers/ingress/floating-ip/network.ts';
 import {
   floatingIpHolder,
   floatingIpProblems,
   floatingIpWithdrawal,
-} from '../../../src/handlers/floating-ip/report.ts';
+} from '../../../src/handlers/ingress/floating-ip/report.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { kv, useConsul } from '../../support/consul-fixture.ts';
 import { fakeContext } from '../../support/context.ts';

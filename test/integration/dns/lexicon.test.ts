@@ -6,8 +6,8 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { ensureDocker } from '../../../lab/host/engine.ts';
 import { ensureImages } from '../../../lab/host/images.ts';
 import { images, root } from '../../../lab/settings.ts';
-import { createLexiconProvider } from '../../../src/handlers/dns/providers/lexicon.ts';
-import { nextChanges, planZone, readZoneRecords } from '../../../src/handlers/dns/zone-plan.ts';
+import { createLexiconProvider } from '../../../src/handlers/ingress/dns/providers/lexicon.ts';
+import { nextChanges, planZone, readZoneRecords } from '../../../src/handlers/ingress/dns/zone-plan.ts';
 import { createHostedApi, type HostedApi } from './hosted-api.ts';
 
 // Runs the Lexicon of the peer's image against imitations of APIs on loopback.

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createDnsProvider } from '../../../src/handlers/dns/zones.ts';
+import { createDnsProvider } from '../../../src/handlers/ingress/dns/zones.ts';
 import { startLoopbackDnsServer, type TestDnsServer } from '../../support/dns-server.ts';
 import { freePort } from '../../support/free-port.ts';
 

@@ -35,8 +35,8 @@ import type { Action } from '../../../src/engine/plan.ts';
 import {
   createReplacedFileCopier,
   type ReplacedFileCopier,
-} from '../../../src/handlers/release-writes/replaced-file-copier.ts';
-import { createWritesWatcher } from '../../../src/handlers/release-writes/watcher.ts';
+} from '../../../src/handlers/releases/writes/replaced-file-copier.ts';
+import { createWritesWatcher } from '../../../src/handlers/releases/writes/watcher.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createFactPublisher } from '../../../src/observed/node-facts.ts';

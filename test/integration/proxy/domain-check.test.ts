@@ -12,8 +12,8 @@ import {
   siteCertificatesHandler,
 } from '../../../src/handlers/certificates/report.ts';
 import { probeServedCertificate } from '../../../src/handlers/certificates/served.ts';
-import { checkDomainHandler, probeSiteHandler } from '../../../src/handlers/domains/check-handler.ts';
-import { createDomainResolver } from '../../../src/handlers/domains/resolver.ts';
+import { checkDomainHandler, probeSiteHandler } from '../../../src/handlers/sites/domains/check-handler.ts';
+import { createDomainResolver } from '../../../src/handlers/sites/domains/resolver.ts';
 import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { connectToPort } from '../../../src/lib/tcp-port.ts';

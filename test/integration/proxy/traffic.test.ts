@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readApp } from '../../../src/cluster/view.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
-import { USAGE_RANGES } from '../../../src/handlers/usage/ranges.ts';
-import { createTrafficCounter } from '../../../src/handlers/usage/traffic-counter.ts';
+import { USAGE_RANGES } from '../../../src/handlers/metrics/usage/ranges.ts';
+import { createTrafficCounter } from '../../../src/handlers/metrics/usage/traffic-counter.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';

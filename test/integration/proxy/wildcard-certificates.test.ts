@@ -14,9 +14,12 @@ import {
   wildcardOrderKey,
 } from '../../../src/handlers/certificates/wildcards/state.ts';
 import { createChallengeZone } from '../../../src/handlers/certificates/wildcards/zones.ts';
-import { createHookProvider } from '../../../src/handlers/dns/providers/hook.ts';
-import type { DnsProvider } from '../../../src/handlers/dns/providers/provider.ts';
-import { createRfc2136Provider, parseDnsServer } from '../../../src/handlers/dns/providers/rfc2136.ts';
+import { createHookProvider } from '../../../src/handlers/ingress/dns/providers/hook.ts';
+import type { DnsProvider } from '../../../src/handlers/ingress/dns/providers/provider.ts';
+import {
+  createRfc2136Provider,
+  parseDnsServer,
+} from '../../../src/handlers/ingress/dns/providers/rfc2136.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';

@@ -1,6 +1,6 @@
 import type { Page } from 'puppeteer-core';
 import { expect, test } from 'vitest';
-import { parseUsageRange } from '../../../src/handlers/usage/ranges.ts';
+import { parseUsageRange } from '../../../src/handlers/metrics/usage/ranges.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { addChartsResponses } from '../../support/fake-responses/charts.ts';
 import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';

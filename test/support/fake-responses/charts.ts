@@ -1,4 +1,4 @@
-import { parseUsageRange, timeAxisOf } from '../../../src/handlers/usage/ranges.ts';
+import { parseUsageRange, timeAxisOf } from '../../../src/handlers/metrics/usage/ranges.ts';
 import type { fakeCluster } from '../fake-cluster.ts';
 
 /** Returns a full series of the range, with values around `mean`. */

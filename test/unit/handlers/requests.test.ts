@@ -8,9 +8,9 @@ import type { DestroyRequest__Output } from '../../../src/generated/covey/v1/Des
 import type { StepRequest__Output } from '../../../src/generated/covey/v1/StepRequest.ts';
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
-import { maintenanceHandler } from '../../../src/handlers/maintenance/maintenance.ts';
 import { liveMember, resolvePlacement } from '../../../src/handlers/operations/placement.ts';
 import { runStepHandler, type StepDeps } from '../../../src/handlers/operations/run-step.ts';
+import { maintenanceHandler } from '../../../src/handlers/routes/maintenance/maintenance.ts';
 import { volumesHandler } from '../../../src/handlers/volumes/volumes.ts';
 import type { CallContext } from '../../../src/rpc/handler.ts';
 import { fakeContext, type TestContext } from '../../support/context.ts';

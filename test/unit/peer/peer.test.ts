@@ -26,8 +26,8 @@ afterAll(async () => {
 });
 
 test('the peer lists the reconciler and one feature for each directory of src/handlers', async () => {
-  const entries = await readdir(`${root}src/handlers`, { withFileTypes: true });
-  expect(new Set(features).size).toBe(entries.filter((entry) => entry.isDirectory()).length + 1);
+  const entries = await readdir(`${root}src/handlers`, { recursive: true });
+  expect(new Set(features).size).toBe(entries.filter((path) => path.endsWith('/feature.ts')).length + 1);
 });
 
 test('the peer uses the access rules that the access tests check', () => {

@@ -13,7 +13,7 @@ import { resolveFileServers } from '../../../engine/claims/file-servers.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { assertReplicas } from '../../operations/placement.ts';
-import { withRequestedProtection } from '../../site-protection/deploys.ts';
+import { withRequestedProtection } from '../../routes/site-protection/deploys.ts';
 import { checkOwnerQuotas } from '../../tenants/ownership.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';

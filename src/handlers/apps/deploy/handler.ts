@@ -28,7 +28,7 @@ import { CoveyError } from '../../../lib/errors.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../operations/placement.ts';
-import { previewProtection } from '../../site-protection/deploys.ts';
+import { previewProtection } from '../../routes/site-protection/deploys.ts';
 import { resolveAppIdentity } from '../../tenants/ownership.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { changeReplica } from '../replica/change.ts';

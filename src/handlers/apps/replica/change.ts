@@ -23,10 +23,10 @@ import { slaveChangeWarnings } from '../../../engine/planner/warnings.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { assertMasterAlive, liveMember } from '../../operations/placement.ts';
-import { replicaSeparationWarnings } from '../../placement/replica-warnings.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
 import { checkProposedSlave, withSlaveWarning } from '../standby/slave-check.ts';
 import { assertReplicaPossible, copyReplica } from './copy.ts';
+import { replicaSeparationWarnings } from './warnings.ts';
 
 export interface ReplicaChange {
   /** The app's master. The change fails if the app moves meanwhile. */

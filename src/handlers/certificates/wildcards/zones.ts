@@ -1,5 +1,5 @@
-import type { DnsProvider } from '../../dns/providers/provider.ts';
-import { type DnsZoneSettings, isInZone } from '../../dns/zones.ts';
+import type { DnsProvider } from '../../ingress/dns/providers/provider.ts';
+import { type DnsZoneSettings, isInZone } from '../../ingress/dns/zones.ts';
 
 /** A DNS zone in which covey can publish the TXT records of challenges. */
 export interface ChallengeZone extends Pick<DnsZoneSettings, 'version' | 'server'> {

@@ -7,7 +7,7 @@ import {
 } from '../../../../src/handlers/backups/node-handlers.ts';
 import { remoteBackups } from '../../../../src/handlers/backups/remote.ts';
 import type { VerifyBackupCopy } from '../../../../src/handlers/backups/verification/verification-state.ts';
-import { readCopyEvents } from '../../../../src/handlers/isolated-copies/copy-progress.ts';
+import { readCopyEvents } from '../../../../src/handlers/containers/isolated-copies/copy-progress.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import { createPeerClients, type PeerClients } from '../../../../src/rpc/peer-client.ts';

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { aptInstall } from '../../../../lab/host/apt.ts';
 import { clusterCredentialDirs } from '../../../../src/config/live-settings.ts';
 import { createRegistry } from '../../../../src/docker/images/registry.ts';
-import { pushFeature } from '../../../../src/handlers/push/feature.ts';
+import { pushFeature } from '../../../../src/handlers/releases/push/feature.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { type Sshd, startSshd } from '../../../support/sshd.ts';
 import { cleanup, PASSWORD, root, signal, startPeer, useSettingsCluster } from './cluster.ts';

@@ -5,8 +5,8 @@ import type { FollowRequest__Output as FollowRequest } from '../../../../src/gen
 import { branchPollJobs } from '../../../../src/handlers/follow/branch-poll-jobs.ts';
 import { followHandler } from '../../../../src/handlers/follow/follow.ts';
 import { mergeRequestJobs } from '../../../../src/handlers/follow/merge-request-jobs.ts';
+import { previewRemovalJobs } from '../../../../src/handlers/follow/previews/preview-removal-jobs.ts';
 import type { JobKind } from '../../../../src/handlers/job.ts';
-import { previewRemovalJobs } from '../../../../src/handlers/previews/preview-removal-jobs.ts';
 import { appsHandler } from '../../../../src/handlers/status/apps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { fakeContext } from '../../../support/context.ts';

@@ -6,7 +6,7 @@ import { readPinnedModel } from '../../../../../src/docker/compose/release-files
 import type { Container, Engine } from '../../../../../src/docker/engine.ts';
 import { backupSource } from '../../../../../src/handlers/backups/verification/backup-source.ts';
 import type { VerifyBackupCopy } from '../../../../../src/handlers/backups/verification/verification-state.ts';
-import { createCopyRunner } from '../../../../../src/handlers/isolated-copies/copy-runner.ts';
+import { createCopyRunner } from '../../../../../src/handlers/containers/isolated-copies/copy-runner.ts';
 import { createSecretFiles } from '../../../../../src/handlers/secrets/secret-files.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import type { Machine } from '../../apps/fake-machine.ts';

@@ -1,0 +1,102 @@
+import { assertAllowedRepository } from '../../../access/rules.ts';
+import { identify } from '../../../app/identity.ts';
+import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
+import { type AppRecords, findApp, loadRecords } from '../../../cluster/records.ts';
+import { liveMemberNames } from '../../../cluster/view.ts';
+import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
+import { streamMessages } from '../../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../../engine/operations/request.ts';
+import type { ChangeSourceRequest__Output as ChangeSourceRequest } from '../../../generated/covey/v1/ChangeSourceRequest.ts';
+import type { Progress } from '../../../generated/covey/v1/Progress.ts';
+import { warningProgress } from '../../../lib/warnings.ts';
+import type { StreamHandler } from '../../../rpc/handler.ts';
+import { loadFollow } from '../../follow/follow.ts';
+import { assertMaster } from '../../operations/placement.ts';
+import { loadAppOwner } from '../../tenants/ownership.ts';
+import { deployRelease } from '../deploy/deploy-release.ts';
+import { withRecordFields } from '../deploy/record-fields.ts';
+import type { DeployDeps } from '../deploy/stages.ts';
+import { type RequestedSource, requestedSource } from './requested-source.ts';
+import { sourceChangeWarnings } from './source-warnings.ts';
+
+/** Handles `ChangeSource`, which deploys an app from another source under the same name. */
+export function changeSourceHandler(deps: DeployDeps): StreamHandler<ChangeSourceRequest, Progress> {
+  return (request, call) =>
+    streamMessages(async (emit) => {
+      const baseRequest = commonRequestFields(
+        call,
+        { ...request, discardWrites: request.acceptDefaults },
+        emit,
+      );
+      // This is repeated under the lock. A request that fails here leaves no lock and no history.
+      const records = await loadRecords(deps.kv, call.signal);
+      const alongside = rivalNamesOf(await resolveChange(deps, request, records, baseRequest), records);
+      await runOperation(deps, { ...baseRequest, app: request.app, kind: 'deploy', alongside }, (operation) =>
+        deployFromSource(deps, request, operation),
+      );
+    });
+}
+
+/** Returns the name that a concurrent first deploy of the new source would lock. */
+function rivalNamesOf({ identity, formerSources }: RequestedSource, { readable }: AppRecords): string[] {
+  if (!formerSources) return [];
+  const derived = identify(identity.repoUrl, identity.branch).name;
+  return readable.some(({ name }) => name === derived) ? [] : [derived];
+}
+
+async function deployFromSource(
+  deps: DeployDeps,
+  request: ChangeSourceRequest,
+  operation: AppOperation,
+): Promise<void> {
+  const { app, signal, emit } = operation;
+  let requested: RequestedSource | undefined;
+  const recordFields = () => (requested?.formerSources ? { former_sources: requested.formerSources } : {});
+  await deployRelease(deps, withRecordFields(operation, recordFields), async ({ records }) => {
+    requested = await resolveChange(deps, request, records, operation);
+    const { identity, settings } = requested;
+    const { record: before } = findApp(records, app);
+    const after = { repo_url: identity.repoUrl, branch: identity.branch, settings };
+    const follow = await loadFollow(deps.kv, app, signal);
+    for (const warning of sourceChangeWarnings(app, { before, after, follow }))
+      emit(warningProgress(app, warning));
+    return {
+      identity,
+      settings,
+      commit: '',
+      master: before.master,
+      slave: before.slave ?? '',
+      acceptDefaults: request.acceptDefaults,
+      update: request.update,
+      images: null,
+      data: { from: 'volumes' },
+    };
+  });
+}
+
+/** Validates the request against the records, the nodes and the app's owner. It changes nothing. */
+async function resolveChange(
+  deps: DeployDeps,
+  request: ChangeSourceRequest,
+  records: AppRecords,
+  { tenant, signal }: Pick<AppOperation, 'tenant' | 'signal'>,
+): Promise<RequestedSource> {
+  const existing = findApp(records, request.app);
+  const requested = requestedSource(existing, request, { records, tenant: tenant?.name });
+  const members = await deps.members();
+  assertMaster(existing, liveMemberNames(members), { fromReplica: false });
+  // An older peer would deploy or destroy the app on a request for its former URL.
+  assertSupportedByAllNodes(
+    {
+      subject: '`covey source`',
+      feature: 'changed sources',
+      meanwhile: 'The app keeps its source until then.',
+    },
+    reportedPeers(deps.gossip, members),
+    records,
+  );
+  // The limit also applies to an operator, because the tenant could no longer deploy their app.
+  const owner = await loadAppOwner(deps, existing, tenant, signal);
+  if (owner && request.repo !== '') assertAllowedRepository(request, { tenant: owner, apps: [], found: [] });
+  return requested;
+}

@@ -1,0 +1,104 @@
+import { statfs } from 'node:fs/promises';
+import { formatSize } from '../../../access/sizes.ts';
+import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import { formatDuration, MINUTE_MS } from '../../../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { sleep } from '../../../lib/sleep.ts';
+import type { VolumeStore } from '../../../volumes/store.ts';
+import { diskUsageOf } from '../../tenants/disk-quota.ts';
+import type { CopySource } from './copy.ts';
+
+/** The fraction of the volume store that stays free for the apps. */
+const RESERVED_FRACTION = 0.1;
+
+/** A health check can ask for days, during which the node would run no other copy. */
+const TENANT_TIMEOUT_MS = 30 * MINUTE_MS;
+
+/** A measurement reads every directory of the volumes, so the pause after it grows with its time. */
+const MIN_PAUSE_MS = 1_000;
+const PAUSE_FACTOR = 10;
+
+export interface CopyLimitDeps {
+  node: string;
+  store: Pick<VolumeStore, 'root'>;
+  engine: Engine;
+  logger: Pick<Logger, 'warn'>;
+}
+
+/** Errors: `refused` if storing `needed` bytes would leave too little space for the apps. */
+export async function assertSpaceForCopy(
+  { node, store }: CopyLimitDeps,
+  { term }: CopySource,
+  needed: number,
+): Promise<void> {
+  const { bavail, blocks, bsize } = await statfs(store.root);
+  if (bavail * bsize - needed >= RESERVED_FRACTION * blocks * bsize) return;
+  const free = formatSize(bavail * bsize);
+  throw new CoveyError(
+    'refused',
+    `${node} does not have enough space for a ${term}${needed > 0 ? ` of ${formatSize(needed)}` : ''}: ` +
+      `${free} are free, and 10% of the disk is reserved for apps.`,
+    { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".' },
+  );
+}
+
+/**
+ * Watches the running copy. Resolves to the error for the first limit that it exceeds, or to
+ * undefined when the signal aborts.
+ * @param volumesDir the directory with the copy's replicated volumes
+ */
+export async function watchCopyLimits(
+  deps: CopyLimitDeps,
+  source: CopySource,
+  volumesDir: string,
+  signal: AbortSignal,
+): Promise<CoveyError | undefined> {
+  const startedAt = performance.now();
+  for (let pauseMs = MIN_PAUSE_MS; ; ) {
+    await sleep(pauseMs, signal);
+    if (signal.aborted) return undefined;
+    const checkedAt = performance.now();
+    try {
+      await assertSpaceForCopy(deps, source, 0);
+      await assertTenantLimits(deps, source, { volumesDir, elapsedMs: checkedAt - startedAt }, signal);
+    } catch (thrown) {
+      if (signal.aborted) return undefined;
+      const error = asCoveyError(thrown);
+      if (error.code === 'refused') return error;
+      deps.logger.warn({ app: source.app }, `Cannot measure a ${source.term}: ${error.message}`);
+    }
+    pauseMs = Math.max(MIN_PAUSE_MS, PAUSE_FACTOR * (performance.now() - checkedAt));
+  }
+}
+
+async function assertTenantLimits(
+  { engine }: CopyLimitDeps,
+  { app, term, tenant }: CopySource,
+  { volumesDir, elapsedMs }: { volumesDir: string; elapsedMs: number },
+  signal: AbortSignal,
+): Promise<void> {
+  if (!tenant) return;
+  const refusal = (reason: string, hint: string) =>
+    new CoveyError('refused', `The ${term} of ${app} was stopped, because ${reason}.`, { hint });
+  if (elapsedMs > TENANT_TIMEOUT_MS)
+    throw refusal(
+      `a tenant's copy may run for ${formatDuration(TENANT_TIMEOUT_MS)} at most`,
+      'Check why the app takes so long to start.',
+    );
+  const { disk } = tenant.limits;
+  if (disk === undefined) return;
+  const containers = await engine.containers({ project: COPY_PROJECT, signal });
+  const mounted = containers.flatMap(({ mounts }) =>
+    mounts.flatMap(({ volume, source }) => (volume ? [source] : [])),
+  );
+  const used =
+    (await diskUsageOf([volumesDir, ...new Set(mounted)], signal)) +
+    (await engine.writtenBytes(COPY_PROJECT, { signal }));
+  if (used > disk)
+    throw refusal(
+      `its ${formatSize(used)} exceed the disk limit of ${tenant.name}`,
+      `Free up space in the app, or have an admin raise the limit with \`covey user set ${tenant.name} --disk SIZE\`.`,
+    );
+}

@@ -1,0 +1,241 @@
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { upstreamsOf } from '../../../app/definition/sites.ts';
+import { type AppRecord, siteUrls } from '../../../app/record.ts';
+import type { Compose } from '../../../docker/compose/compose.ts';
+import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
+import { exclusiveAnonymousVolumes } from '../../../docker/containers.ts';
+import type { Container } from '../../../docker/engine.ts';
+import { retainedImageRepository } from '../../../docker/images/image-name.ts';
+import { selectDrillSites } from '../../../drill/sites.ts';
+import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts';
+import { type RegainImage, startRelease } from '../../../engine/actions/start-release.ts';
+import type { Action } from '../../../engine/plan.ts';
+import { abortError } from '../../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { sleep } from '../../../lib/sleep.ts';
+import { warningFields } from '../../../lib/warnings.ts';
+import { createWatched } from '../../../lib/watched.ts';
+import { createSubvolume, deleteSubvolume, isSubvolume } from '../../../volumes/btrfs.ts';
+import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
+import type { NodeSecretFiles, WriteSecret } from '../../secrets/secret-files.ts';
+import type { CopyContents, CopyOptions, CopyResult, CopySource, RunCopy } from './copy.ts';
+import { assertSpaceForCopy, type CopyLimitDeps, watchCopyLimits } from './copy-limits.ts';
+import { type PrepareCopyDeps, prepareCopy } from './prepare-copy.ts';
+import { formatProbedPage, waitForPage } from './probes.ts';
+
+/** Runs isolated copies of apps on this node. */
+export interface CopyRunner {
+  run: RunCopy;
+  /** Cancels the copies that yield to apps, if the step starts one. It does not wait for them. */
+  yieldTo(app: string, action: Pick<Action, 'kind'>): void;
+  /** Removes the remains of a copy that was interrupted, for example by a crash of the peer. */
+  sweep(signal: AbortSignal): Promise<void>;
+  /** Sweeps now and after each failed copy, until the signal aborts. */
+  keepSwept(signal: AbortSignal): Promise<void>;
+}
+
+/**
+ * The minimum time that the copy gets to become healthy. A database first replays its log, as after
+ * a power failure, on a disk that is busy with other apps. Healthchecks may allow more.
+ */
+const MIN_HEALTH_TIMEOUT_MS = 10 * 60_000;
+
+/** The timeout for removing the copy, which also happens if the caller has disconnected. */
+const CLEANUP_TIMEOUT_MS = 10 * 60_000;
+
+/** How long Docker may take to finish the requests of a compose process that was killed. */
+const DOCKER_SETTLE_MS = 5_000;
+
+/** The steps with which a failover, a move or a deploy brings an app up on a node. */
+const APP_STARTING_STEPS: readonly Action['kind'][] = ['adopt', 'start', 'beside'];
+
+interface CopyRunnerDeps extends PrepareCopyDeps, CopyLimitDeps {
+  compose: Compose;
+  regainImage: RegainImage;
+  health: HealthTimes;
+  secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
+}
+
+export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
+  const { node, engine, store, secrets, logger } = deps;
+  const health = { ...deps.health, timeout: Math.max(MIN_HEALTH_TIMEOUT_MS, deps.health.timeout) };
+  // The path is that of earlier versions, so that their leftovers are removed too.
+  const workDir = join(store.root, 'backups', 'proof');
+  const withLock = createKeyedLock();
+  /** The copies that are running or waiting. */
+  const active = new Map<AbortController, CopySource>();
+  const failures = createWatched(0);
+
+  async function removeCopy(signal: AbortSignal): Promise<void> {
+    const all = await engine.containers({ signal });
+    for (const { id } of all.filter(({ project }) => project === COPY_PROJECT))
+      await engine.removeContainer(id, { force: true, signal });
+    for (const volume of [
+      ...exclusiveAnonymousVolumes(all, COPY_PROJECT),
+      ...(await engine.volumes({ project: COPY_PROJECT, signal })),
+    ])
+      await engine.removeVolume(volume, { signal });
+    await engine.removeNetworks(COPY_PROJECT, { signal });
+    for (const name of await engine.imageNames(retainedImageRepository(COPY_PROJECT), { signal }))
+      await engine.untagImage(name, { signal });
+    if (await isSubvolume(workDir)) await deleteSubvolume(workDir, { signal });
+  }
+
+  /** Describes the responses of the copy's site upstreams. */
+  async function describeResponses(
+    source: CopySource,
+    record: AppRecord,
+    { containers, sites }: { containers: readonly Container[]; sites: ReturnType<typeof copyUpstreamsOf> },
+    signal: AbortSignal,
+  ): Promise<string> {
+    const site = selectDrillSites(siteUrls(record)).at(-1);
+    const responses: string[] = [];
+    for (const { container: name, service, port, http } of sites) {
+      const address = containers.find((each) => each.name === name)?.networks[COPY_PROJECT];
+      if (!http || address === undefined) continue;
+      const target = {
+        node,
+        address,
+        port,
+        site: { scheme: 'http', host: site?.host ?? name, path: '/' } as const,
+        // Send the header that the proxies send. Many apps respond with a redirect without it.
+        headers: { 'x-forwarded-proto': site?.scheme ?? 'http' },
+      };
+      const what = `${service}:${port} of the ${source.term}`;
+      const page = await waitForPage(target, { what, timeoutMs: health.timeout, signal });
+      responses.push(`${service}:${port} responds with ${formatProbedPage(page)}`);
+    }
+    if (responses.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers are running';
+    const comparison = await source.compareResponses?.(record, signal);
+    return [...responses, ...(comparison ? [comparison] : [])].join(', ');
+  }
+
+  async function startAndCheck(
+    source: CopySource,
+    { signal, report }: CopyOptions,
+    { memory, put }: { memory: string; put: WriteSecret },
+  ): Promise<Omit<CopyResult, 'node' | 'took'>> {
+    await mkdir(dirname(workDir), { recursive: true, mode: 0o700 });
+    await createSubvolume(workDir, { signal });
+    const contents = await source.load(
+      { directory: workDir, memory, assertFreeSpace: (bytes) => assertSpaceForCopy(deps, source, bytes) },
+      signal,
+    );
+    report('load', contents.summary);
+    report('start', '');
+    const { releaseDir, warnings, redact } = await prepareCopy(deps, source, contents, {
+      workDir,
+      put,
+      signal,
+    });
+    try {
+      const onLine = (line: string) => report('start', redact(line));
+      // The copy starts like the app, so that its time predicts the app's.
+      const hasSettings = Boolean(contents.record.settings);
+      await startRelease(
+        deps,
+        { folder: releaseDir, project: COPY_PROJECT, hasSettings },
+        { signal, onLine },
+      );
+      report('ask', '');
+      const sites = copyUpstreamsOf(contents);
+      const containers = await waitUntilUp(
+        { engine, health },
+        { project: COPY_PROJECT, sites, hasSettings },
+        { signal, report: (_, detail) => report('ask', detail) },
+        COPY_PROJECT,
+      );
+      const responses = await describeResponses(source, contents.record, { containers, sites }, signal);
+      report('ask', responses);
+      return { found: `${responses}; ${contents.summary}`, ...warningFields(warnings) };
+    } catch (thrown) {
+      const { code, message } = asCoveyError(thrown);
+      if (code !== 'failed') throw thrown;
+      // The message quotes the logs, and is stored. The hint was written for a deploy.
+      throw new CoveyError(code, redact(message), { hint: source.hints.response });
+    }
+  }
+
+  async function runExclusively(source: CopySource, options: CopyOptions): Promise<CopyResult> {
+    const { report } = options;
+    const running = new AbortController();
+    const signal = AbortSignal.any([options.signal, running.signal]);
+    let result: CopyResult;
+    try {
+      await removeCopy(signal);
+      void watchCopyLimits(deps, source, join(workDir, 'volumes'), signal).then((error) =>
+        running.abort(error),
+      );
+      const startedAt = performance.now();
+      const checked = await secrets.withTempDirectory(COPY_PROJECT, (memory, put) =>
+        startAndCheck(source, { signal, report }, { memory, put }),
+      );
+      result = { node, took: Math.round(performance.now() - startedAt), ...checked };
+    } catch (thrown) {
+      const error = signal.aborted ? abortError(signal, `The ${source.term} of ${source.app}`) : thrown;
+      await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS)).catch((cleanupError) =>
+        logger.warn(
+          { app: source.app },
+          `Cannot clean up after a ${source.term}: ${asCoveyError(cleanupError).message}`,
+        ),
+      );
+      throw error;
+    } finally {
+      running.abort();
+    }
+    report('clear', '');
+    await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS));
+    return result;
+  }
+
+  const sweep: CopyRunner['sweep'] = (signal) => withLock('copy', () => removeCopy(signal), signal);
+
+  return {
+    sweep,
+
+    async run(source, { report, ...options }) {
+      const [other] = active.values();
+      report('load', other ? `waiting for another ${other.term} on ${node}` : '');
+      const yielded = new AbortController();
+      const signal = AbortSignal.any([options.signal, yielded.signal]);
+      active.set(yielded, source);
+      try {
+        return await withLock('copy', () => runExclusively(source, { signal, report }), signal);
+      } catch (thrown) {
+        failures.set(failures.get() + 1);
+        throw thrown;
+      } finally {
+        active.delete(yielded);
+      }
+    },
+
+    yieldTo(app, { kind }) {
+      if (!APP_STARTING_STEPS.includes(kind)) return;
+      for (const [controller, source] of active) {
+        if (!source.yieldsToApps) continue;
+        // A tenant must not learn the names of other apps.
+        const starting = app === source.app ? app : 'another app';
+        const message = `The ${source.term} of ${source.app} was cancelled, because ${starting} is starting on ${node}.`;
+        controller.abort(new CoveyError('locked', message, { hint: 'Try again after that operation.' }));
+      }
+    },
+
+    async keepSwept(signal) {
+      for await (const count of failures.changes(signal)) {
+        if (count > 0) await sleep(DOCKER_SETTLE_MS, signal); // Docker reports no end of those requests.
+        if (!signal.aborted) await sweep(signal);
+      }
+    },
+  };
+}
+
+/** Returns the upstreams of the app's sites, with the container names of the copy. */
+function copyUpstreamsOf({ record, stoppedServices = [] }: CopyContents) {
+  const services = new Map(Object.entries(record.ct).map(([service, name]) => [name, service]));
+  return upstreamsOf(record).flatMap(({ container, ...site }) => {
+    const service = services.get(container);
+    if (service === undefined || stoppedServices.includes(service)) return [];
+    return [{ ...site, service, container: `${COPY_PROJECT}-${service}-1` }];
+  });
+}

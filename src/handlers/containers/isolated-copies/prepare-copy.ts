@@ -1,0 +1,94 @@
+import { readdir, writeFile } from 'node:fs/promises';
+import { basename, join, normalize } from 'node:path';
+import { projectOf } from '../../../app/identity.ts';
+import { deployDirectory } from '../../../app/record.ts';
+import { referencedHostPaths } from '../../../app/tenant/policy.ts';
+import { findEscapingPaths } from '../../../docker/compose/checkout.ts';
+import { COPY_PROJECT, createIsolatedCopy } from '../../../docker/compose/isolated-copy.ts';
+import { readPinnedModel, writePinnedModel } from '../../../docker/compose/release-files.ts';
+import { revealValues } from '../../../docker/compose/settings/concealed.ts';
+import { createValueRedactor } from '../../../docker/compose/settings/redact.ts';
+import { linkDataFiles, prepareMountedFiles } from '../../../docker/data-file-links.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import { retainedImageId, retainedImageName } from '../../../docker/images/image-name.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import { ifExists } from '../../../lib/files.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import type { NodeSecretFiles, WriteSecret } from '../../secrets/secret-files.ts';
+import type { CopyContents, CopySource } from './copy.ts';
+import { readCopyVariables, writeCopyWithValues } from './copy-values.ts';
+
+export interface PrepareCopyDeps {
+  deployRoot: string;
+  engine: Engine;
+  secrets: Pick<NodeSecretFiles, 'folder'>;
+}
+
+interface PreparedCopy {
+  releaseDir: string;
+  warnings: Problem[];
+  /** Removes the values of the app's variables from the output of compose and of the containers. */
+  redact: (text: string) => string;
+}
+
+/** Rewrites the release in `workDir` so that it starts an isolated copy, and creates its secret files. */
+export async function prepareCopy(
+  { deployRoot, engine, secrets }: PrepareCopyDeps,
+  source: CopySource,
+  contents: CopyContents,
+  { workDir, put, signal }: { workDir: string; put: WriteSecret; signal: AbortSignal },
+): Promise<PreparedCopy> {
+  const { app, origin, hints } = source;
+  const { name, record } = contents;
+  const originalDir = deployDirectory(deployRoot, name, record);
+  const releaseDir = join(workDir, 'release', basename(originalDir));
+  const pinned = await readPinnedModel(releaseDir);
+  if (pinned === undefined)
+    throw new CoveyError('failed', `${origin} does not contain a release that can be started.`, {
+      hint: hints.release,
+    });
+  const variables = await readCopyVariables(source, contents);
+  const revealed = record.settings ? revealValues(pinned, variables) : undefined;
+  const model = revealed?.model ?? pinned;
+  const volumePath = (volume: string) => join(workDir, 'volumes', volume);
+  const volumes = (await ifExists(readdir(join(workDir, 'volumes')))) ?? [];
+  await linkDataFiles(releaseDir, volumePath);
+  await prepareMountedFiles(releaseDir, volumePath);
+  const emptyFile = join(workDir, 'nothing');
+  await writeFile(emptyFile, '');
+  const paths = referencedHostPaths(model).map((path) =>
+    normalize(path).replace(originalDir, () => releaseDir),
+  );
+  const locations = {
+    leaving: await findEscapingPaths(releaseDir, paths),
+    project: projectOf(name),
+    secrets: secrets.folder,
+    emptyFile,
+    release: { original: originalDir, copy: releaseDir },
+    volumes: new Map(volumes.map((volume) => [volume, volumePath(volume)])),
+  };
+  const { version } = await engine.version({ signal });
+  const copy = createIsolatedCopy(model, locations, version, contents.stoppedServices);
+  // A missing image is fetched from another node when the copy starts.
+  for (const [copyImage, savedImage] of copy.images) {
+    const currentImage = retainedImageName(projectOf(app), retainedImageId(savedImage) ?? '');
+    for (const image of new Set([savedImage, currentImage]))
+      if (await engine.imageId(image, { signal })) await engine.tagImage(image, copyImage, { signal });
+  }
+  for (const file of copy.secrets) {
+    const value = await contents.readSecret(file.name);
+    if (value !== undefined) await put(file, value);
+    else if (!file.optional)
+      throw new CoveyError('failed', `${origin} does not contain the secret ${file.name}.`, {
+        hint: hints.secret(file.name),
+      });
+  }
+  const directories = { release: releaseDir, secrets: secrets.folder };
+  if (revealed) await writeCopyWithValues(copy.config, revealed.files, directories, put);
+  else await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
+  return {
+    releaseDir,
+    warnings: copy.missing.map(source.missingPathWarning),
+    redact: createValueRedactor(variables?.variables ?? [], [app, COPY_PROJECT, ...Object.keys(record.ct)]),
+  };
+}

@@ -1,0 +1,103 @@
+import { balancedServicesOn } from '../../../app/definition/balanced.ts';
+import { projectOf } from '../../../app/identity.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import type { Container } from '../../../docker/containers.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { Fact } from '../../../observed/facts.ts';
+import type { FactPublisher } from '../../../observed/node-facts.ts';
+
+const MIN_INTERVAL_MS = 60_000;
+const MAX_INTERVAL_MS = 60 * 60_000;
+/** A measurement is repeated after this multiple of its duration, which limits the load of `du`. */
+const PAUSE_FACTOR = 200;
+
+interface AppSizeDeps extends FactPublisher {
+  node: string;
+  view: () => ClusterView | undefined;
+  containers: () => readonly Container[];
+  engine: Pick<Engine, 'usage'>;
+  /** Returns the total size of the volumes in bytes. */
+  dataSize: (volumes: readonly string[], signal: AbortSignal) => Promise<number>;
+  logger: Logger;
+}
+
+/** The last measurement of an app, made for generation `index` of its record. */
+interface Measurement {
+  bytes: number | undefined;
+  index: number;
+  dueAt: number;
+  /** The earliest time at which a change of the record causes a new measurement. */
+  dueAfterChangeAt: number;
+}
+
+/** Rounds up by at most a sixteenth or to a MiB, so that small changes cause no gossip. */
+function roundUp(bytes: number): number {
+  const step = 2 ** Math.max(20, Math.floor(Math.log2(Math.max(1, bytes))) - 4);
+  return Math.ceil(bytes / step) * step;
+}
+
+/** Returns a function that measures this master's apps if they are due, and publishes their sizes. */
+export function createAppSizeMeter(
+  { node, view, containers, engine, dataSize, publish, logger }: AppSizeDeps,
+  now: () => number = () => performance.now(),
+): (signal: AbortSignal) => Promise<void> {
+  const memory = new Map<string, Measurement>();
+  const data = new Map<string, Measurement>();
+
+  /** Services that already run on the slave need no extra memory after a failover. */
+  async function memoryOf({ name, record }: RecordedApp, signal: AbortSignal): Promise<number> {
+    const onSlave = record.slave ? balancedServicesOn(record.slave, record) : [];
+    const own = projectOf(name);
+    let total = 0;
+    for (const { id, project, service, state, oneOff } of containers()) {
+      if (project !== own || oneOff || onSlave.includes(service)) continue;
+      // A container is paused while its volumes are snapshotted.
+      if (state === 'running' || state === 'paused')
+        total += (await engine.usage(id, { signal }))?.workingMemory ?? 0;
+    }
+    return total;
+  }
+
+  /**
+   * A failed measurement retains the previous value.
+   * @param isCostly a changed record does not shorten the pause after a slow measurement
+   */
+  async function refresh(
+    results: Map<string, Measurement>,
+    { name: app, index }: RecordedApp,
+    measure: () => Promise<number>,
+    { signal, isCostly = false }: { signal: AbortSignal; isCostly?: boolean },
+  ): Promise<void> {
+    const last = results.get(app);
+    const startedAt = now();
+    if (last && startedAt < (last.index === index ? last.dueAt : last.dueAfterChangeAt)) return;
+    const bytes = await measure().then(roundUp, (thrown) => {
+      signal.throwIfAborted();
+      logger.warn({ app }, `Cannot measure the size of the app: ${asCoveyError(thrown).message}`);
+      return last?.bytes;
+    });
+    const pauseMs = Math.min(MAX_INTERVAL_MS, (now() - startedAt) * PAUSE_FACTOR);
+    const dueAfterChangeAt = isCostly ? now() + pauseMs : 0;
+    results.set(app, { bytes, index, dueAt: now() + Math.max(MIN_INTERVAL_MS, pauseMs), dueAfterChangeAt });
+  }
+
+  return async (signal) => {
+    const apps = recordedAppsIn(view() ?? { apps: [] }).filter(({ record }) => record.master === node);
+    const names = new Set(apps.map(({ name }) => name));
+    for (const results of [memory, data])
+      for (const name of results.keys()) if (!names.has(name)) results.delete(name);
+    const facts = new Map<string, Fact<'size'>>();
+    for (const app of apps) {
+      await refresh(memory, app, () => memoryOf(app, signal), { signal });
+      // Running `du` on a large volume after every start, stop or deploy would slow the next operation.
+      await refresh(data, app, () => dataSize(app.record.volumes, signal), { signal, isCostly: true });
+      const memoryBytes = memory.get(app.name)?.bytes;
+      const dataBytes = data.get(app.name)?.bytes;
+      if (memoryBytes !== undefined && dataBytes !== undefined)
+        facts.set(app.name, { app: app.name, memoryBytes, dataBytes });
+    }
+    publish('size', facts);
+  };
+}

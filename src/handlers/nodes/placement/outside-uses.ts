@@ -1,0 +1,77 @@
+import { isTenantNetwork } from '../../../access/people.ts';
+import { composeSchema } from '../../../app/definition/compose.ts';
+import { type OutsideResource, outsideResourcesOf } from '../../../app/definition/host-needs.ts';
+import { projectOf } from '../../../app/identity.ts';
+import { deployDirectory } from '../../../app/record.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import { readPinnedModel } from '../../../docker/compose/release-files.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import { isScoped } from '../../../docker/scoped-names.ts';
+import { asCoveyError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { FactPublisher } from '../../../observed/node-facts.ts';
+
+interface OutsideUseDeps extends FactPublisher {
+  node: string;
+  deployRoot: string;
+  /** The name of covey's volume driver. */
+  driver: string;
+  view: () => ClusterView | undefined;
+  engine: Pick<Engine, 'bridgeNetworks' | 'volumes' | 'volumeDriver'>;
+  logger: Pick<Logger, 'warn'>;
+}
+
+/**
+ * Returns a function that publishes the networks, volumes and containers of this node that this
+ * master's apps use without owning them. They come from the releases and not from the records, so
+ * that they are also known for apps that an older version has deployed.
+ */
+export function createOutsideUsePublisher(deps: OutsideUseDeps): (signal: AbortSignal) => Promise<void> {
+  const { node, deployRoot, driver: ownDriver, view, engine, publish, logger } = deps;
+  /** By release directory. */
+  const cache = new Map<string, OutsideResource[]>();
+  const ownApps = () => recordedAppsIn(view() ?? { apps: [] }).filter(({ record }) => record.master === node);
+  const directoryOf = ({ name, record }: RecordedApp) => deployDirectory(deployRoot, name, record);
+
+  /** An overlay or macvlan network, or a volume on a file server, also connects different nodes. */
+  async function isLocal({ kind, name }: OutsideResource, signal: AbortSignal): Promise<boolean> {
+    if (kind === 'container') return true;
+    if (kind === 'network')
+      return !isTenantNetwork(name) && (await engine.bridgeNetworks({ signal })).includes(name);
+    if (!(await engine.volumes({ signal })).includes(name)) return false;
+    const { driver, options } = await engine.volumeDriver(name, { signal });
+    return driver === ownDriver || (driver === 'local' && (options.type ?? 'none') === 'none');
+  }
+
+  async function usesOf(app: RecordedApp, signal: AbortSignal): Promise<OutsideResource[]> {
+    const pinned = await readPinnedModel(directoryOf(app));
+    if (pinned === undefined) return [];
+    const config = composeSchema.parse(pinned);
+    // Pinning links each service to the app's other services.
+    const isOwn = ({ kind, name }: OutsideResource) =>
+      kind === 'container' && isScoped(projectOf(app.name), name);
+    const local: OutsideResource[] = [];
+    for (const resource of outsideResourcesOf(config, Object.keys(app.record.ct)))
+      if (!isOwn(resource) && (await isLocal(resource, signal))) local.push(resource);
+    return local;
+  }
+
+  return async (signal) => {
+    for (const app of ownApps().filter((each) => !cache.has(directoryOf(each)))) {
+      try {
+        cache.set(directoryOf(app), await usesOf(app, signal));
+      } catch (thrown) {
+        if (signal.aborted) return;
+        const { message } = asCoveyError(thrown);
+        logger.warn({ app: app.name }, `Cannot read the app's external resources, will retry: ${message}`);
+      }
+    }
+    const current = new Map(ownApps().map((app) => [directoryOf(app), app.name]));
+    for (const directory of cache.keys()) if (!current.has(directory)) cache.delete(directory);
+    const facts = [...current].map(([directory, app]) => ({ app, resources: cache.get(directory) ?? [] }));
+    publish(
+      'uses',
+      new Map(facts.filter((fact) => fact.resources.length > 0).map((fact) => [fact.app, fact])),
+    );
+  };
+}

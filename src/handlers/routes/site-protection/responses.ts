@@ -1,0 +1,63 @@
+import type { ProtectionRule } from '../../../app/protection.ts';
+import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
+import { ACCESS_COOKIE_PREFIX } from '../../../proxy/caddy/protection.ts';
+import type { SiteRequest } from './site-request.ts';
+
+/** The peer's response to Caddy. Unless it has an `ACCESS_STATUS`, the client receives it. */
+export interface AccessResponse {
+  status: number;
+  headers?: Readonly<Record<string, string>>;
+  /** Plain text. */
+  body?: string;
+}
+
+/** Returns the name of a cookie. Over TLS, the prefix keeps other hosts from setting it. */
+export const accessCookieName = ({ isSecure }: SiteRequest, suffix: string): string =>
+  `${isSecure ? '__Host-' : ''}${ACCESS_COOKIE_PREFIX}${suffix}`;
+
+/** Returns the header that sets a cookie for the request's host only. */
+export function setAccessCookie(
+  request: SiteRequest,
+  { suffix, value, lifetimeMs }: { suffix: string; value: string; lifetimeMs: number },
+): Record<string, string> {
+  const attributes = ['Path=/', `Max-Age=${lifetimeMs / 1000}`, 'HttpOnly', 'SameSite=Lax'];
+  const secure = request.isSecure ? ['Secure'] : [];
+  const cookie = `${accessCookieName(request, suffix)}=${value}`;
+  return { 'set-cookie': [cookie, ...attributes, ...secure].join('; ') };
+}
+
+/**
+ * Makes the browser prompt for the password or a token. A form would be unsafe, because the app's
+ * scripts and service workers could read a page on the app's own origin.
+ */
+export function credentialsPrompt({ password_hash: hash }: ProtectionRule): AccessResponse {
+  const secret = hash === undefined ? 'a covey token as the password' : "the site's password";
+  const instruction = `Sign in with the user name ${SITE_LOGIN_NAME} and ${secret}`;
+  return {
+    status: 401,
+    headers: { 'www-authenticate': `Basic realm="${instruction}", charset="UTF-8"` },
+    body: `This site is private. ${instruction}.`,
+  };
+}
+
+export const ACCESS_UNAVAILABLE: AccessResponse = {
+  status: 503,
+  headers: { 'retry-after': '10' },
+  body: 'This site is private, and covey cannot check your access at the moment.',
+};
+
+export const TOO_MANY_ATTEMPTS: AccessResponse = {
+  status: 429,
+  headers: { 'retry-after': '60' },
+  body: 'Too many wrong passwords. Try again in a minute.',
+};
+
+export const SIGN_IN_NEEDS_TLS: AccessResponse = {
+  status: 403,
+  body: "This site is private, and covey's sign-in requires HTTPS.",
+};
+
+export const MALFORMED_REQUEST: AccessResponse = {
+  status: 400,
+  body: 'The host or the path of the request is not valid for this site.',
+};

@@ -1,0 +1,87 @@
+import { createHash, randomBytes } from 'node:crypto';
+import type { ClusterContext } from '../../../cluster/context.ts';
+import { findApp, loadRecords } from '../../../cluster/records.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { type AccessResponse, accessCookieName, setAccessCookie } from './responses.ts';
+import { type LoadSiteSigner, SIGNED_LIFETIMES_MS, type SiteSigner } from './signing.ts';
+import { cookieValuesOf, type SiteRequest } from './site-request.ts';
+
+// A site redirects the browser to the web UI with a ticket. The user signs in there, on an origin
+// that no app controls, and `OpenSite` exchanges the ticket for a grant. The browser brings the
+// grant to the site, which exchanges it for a session. All targets come from signed values.
+
+const GRANT_QUERY = '?covey-grant=';
+const STATE_COOKIE_SUFFIX = 'state';
+
+/** A longer query is dropped from the URI to return to, because the ticket travels in a URL. */
+const MAX_RETURN_URI_LENGTH = 2_000;
+
+const hashOf = (state: string) => createHash('sha256').update(state).digest('base64url');
+
+const statesOf = (request: SiteRequest) =>
+  cookieValuesOf(request, accessCookieName(request, STATE_COOKIE_SUFFIX)).filter((state) =>
+    /^[\w-]{22}$/.test(state),
+  );
+
+/** Whether a user is opening a page in a browser. Other clients get the prompt for a token. */
+export const isPageNavigation = ({ method, headers }: SiteRequest): boolean =>
+  method === 'GET' && (headers.accept?.includes('text/html') ?? false);
+
+/** Returns the redirect to the web UI at the URL `webUi`. */
+export function redirectToWebUi(
+  request: SiteRequest,
+  { webUi, app, rule, signer }: { webUi: string; app: string; rule: string; signer: SiteSigner },
+): AccessResponse {
+  // Several tabs may sign in at once, so they share the cookie.
+  const [state = randomBytes(16).toString('base64url')] = statesOf(request);
+  const uri = request.uri.length > MAX_RETURN_URI_LENGTH ? request.path : request.uri;
+  const ticket = signer.sign('ticket', { origin: request.origin, rule, state: hashOf(state), uri });
+  const cookie = { suffix: STATE_COOKIE_SUFFIX, value: state, lifetimeMs: SIGNED_LIFETIMES_MS.ticket };
+  const location = `${webUi}/#/site/${encodeURIComponent(app)}/${ticket}`;
+  return { status: 302, headers: { location, ...setAccessCookie(request, cookie) } };
+}
+
+/** Whether the request comes back from the web UI. */
+export const hasGrant = ({ uri, path }: SiteRequest): boolean => uri.startsWith(`${path}${GRANT_QUERY}`);
+
+/** Returns the request's grant, if it is valid for this site, rule and browser. */
+export function readGrant(
+  request: SiteRequest,
+  rule: string,
+  signer: SiteSigner,
+): { token: string; uri: string } | undefined {
+  const grant = signer.open('grant', request.uri.slice(request.path.length + GRANT_QUERY.length));
+  if (grant?.origin !== request.origin || grant.rule !== rule) return undefined;
+  return statesOf(request).some((state) => hashOf(state) === grant.state) ? grant : undefined;
+}
+
+/** Handles `OpenSite`. Its access rule has already checked that the caller may read the app. */
+export function openSiteHandler(
+  { kv }: Pick<ClusterContext, 'kv'>,
+  loadSigner: LoadSiteSigner,
+): RpcHandlers['Cluster']['OpenSite'] {
+  return async ({ app, ticket: text }, { caller: { tokenId }, signal }) => {
+    const { record } = findApp(await loadRecords(kv, signal), app);
+    if (tokenId === undefined)
+      throw new CoveyError('refused', 'Signing in to a site requires a token, not a certificate.', {
+        hint: "Open the site in a browser, and sign in to the cluster's web UI there.",
+      });
+    const signer = await loadSigner();
+    if (signer === undefined)
+      throw new CoveyError('unavailable', "This node cannot read the cluster's secret key.", {
+        hint: 'Try again, or run `covey doctor --all` to find the cause.',
+      });
+    const ticket = signer.open('ticket', text);
+    if (ticket === undefined || !record.protection?.some(({ id }) => id === ticket.rule))
+      throw new CoveyError(
+        'invalid',
+        `The link to sign in to a site of ${app} is not valid or has expired.`,
+        {
+          hint: 'Open the site again.',
+        },
+      );
+    const grant = signer.sign('grant', { ...ticket, token: tokenId });
+    return { url: `${ticket.origin}${ticket.uri.replace(/\?.*/s, '')}${GRANT_QUERY}${grant}` };
+  };
+}

@@ -1,0 +1,66 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
+import { ACCESS_REQUEST_HEADERS } from '../../../proxy/caddy/protection.ts';
+
+/** A request for a protected site, as Caddy describes it. */
+export interface SiteRequest {
+  /** The `holdId` of the site's app. */
+  appId: string;
+  /** False for plain HTTP, unless a trusted load balancer has received the request over TLS. */
+  isSecure: boolean;
+  /** In lower case and without a port. */
+  host: string;
+  /** The scheme and the host. */
+  origin: string;
+  method: string;
+  /** The path and the query, as the client sent them. */
+  uri: string;
+  path: string;
+  clientAddress: string;
+  headers: IncomingHttpHeaders;
+}
+
+/** Returns undefined if the host or the URI could not safely be part of a redirect. */
+export function readSiteRequest(headers: IncomingHttpHeaders): SiteRequest | undefined {
+  const read = (name: keyof typeof ACCESS_REQUEST_HEADERS) =>
+    String(headers[ACCESS_REQUEST_HEADERS[name]] ?? '');
+  const [host, uri] = [read('host').toLowerCase(), read('uri')];
+  if (!/^[\w.-]+$/.test(host) || !uri.startsWith('/')) return undefined;
+  const isSecure = headers['x-forwarded-proto'] === 'https';
+  return {
+    appId: read('app'),
+    isSecure,
+    host,
+    origin: `${isSecure ? 'https' : 'http'}://${host}`,
+    method: read('method'),
+    uri,
+    path: uri.replace(/\?.*/s, ''),
+    clientAddress: read('client'),
+    headers,
+  };
+}
+
+/** Returns the values of all cookies with this name. */
+export function cookieValuesOf({ headers }: SiteRequest, name: string): string[] {
+  return (headers.cookie ?? '')
+    .split(';')
+    .map((cookie) => cookie.trim())
+    .filter((cookie) => cookie.startsWith(`${name}=`))
+    .map((cookie) => cookie.slice(name.length + 1));
+}
+
+const TOKEN_PATTERN = /covey_[\da-f]{12}_[\da-f]{64}/;
+
+/**
+ * Reads the Authorization header. `secret` is the password or token that is meant for covey.
+ * `hasToken` is also true for a covey token under another user name, which no app may receive.
+ */
+export function credentialsOf({ headers }: SiteRequest): { secret: string | undefined; hasToken: boolean } {
+  const [, scheme = '', value = ''] = /^(\w+) +(.*)$/.exec(headers.authorization ?? '') ?? [];
+  const isBasic = scheme.toLowerCase() === 'basic';
+  const text = isBasic ? Buffer.from(value, 'base64').toString() : value;
+  const hasToken = TOKEN_PATTERN.test(text);
+  if (!isBasic) return { secret: hasToken ? text : undefined, hasToken };
+  const prefix = `${SITE_LOGIN_NAME}:`;
+  return { secret: text.startsWith(prefix) ? text.slice(prefix.length) : undefined, hasToken };
+}

@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest';
+import { describePreview } from '../../../../../src/app/preview.ts';
+import { parseRecord } from '../../../../../src/app/record.ts';
+import type { PeerReports } from '../../../../../src/cluster/node-support.ts';
+import {
+  previewProtection,
+  restoredProtection,
+  withRequestedProtection,
+} from '../../../../../src/handlers/routes/site-protection/deploys.ts';
+import { protectionWarnings } from '../../../../../src/handlers/routes/site-protection/warnings.ts';
+
+const recordWith = (fields: object) =>
+  parseRecord('shop', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', ...fields }));
+const named = (fields: object) => ({ name: 'shop', record: recordWith(fields) });
+const rule = { site: '*', id: 'id' };
+const protectedApp = { protection: [rule] };
+
+test.each<[string, object, object | undefined, string, number | undefined, boolean]>([
+  ['a new preview of an app with settings', { settings: {} }, undefined, '', 1, false],
+  ['a new preview of a protected app', protectedApp, undefined, '', 1, false],
+  ['a new preview of another app', {}, undefined, '', 0, true],
+  ['a preview that opts in', {}, undefined, 'sign-in', 1, false],
+  ['a preview that opts out', { settings: {} }, protectedApp, 'public', 0, true],
+  ['a redeployed private preview', {}, protectedApp, '', undefined, false],
+  ['a redeployed public preview', { settings: {} }, {}, '', undefined, true],
+])(
+  '%s gets its rules, and a warning if it is public',
+  async (_, original, existing, access, count, warns) => {
+    const messages: object[] = [];
+    const rules = await previewProtection(
+      { app: 'preview', emit: (message) => void messages.push(message) },
+      { access, password: '' },
+      { original: named(original), existing: existing && named(existing) },
+    );
+    expect([rules?.length, messages.length > 0]).toEqual([count, warns]);
+  },
+);
+
+test('an app that is being imported has no previews', () => {
+  const target = { name: 'preview', repoUrl: 'r', branch: 'cart', record: undefined };
+  const describe = () =>
+    describePreview(named({ importing: { source: 's' } }), target, { label: '', until: 0 }, 0);
+  expect(describe).toThrow('its import has not finished');
+});
+
+test('new rules are refused while a node is older, and existing ones are carried over', () => {
+  const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '' }) }];
+  const gossip = { states: () => new Map([['n1', { entries }]]), contacts: () => new Map() };
+  const deploy = (spec: object, fields: object) =>
+    withRequestedProtection(
+      gossip as unknown as PeerReports,
+      {
+        operation: { app: 'shop', emit: () => undefined },
+        spec,
+        release: {},
+        members: [{ name: 'n1', address: '', state: 'alive' }],
+        records: { readable: [], unreadable: [] },
+      },
+      recordWith(fields),
+    );
+  expect(() => deploy(protectedApp, {})).toThrow('needs a newer version of covey on n1');
+  expect(deploy({}, protectedApp).protection).toEqual([rule]);
+  expect(deploy({ protection: [] }, protectedApp)).not.toHaveProperty('protection');
+});
+
+test('a copy of an app with one protected host is protected on all of its hosts', () => {
+  const record = recordWith({ protection: [{ ...rule, site: 'shop.com' }] });
+  expect(restoredProtection(record, false)).toEqual(record.protection);
+  expect(restoredProtection(record, true).map(({ site }) => site)).toEqual(['shop.com', '*']);
+  expect(restoredProtection(recordWith({}), true)).toEqual([]);
+});
+
+test('ports that bypass Caddy and hosts without HTTPS are reported for a protected app', () => {
+  const fields = { urls: 'http://a.com,http://b.com,https://b.com', haproxy: { ssh: {} } };
+  const ports = ['', '127.0.0.1'].map((address, from) => ({
+    service: 'web',
+    from,
+    to: from,
+    protocol: 'tcp',
+    address,
+  }));
+  expect(protectionWarnings(recordWith(fields), ports)).toEqual([]);
+  expect(protectionWarnings(recordWith({ ...fields, ...protectedApp }), ports)).toMatchObject([
+    { message: expect.stringMatching(/HAPROXY section ssh, port 0 of the service web\.$/) },
+    { reason: 'protection-without-tls', subject: 'a.com' },
+  ]);
+});

@@ -1,0 +1,136 @@
+import { expect, test } from 'vitest';
+import type { AuthenticatedCaller } from '../../../../../src/access/authenticate.ts';
+import { NO_LIMITS } from '../../../../../src/access/people.ts';
+import { viewOf } from '../../../../../src/cluster/view.ts';
+import { createSiteAccessCheck } from '../../../../../src/handlers/routes/site-protection/access-check.ts';
+import { createSiteSigner } from '../../../../../src/handlers/routes/site-protection/signing.ts';
+import { openSiteHandler } from '../../../../../src/handlers/routes/site-protection/single-sign-on.ts';
+import { readSiteRequest } from '../../../../../src/handlers/routes/site-protection/site-request.ts';
+import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { holdId } from '../../../../../src/render/haproxy/hold.ts';
+import { fakeKv } from '../../../../support/fake-kv.ts';
+
+const WEB_UI = 'https://covey.example.com';
+const tenant = (name: string) => ({ role: 'tenant', tenant: { name, limits: NO_LIMITS } }) as const;
+
+/** Returns a tenant's app that requires the sign-in. Each token and its ID equal its user's name. */
+function createSite() {
+  const users = new Map<string, Pick<AuthenticatedCaller, 'role' | 'tenant' | 'deployScope'>>([
+    ...(['admin', 'operator', 'viewer', 'monitor'] as const).map((role) => [role, { role }] as const),
+    ['owner', tenant('owner')],
+    ['rival', tenant('rival')],
+    ['ci', { role: 'admin', deployScope: { app: 'shop', appCreatedAt: 0, since: 0 } }],
+  ]);
+  const authenticate = (name: string) => {
+    const user = users.get(name);
+    if (user === undefined) throw new CoveyError('denied', 'The token is not valid.');
+    return { ...user, name, user: name, tokenId: name };
+  };
+  const protection = [{ site: '*', id: 'first' }];
+  const stored = () =>
+    JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', owner: 'owner', protection });
+  const clock = { now: 0 };
+  const loadSigner = async () => createSiteSigner('key', () => clock.now);
+  const check = createSiteAccessCheck({
+    view: () =>
+      viewOf({ apps: [{ key: 'app/shop', value: stored(), modifyIndex: 1 }], members: [], maintenance: [] }),
+    loadSigner,
+    authenticateToken: authenticate,
+    authenticateTokenId: authenticate,
+    webUi: () => WEB_UI,
+  });
+  const kv = fakeKv();
+  kv.write('app/shop', stored());
+  const visit = async (url: string, headers: object = {}) => {
+    const { protocol, host, origin } = new URL(url);
+    const request = readSiteRequest({
+      'covey-app': holdId('shop'),
+      'covey-host': host,
+      'covey-method': 'GET',
+      'covey-uri': url.slice(origin.length),
+      'x-forwarded-proto': protocol.slice(0, -1),
+      ...headers,
+    });
+    if (request === undefined) throw new Error(`${url} is malformed.`);
+    const { status, headers: { location = '', 'set-cookie': cookie = '' } = {} } = await check(request);
+    return { status, location, cookie: cookie.replace(/;.*/, '') };
+  };
+  const openSite = async (ticket: string, user: string) => {
+    const call = { caller: authenticate(user), signal: new AbortController().signal };
+    return (await openSiteHandler({ kv }, loadSigner)({ app: 'shop', ticket }, call)).url ?? '';
+  };
+  /** Follows the redirect to the web UI, and returns the URL and the cookie for the way back. */
+  const signInAtWebUi = async (url: string, user: string) => {
+    const { location, cookie } = await visit(url, { accept: 'text/html' });
+    const ticket = location.replace(`${WEB_UI}/#/site/shop/`, '');
+    return { url: await openSite(ticket, user), cookie, ticket };
+  };
+  return { users, protection, clock, visit, openSite, signInAtWebUi };
+}
+
+const withToken = (token: string) => ({ authorization: `Basic ${btoa(`covey-login:${token}`)}` });
+
+test.each([
+  ['admin', 205],
+  ['operator', 205],
+  ['viewer', 205],
+  ['owner', 205],
+  ['monitor', 401],
+  ['rival', 401],
+  ['ci', 401],
+  ['unknown', 401],
+])('the token of the user %s gets the status %i', async (user, status) => {
+  expect(await createSite().visit('https://shop.com/', withToken(user))).toMatchObject({ status });
+});
+
+test('a token is neither requested nor accepted over plain HTTP', async () => {
+  expect(await createSite().visit('http://shop.com/', withToken('admin'))).toMatchObject({ status: 403 });
+});
+
+test('a request for an app that the records do not protect is not admitted', async () => {
+  expect(await createSite().visit('https://shop.com/', { 'covey-app': 'x' })).toMatchObject({ status: 503 });
+});
+
+test.each<[string, (site: ReturnType<typeof createSite>) => unknown]>([
+  ['its token is revoked', ({ users }) => users.delete('viewer')],
+  ['it is 12 hours old', ({ clock }) => Object.assign(clock, { now: 12 * 60 * 60_000 })],
+  ['the site is protected again', ({ protection }) => protection.fill({ site: '*', id: 'second' })],
+])('a session stops working when %s', async (_, change) => {
+  const site = createSite();
+  const { cookie } = await site.visit('https://shop.com/', withToken('viewer'));
+  expect(await site.visit('https://shop.com/', { cookie })).toMatchObject({ status: 204 });
+  change(site);
+  const cookies = `${cookie}; ${cookie.replace('first', 'second')}`;
+  expect(await site.visit('https://shop.com/', { cookie: cookies })).toMatchObject({ status: 401 });
+});
+
+test.each(['https://shop.com/cart?item=1', 'https://shop.com//other.com/'])(
+  'single sign-on returns the browser to %s with a session',
+  async (start) => {
+    const { visit, signInAtWebUi } = createSite();
+    const { url, cookie } = await signInAtWebUi(start, 'viewer');
+    const returned = await visit(url, { cookie });
+    expect(returned).toMatchObject({ status: 302, location: start });
+    expect(await visit(start, { cookie: returned.cookie })).toMatchObject({ status: 204 });
+  },
+);
+
+test('a grant is rejected in another browser, on another host, as a session and after a minute', async () => {
+  const { visit, signInAtWebUi, clock } = createSite();
+  const { url, cookie } = await signInAtWebUi('https://shop.com/', 'viewer');
+  const other = await signInAtWebUi('https://shop.com/', 'viewer');
+  expect(await visit(url, { cookie: other.cookie })).toMatchObject({ status: 403 });
+  expect(await visit(url.replace('shop.com', 'www.shop.com'), { cookie })).toMatchObject({ status: 403 });
+  const asSession = `__Host-covey-access-first=${url.replace(/.*=/, '')}`;
+  expect(await visit('https://shop.com/', { cookie: asSession })).toMatchObject({ status: 401 });
+  clock.now = 60_000;
+  expect(await visit(url, { cookie })).toMatchObject({ status: 403 });
+});
+
+test('a ticket with a changed origin gets no grant', async () => {
+  const { signInAtWebUi, openSite } = createSite();
+  const [payload = '', signature] = (await signInAtWebUi('https://shop.com/', 'viewer')).ticket.split('.');
+  const changed = Buffer.from(payload, 'base64url').toString().replace('shop.com', 'other.com');
+  const ticket = `${Buffer.from(changed).toString('base64url')}.${signature}`;
+  await expect(openSite(ticket, 'viewer')).rejects.toMatchObject({ code: 'invalid' });
+});
