@@ -43,7 +43,7 @@ export async function startNodeProxies(
     srv: join(directory, 'srv'),
   };
   const proxies = await startProxyContainers({
-    folder: directory,
+    directory,
     inside,
     prefix: `${PREFIX}-${node}`,
     suffix: SUFFIX,

@@ -78,7 +78,7 @@ const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|tmp)(\/|$)/;
 /**
  * Returns a release's resources outside its project, and the problems with `x-covey.shared`.
  * @param options.shared the short names of the volumes that other apps may write to
- * @param options.folder the release directory
+ * @param options.releaseDir the release directory
  * @param options.files the mounted paths that are regular files
  * @param options.common the network that all apps share
  */
@@ -87,12 +87,12 @@ export function findOutsideResources(
   options: {
     volumes: readonly { full: string; replicated: boolean; labels?: Readonly<Record<string, string>> }[];
     shared: readonly string[];
-    folder: string | undefined;
+    releaseDir: string | undefined;
     files: ReadonlySet<string>;
     common: string;
   },
 ): { outside: OutsideResources; problems: string[] } {
-  const { volumes, shared, folder, files, common } = options;
+  const { volumes, shared, releaseDir, files, common } = options;
   const external = Object.entries(config.volumes ?? {}).filter(([, volume]) => volume?.external);
   const mounts = Object.values(config.services).flatMap((service) => service.volumes ?? []);
   const written = mounts.filter(({ read_only: readOnly }) => !readOnly);
@@ -100,12 +100,12 @@ export function findOutsideResources(
     written.some(({ type, source }) => type === 'volume' && source === short);
   const useOf = (short: string) => (shared.includes(short) ? 'shared' : isWritten(short) ? 'alone' : 'read');
   const isInRelease = (path: string) =>
-    folder !== undefined && (path === folder || path.startsWith(`${folder}/`));
+    releaseDir !== undefined && (path === releaseDir || path.startsWith(`${releaseDir}/`));
   // A local checkout may itself be in /tmp, and so may the directories next to it.
-  const parent = dirname(folder ?? '/');
+  const parent = dirname(releaseDir ?? '/');
   const isSystem = (path: string) =>
     SYSTEM_PATH.test(path) && !(parent.startsWith('/tmp/') && path.startsWith(`${parent}/`));
-  const folders = written.flatMap(({ type, source }) =>
+  const directories = written.flatMap(({ type, source }) =>
     type === 'bind' && source && !isInRelease(source) && !isSystem(source) && !files.has(source)
       ? [source]
       : [],
@@ -123,7 +123,7 @@ export function findOutsideResources(
       ...(caches.length > 0 && { caches }),
       external: external.map(([short, volume]) => ({ name: volume?.name ?? short, use: useOf(short) })),
       networks,
-      folders: [...new Set(folders)],
+      folders: [...new Set(directories)],
       ...((storage.length > 0 || unreplicated.length > caches.length) && { storage }),
     },
     problems: invalidShared.map(
@@ -140,20 +140,20 @@ export function findOutsideResources(
  */
 export function writableReleaseWarnings(
   { services }: ComposeConfig,
-  { folder, files }: { folder: string | undefined; files: ReadonlySet<string> },
+  { releaseDir, files }: { releaseDir: string | undefined; files: ReadonlySet<string> },
 ): Problem[] {
-  if (folder === undefined) return [];
+  if (releaseDir === undefined) return [];
   return Object.entries(services).flatMap(([name, service]) =>
     serviceReplicas(service) === 0
       ? []
       : (service.volumes ?? []).flatMap(({ type, source, target, read_only: readOnly }) => {
           const isInRelease =
-            type === 'bind' && source && (source === folder || source.startsWith(`${folder}/`));
+            type === 'bind' && source && (source === releaseDir || source.startsWith(`${releaseDir}/`));
           if (!isInRelease || readOnly || files.has(source)) return [];
-          const isRoot = source === folder;
+          const isRoot = source === releaseDir;
           const location = isRoot
             ? 'the whole repository'
-            : `./${relative(folder, source)} of the repository`;
+            : `./${relative(releaseDir, source)} of the repository`;
           // A volume mounted in place of the repository would hide its files.
           const at = isRoot ? 'at the subdirectory that the service writes to' : 'at that path instead';
           return createWarning('release-directory-writable', {

@@ -77,7 +77,7 @@ export interface Engine
   localVolume(
     name: string,
     options?: DockerCallOptions,
-  ): Promise<{ folder: string; labels: Readonly<Record<string, string>> } | undefined>;
+  ): Promise<{ mountpoint: string; labels: Readonly<Record<string, string>> } | undefined>;
   /** Returns the driver and the options with which Docker created a volume. Errors: `not-found`. */
   volumeDriver(
     name: string,
@@ -188,7 +188,7 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
         const { Volumes } = await docker.listVolumes({ filters: { driver: ['local'] }, abortSignal });
         const found = Volumes?.find(({ Name }) => Name === name);
         if (found === undefined || found.Options?.device) return undefined;
-        return { folder: found.Mountpoint, labels: found.Labels ?? {} };
+        return { mountpoint: found.Mountpoint, labels: found.Labels ?? {} };
       }),
 
     volumeDriver: (name, options) =>

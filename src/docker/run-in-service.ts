@@ -9,15 +9,15 @@ const MAX_OUTPUT_CHARACTERS = 2_000;
 /**
  * Returns the filter that removes the values of a release's variables from the output of its
  * commands. If the variables cannot be read, a command still runs, but its output is discarded.
- * @param folder the release's directory, or undefined if it has no variables
+ * @param releaseDir the release's directory, or undefined if it has no variables
  */
 export async function commandOutputFilter(
   compose: Pick<Compose, 'redactor'>,
-  { folder, project }: { folder: string | undefined; project: string },
+  { releaseDir, project }: { releaseDir: string | undefined; project: string },
   signal: AbortSignal,
 ): Promise<((output: string) => string) | undefined> {
-  if (folder === undefined) return undefined;
-  return compose.redactor(folder, project, { signal }).catch((thrown) => {
+  if (releaseDir === undefined) return undefined;
+  return compose.redactor(releaseDir, project, { signal }).catch((thrown) => {
     signal.throwIfAborted();
     return () =>
       `The output is hidden, because the variables cannot be read: ${asCoveyError(thrown).message}`;

@@ -182,7 +182,7 @@ export interface DriverSocket {
 export async function serveVolumeDriver(
   name: string,
   listener: RequestListener,
-  { folder: directory = DOCKER_PLUGINS_DIR }: { folder?: string } = {},
+  { directory = DOCKER_PLUGINS_DIR }: { directory?: string } = {},
 ): Promise<DriverSocket> {
   const socket = driverSocketPath(name, directory);
   await mkdir(path.dirname(socket), { recursive: true, mode: 0o755 });

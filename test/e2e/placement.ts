@@ -22,7 +22,7 @@ type Named = Pick<PublishedApp, 'name' | 'project'>;
 
 /** Lists the resources of all apps on a node. */
 async function listResources(node: NodeName) {
-  const [containers = '', volumes = '', snapshots = '', folders = '', services = ''] = await mustAll(
+  const [containers = '', volumes = '', snapshots = '', directories = '', services = ''] = await mustAll(
     node,
     "docker ps --all --format '{{.Names}}'",
     'ls -A /var/lib/buttervolume/volumes',
@@ -35,7 +35,7 @@ async function listResources(node: NodeName) {
     containers: lines(containers),
     volumes: lines(volumes),
     snapshots: lines(snapshots),
-    folders: lines(folders),
+    releaseDirs: lines(directories),
     services,
   };
 }
@@ -48,7 +48,7 @@ function resourcesOfApp(app: Named, all: Awaited<ReturnType<typeof listResources
     snapshots: all.snapshots.some(isOfProject),
     /** The leftovers of interrupted transfers. */
     staging: all.snapshots.filter((name) => name.startsWith('.')),
-    folders: all.folders.filter((name) => name.includes(app.name)),
+    releaseDirs: all.releaseDirs.filter((name) => name.includes(app.name)),
     registered: all.services.includes(app.name),
   };
 }
@@ -85,7 +85,7 @@ export async function expectAllRoles(
         containers: isMaster ? containers : 0,
         volumes: isMaster ? 1 : 0,
         staging: [],
-        folders:
+        releaseDirs:
           isMaster || node === current?.slave ? [releaseDirectoryName(name, `${current?.deploy_id}`)] : [],
         registered: isMaster,
       };

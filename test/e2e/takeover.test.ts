@@ -39,8 +39,8 @@ const failOver = (from: NodeName, master: NodeName, ...extraArgs: string[]) =>
 const waitUntilCleanedUp = (node: NodeName) =>
   eventually(
     () => resourcesOn(app, node),
-    ({ containers, volumes, folders, registered }) =>
-      containers + volumes + folders.length === 0 && !registered,
+    ({ containers, volumes, releaseDirs, registered }) =>
+      containers + volumes + releaseDirs.length === 0 && !registered,
     120_000,
   );
 

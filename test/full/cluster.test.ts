@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requestSite } from '../../lab/http-client.ts';
 import { until } from '../../lab/run.ts';
 import { createSystemdMachines, type SystemdMachines } from '../../lab/systemd/machines.ts';
-import { folder, install, pack, useInstallDirectory } from '../integration/peer/installed.ts';
+import { install, pack, tempDir, useInstallDirectory } from '../integration/peer/installed.ts';
 
 useInstallDirectory();
 
@@ -39,11 +39,11 @@ const addresses: Record<string, string> = {};
 /** Runs the installed CLI like a user on a laptop. Each value of `home` is a different user. */
 function covey(args: string[], home = 'home') {
   return execa(join(program, 'bin/covey'), args, {
-    env: { PATH: `${machines.programs}:${process.env.PATH}`, HOME: join(folder, home) },
+    env: { PATH: `${machines.programs}:${process.env.PATH}`, HOME: join(tempDir, home) },
     extendEnv: false,
     reject: false,
     stdin: 'ignore',
-    cwd: folder,
+    cwd: tempDir,
     all: true,
   });
 }
@@ -60,8 +60,8 @@ async function must(args: string[]): Promise<string> {
 
 beforeAll(async () => {
   program = await install(await pack(), 'laptop');
-  await mkdir(join(folder, 'machines'));
-  machines = await createSystemdMachines(join(folder, 'machines'), console.error);
+  await mkdir(join(tempDir, 'machines'));
+  machines = await createSystemdMachines(join(tempDir, 'machines'), console.error);
   addresses.server1 = await machines.add('server1', 'bookworm');
   addresses.server2 = await machines.add('server2', 'trixie');
 });

@@ -7,7 +7,7 @@ import * as lab from '../../lab/lab.ts';
 import { run } from '../../lab/run.ts';
 import { root } from '../../lab/settings.ts';
 import { deploy, destroy, must, NODES, type PublishedApp, publish, requestVia } from '../e2e/support.ts';
-import { folder, install, pack, useInstallDirectory } from '../integration/peer/installed.ts';
+import { install, pack, tempDir, useInstallDirectory } from '../integration/peer/installed.ts';
 
 const TIMEOUT_MS = 600_000;
 const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
@@ -19,7 +19,7 @@ let tls: string;
 beforeAll(async () => {
   app = await publish('installed');
   await destroy(app.http);
-  tls = join(folder, 'tls');
+  tls = join(tempDir, 'tls');
   await mkdir(tls);
   for (const name of ['ca.pem', 'operator.pem', 'operator.key'])
     await writeFile(join(tls, name), await must('node1', 'cat', `/etc/covey/tls/${name}`), { mode: 0o600 });
@@ -37,8 +37,8 @@ async function expectServed(release: string): Promise<void> {
 }
 
 async function cloned(): Promise<string> {
-  await run(['git', 'clone', '--quiet', root, join(folder, 'clone')]);
-  return `git+${pathToFileURL(join(folder, 'clone'))}`;
+  await run(['git', 'clone', '--quiet', root, join(tempDir, 'clone')]);
+  return `git+${pathToFileURL(join(tempDir, 'clone'))}`;
 }
 
 it.each([
@@ -55,7 +55,7 @@ it.each([
       extendEnv: false,
       reject: false,
       stdin: 'ignore',
-      cwd: folder,
+      cwd: tempDir,
       all: true,
     });
     expect({ exitCode, all }).toEqual({ exitCode: 0, all: expect.stringContaining('http://installed.lab') });

@@ -5,10 +5,10 @@ import { root } from '../../lab/settings.ts';
 import { useCertificates } from '../integration/cli/run-cli.ts';
 import {
   expectWorks,
-  folder,
   install,
   installNode,
   runInstalled,
+  tempDir,
   useInstallDirectory,
 } from '../integration/peer/installed.ts';
 
@@ -18,7 +18,7 @@ useInstallDirectory();
 const TIMEOUT_MS = 600_000;
 let prefix: string;
 beforeAll(async () => {
-  const clone = `${folder}/clone`;
+  const clone = `${tempDir}/clone`;
   await run(['git', 'clone', '--quiet', root, clone]);
   // npm 11 advises this flag after every install.
   prefix = await install(`git+${pathToFileURL(clone)}`, 'prefix', '--allow-scripts=covey');

@@ -46,7 +46,7 @@ export interface TestConsulOptions {
    * A directory with additional configuration, which takes precedence over these options. It may
    * contain a `token` file for the client.
    */
-  folder?: string;
+  directory?: string;
 }
 
 /** Starts a Consul agent. If `expect` is 1, also waits until the agent is the leader. */
@@ -55,12 +55,12 @@ export async function startConsul({
   expect = 1,
   join: peer,
   acl,
-  folder,
+  directory,
 }: TestConsulOptions = {}): Promise<TestConsul> {
   const command = await consulCommand();
   const data = await mkdtemp(join(tmpdir(), 'covey-consul-'));
   const [http, server, lan] = [await freePort(), await freePort(), await freePort()];
-  const tokenFile = folder && join(folder, 'token');
+  const tokenFile = directory && join(directory, 'token');
   const client = createConsulClient({ host: '127.0.0.1', port: http, tokenFile });
   let child: ChildProcess | undefined;
   let container: string | undefined;
@@ -95,7 +95,7 @@ export async function startConsul({
     const invocation = command(data);
     const [program = '', ...args] = invocation.args;
     container = invocation.container;
-    const configFlags = [`-config-file=${file}`, ...(folder ? [`-config-dir=${folder}`] : [])];
+    const configFlags = [`-config-file=${file}`, ...(directory ? [`-config-dir=${directory}`] : [])];
     const started = spawn(program, [...args, 'agent', ...configFlags], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -53,17 +53,17 @@ export const composeDirectories: ProxyDirectories = {
 
 /**
  * Starts both proxies with the configuration of a new node. They mount the subdirectories `run`,
- * `haproxy`, `srv`, `acme`, `config` and `data` of `folder`.
+ * `haproxy`, `srv`, `acme`, `config` and `data` of `directory`.
  * @param options.more additional `docker run` arguments for each proxy
  */
 export async function startProxyContainers({
-  folder,
+  directory,
   inside,
   prefix,
   suffix,
   more = {},
 }: {
-  folder: string;
+  directory: string;
   inside: ProxyDirectories;
   prefix: string;
   suffix: string;
@@ -72,7 +72,7 @@ export async function startProxyContainers({
   const log = (line: string) => process.stderr.write(`${line}\n`);
   await ensureDocker(log);
   await ensureImages(log);
-  const hostPath = (name: string) => join(folder, name);
+  const hostPath = (name: string) => join(directory, name);
   const copyNodeFile = async (name: string, to: string) => {
     const text = await readFile(join(ROOT, 'node', name), 'utf8');
     await writeFile(hostPath(to), text.replaceAll(composeDirectories.run, inside.run));

@@ -81,16 +81,16 @@ function FollowDialog({ app, onSaved, onClose }: AppDialogProps & { onSaved: (re
   const [hours, setHours] = useState(storedHours);
   const [lifetime, setLifetime] = useState(storedLifetime);
   const [webhook, setWebhook] = useState(false);
-  const [notBetween, trials] = [changeOf(hours, storedHours), changeOf(lifetime, storedLifetime)];
+  const [notBetween, previewLifetime] = [changeOf(hours, storedHours), changeOf(lifetime, storedLifetime)];
   const command = [
     'follow',
     app.name,
     ...(notBetween ? ['--not-between', notBetween, '--zone', zone] : []),
-    ...optionalFlag('--preview', trials),
+    ...optionalFlag('--preview', previewLifetime),
     ...(webhook ? ['--webhook'] : []),
   ];
   const save = async () =>
-    onSaved(await callApi('Follow', { app: app.name, notBetween, zone, trials, webhook }));
+    onSaved(await callApi('Follow', { app: app.name, notBetween, zone, trials: previewLifetime, webhook }));
   return (
     <FormDialog
       title={t('Automatic deploys')}

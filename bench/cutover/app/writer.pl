@@ -27,9 +27,9 @@ sub put {
 my $large = create('data');
 unless (-e "$directory/full") {
     for my $number (0 .. $files - 1) {
-        my $folder = int($number / 100);
-        -d "$directory/$folder" or mkdir "$directory/$folder" or die "$folder: $!";
-        put(create("$folder/$number"), 0, $small);
+        my $group = int($number / 100);
+        -d "$directory/$group" or mkdir "$directory/$group" or die "$group: $!";
+        put(create("$group/$number"), 0, $small);
     }
     put($large, $block * $_, $block) for 0 .. $blocks - 1;
     create('full');

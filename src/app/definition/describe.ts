@@ -53,7 +53,7 @@ export interface ReleaseSource {
   /** The same for the release that runs on the node. Absent if none runs or it was not read. */
   before?: unknown;
   /** The checkout directory. If absent, no mounted path is treated as part of the release. */
-  folder?: string;
+  releaseDir?: string;
   /** The mounted paths that are regular files. */
   files?: ReadonlySet<string>;
   driver: string;
@@ -94,7 +94,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     };
   }
   const config = parsed.data;
-  const { project, driver, isOld, nodes, folder, before, files = new Set() } = source;
+  const { project, driver, isOld, nodes, releaseDir, before, files = new Set() } = source;
   const services = Object.keys(config.services);
   const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const containers = Object.fromEntries(
@@ -115,7 +115,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const volumes = volumesOf(config, source);
   problems.push(...volumes.flatMap(scheduleProblems));
   const { extension, problems: extensionProblems } = parseCoveyExtension(config['x-covey']);
-  const paths = neededPathsOf(config, { project, folder });
+  const paths = neededPathsOf(config, { project, releaseDir });
   const host = { ...hostNeedsOf(config, project, CLUSTER_NETWORK), ...(paths.length > 0 && { paths }) };
   const commands = parseCronJobs(extension.cron ?? {}, services);
   const { backup, problems: backupProblems } = parseBackupSettings(
@@ -124,7 +124,13 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     volumes,
   );
   problems.push(...extensionProblems, ...commands.problems, ...backupProblems, ...portProblems(host.ports));
-  const outsideOptions = { volumes, shared: extension.shared ?? [], folder, files, common: CLUSTER_NETWORK };
+  const outsideOptions = {
+    volumes,
+    shared: extension.shared ?? [],
+    releaseDir,
+    files,
+    common: CLUSTER_NETWORK,
+  };
   const { outside, problems: sharingProblems } = findOutsideResources(config, outsideOptions);
   const summary = summaryOf(source.config);
   const hasRoutes = caddyfile !== '' || Object.keys(haproxy).length > 0 || routes.problems.length > 0;
@@ -141,7 +147,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
       volumes,
       outside,
       driver,
-      folder,
+      releaseDir,
       files,
     }),
     ...swarmKeyWarnings(source.config),
@@ -151,7 +157,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   if (problems.length > 0) return { problems, warnings };
   const balancing = parseBalanceSpec(config, { project, sites, ports, volumes });
   const startFirst = findStartFirstSwap(config, {
-    folder,
+    releaseDir,
     now: source.config,
     before,
     marked: summary?.startFirst,

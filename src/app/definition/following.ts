@@ -48,8 +48,8 @@ export function parseFollowOptions(
   declared: z.output<typeof followExtension> | undefined,
 ): DeclaredFollow | null {
   if (!declared) return null;
-  const { 'not-between': hours = '', zone = '', report = '', try: trials = '' } = declared;
-  return { not_between: hours, zone, report, trials };
+  const { 'not-between': hours = '', zone = '', report = '', try: previewLifetime = '' } = declared;
+  return { not_between: hours, zone, report, trials: previewLifetime };
 }
 
 /** The fields of a record that hold its follow options and the user who deployed it. */

@@ -12,7 +12,7 @@ type Mount = NonNullable<ComposeService['volumes']>[number];
  */
 export function neededPathsOf(
   config: ComposeConfig,
-  { project, folder }: { project: string; folder: string | undefined },
+  { project, releaseDir }: { project: string; releaseDir: string | undefined },
 ): NeededPath[] {
   const services = Object.values(config.services).filter((service) => serviceReplicas(service) > 0);
   const found = services.flatMap(({ volumes, devices, secrets, configs }): NeededPath[] => [
@@ -25,7 +25,7 @@ export function neededPathsOf(
   ]);
   // covey itself creates the release, and the files in memory that contain variables.
   const isCoveys = (path: string) =>
-    `${path}/`.startsWith(`${folder}/`) || path.includes(`/${project}/values/`);
+    `${path}/`.startsWith(`${releaseDir}/`) || path.includes(`/${project}/values/`);
   const outside = found.filter(({ path }) => posix.isAbsolute(path) && !isCoveys(path));
   return [...Map.groupBy(outside, ({ path }) => path)].map(([path, uses]) => ({
     path,

@@ -32,7 +32,7 @@ interface ReleaseFacts {
   volumes: readonly ReleaseVolume[];
   outside: OutsideResources;
   driver: string;
-  folder: string | undefined;
+  releaseDir: string | undefined;
   files: ReadonlySet<string>;
 }
 

@@ -12,7 +12,7 @@ const START_FIRST_LABEL = 'covey.beside';
 
 interface SwapContext {
   /** The release directory, if available. Mounts from it are private to the release. */
-  folder: string | undefined;
+  releaseDir: string | undefined;
   /**
    * The compose models of the new and the running release. `before` is undefined if no release runs
    * or it was not read.
@@ -36,12 +36,12 @@ export function findStartFirstSwap(
   const { marked = [] } = context;
   const problems = [
     ...all.flatMap(([name, service]) =>
-      faultOf(service, context.folder).map((fault) => `service ${name}: ${fault}`),
+      faultOf(service, context.releaseDir).map((fault) => `service ${name}: ${fault}`),
     ),
-    ...marked.flatMap((name) => settingFaultOf(name, config, context.folder) ?? []),
+    ...marked.flatMap((name) => settingFaultOf(name, config, context.releaseDir) ?? []),
   ];
   if (problems.length > 0) return { swap: null, problems };
-  const eligible = all.filter(([, service]) => findObstacle(service, context.folder) === undefined);
+  const eligible = all.filter(([, service]) => findObstacle(service, context.releaseDir) === undefined);
   const optedIn = eligible.filter(([name, service]) => labelOf(service) === 'true' || marked.includes(name));
   const canSwapAll = eligible.length === all.length && areIsolated(all);
   const services = (canSwapAll ? all : optedIn).map(([name]) => name);
@@ -67,11 +67,11 @@ function labelOf({ labels }: ComposeService): string {
   return String(labels?.[START_FIRST_LABEL] ?? '').toLowerCase();
 }
 
-function faultOf(service: ComposeService, folder: string | undefined): string[] {
+function faultOf(service: ComposeService, releaseDir: string | undefined): string[] {
   const label = labelOf(service);
   if (!['', 'true', 'false'].includes(label))
     return [`\`${START_FIRST_LABEL}\` must be "true" or "false", not "${label}"`];
-  const blocker = label === 'true' ? findObstacle(service, folder) : undefined;
+  const blocker = label === 'true' ? findObstacle(service, releaseDir) : undefined;
   return blocker === undefined
     ? []
     : [
@@ -82,12 +82,12 @@ function faultOf(service: ComposeService, folder: string | undefined): string[] 
 function settingFaultOf(
   name: string,
   { services }: ComposeConfig,
-  folder: string | undefined,
+  releaseDir: string | undefined,
 ): string | undefined {
   const reset = 'To clear the setting, add `--start-first ""`';
   const service = Object.hasOwn(services, name) ? services[name] : undefined;
   if (service === undefined) return `\`--start-first\` names ${name}, but there is no such service. ${reset}`;
-  const blocker = findObstacle(service, folder);
+  const blocker = findObstacle(service, releaseDir);
   return (
     blocker &&
     `\`--start-first ${name}\` cannot be used with ${blocker}, because start-first briefly runs two containers of the service. ${reset}`
@@ -95,11 +95,11 @@ function settingFaultOf(
 }
 
 /** Whether nothing in its configuration keeps two containers of the service from running side by side. */
-export const canRunTwice = (service: ComposeService, folder: string): boolean =>
-  findObstacle(service, folder) === undefined;
+export const canRunTwice = (service: ComposeService, releaseDir: string): boolean =>
+  findObstacle(service, releaseDir) === undefined;
 
 /** Returns why two containers of the service cannot run side by side, or undefined if they can. */
-function findObstacle(service: ComposeService, folder: string | undefined): string | undefined {
+function findObstacle(service: ComposeService, releaseDir: string | undefined): string | undefined {
   const { networks, ports, volumes, volumes_from: others, pid, ipc } = service;
   if (labelOf(service) === 'false') return `${START_FIRST_LABEL} "false"`;
   if (serviceReplicas(service) > 1) return 'several replicas';
@@ -111,16 +111,19 @@ function findObstacle(service: ComposeService, folder: string | undefined): stri
   const port = (ports ?? []).find(({ published }) => !['', undefined, null].includes(published as string));
   if (port) return `published port ${port.published}`;
   if (others?.length) return '`volumes_from`';
-  const data = (volumes ?? []).find((volume) => !isPrivateMount(volume, folder));
+  const data = (volumes ?? []).find((volume) => !isPrivateMount(volume, releaseDir));
   return data && `volume ${data.source ?? data.target ?? ''}`;
 }
 
 type Mount = NonNullable<ComposeService['volumes']>[number];
 
 /** Whether the mount cannot write to data that another container uses. */
-function isPrivateMount({ type, source, read_only: readOnly }: Mount, folder: string | undefined): boolean {
+function isPrivateMount(
+  { type, source, read_only: readOnly }: Mount,
+  releaseDir: string | undefined,
+): boolean {
   if (type === 'tmpfs') return true;
-  if (type === 'bind' && folder !== undefined && (source ?? '').startsWith(`${folder}/`)) return true;
+  if (type === 'bind' && releaseDir !== undefined && (source ?? '').startsWith(`${releaseDir}/`)) return true;
   return readOnly === true && Boolean(source);
 }
 

@@ -6,7 +6,7 @@ export interface PolicyScope {
   readonly limits: TenantLimits;
   readonly project: string;
   /** The absolute path of the release directory. */
-  readonly folder: string;
+  readonly releaseDir: string;
   /** The paths in that directory that a symbolic link leads out of it. */
   readonly leaving: ReadonlySet<string>;
   /** The driver of replicated volumes. */

@@ -24,9 +24,11 @@ const LIMITS_HINT = 'Remove it, and set `cpus` and `mem_limit` instead.';
 /** Whether a path is in the release directory, without a symbolic link that leads out of it. */
 export function isInsideRelease(
   path: string,
-  { folder, leaving }: Pick<PolicyScope, 'folder' | 'leaving'>,
+  { releaseDir, leaving }: Pick<PolicyScope, 'releaseDir' | 'leaving'>,
 ): boolean {
-  return (path === folder || path.startsWith(`${folder}/`)) && !path.includes('/../') && !leaving.has(path);
+  return (
+    (path === releaseDir || path.startsWith(`${releaseDir}/`)) && !path.includes('/../') && !leaving.has(path)
+  );
 }
 
 /** Forbids labels that the node's own programs interpret. All other labels are harmless. */

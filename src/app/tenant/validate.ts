@@ -21,7 +21,7 @@ export interface TenantReleaseContext {
   limits: TenantLimits;
   project: string;
   /** The absolute path of the release directory. */
-  folder: string;
+  releaseDir: string;
   driver: string;
   /** The container names of apps that do not belong to the tenant. */
   taken: readonly string[];
@@ -68,7 +68,7 @@ export async function validateTenantRelease(
     refusals: [
       ...refusals,
       ...configViolations,
-      ...(await dockerfileViolations(checkout, config, context.folder)),
+      ...(await dockerfileViolations(checkout, config, context.releaseDir)),
     ],
     isRead: true,
   };
@@ -77,11 +77,11 @@ export async function validateTenantRelease(
 async function dockerfileViolations(
   checkout: TenantCheckout,
   config: unknown,
-  folder: string,
+  releaseDir: string,
 ): Promise<PolicyViolation[]> {
   const refusals: PolicyViolation[] = [];
   for (const path of dockerfilesOf(config)) {
-    const file = posix.relative(folder, path);
+    const file = posix.relative(releaseDir, path);
     if (file.startsWith('../') || (await checkout.leaves(file))) continue; // already reported
     const found = dockerfileFault((await checkout.read(file)) ?? '');
     if (found) refusals.push({ file, line: found.line, what: found.what, instead: found.instead });

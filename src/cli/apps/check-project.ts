@@ -87,7 +87,7 @@ export async function checkProject(
             config,
             project,
             commit: '',
-            folder: dir,
+            releaseDir: dir,
             files: new Set([...(await findFilePaths(mountedPaths(config))), ...missingPaths]),
             driver,
             hasUpdateScript: await pathExists(join(dir, 'update.sh')),
@@ -172,7 +172,7 @@ async function checkAsTenant(source: LocalProject, limits: TenantLimits, problem
     validateTenantRelease(nodeCheckout, {
       limits: tenant.limits,
       project,
-      folder: dir,
+      releaseDir: dir,
       driver,
       taken: [],
       settings,

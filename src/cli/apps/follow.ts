@@ -59,9 +59,19 @@ export function followCommand(): Command {
     .addHelpText('after', help)
     .action(async (app: string, options: Options, command: Command) => {
       const { notBetween = '', webhook = false, report = '', off = false, asDeclared = false } = options;
-      const { preview: trials = '', reportOtherHost = false } = options;
+      const { preview: previewLifetime = '', reportOtherHost = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
-      const request = { app, off, notBetween, zone, webhook, report, reportOtherHost, asDeclared, trials };
+      const request = {
+        app,
+        off,
+        notBetween,
+        zone,
+        webhook,
+        report,
+        reportOtherHost,
+        asDeclared,
+        trials: previewLifetime,
+      };
       await callAndPrint(command, clusterMethods.Follow, request, off ? disabledText : enabledText, {
         isMessage: true,
       });

@@ -375,7 +375,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       release,
       localVariables: local?.variables,
       store,
-      secretsDirectory: secrets?.folder,
+      secretsDirectory: secrets?.directory,
       call: { env: env(), program: settings.program, signal },
     });
   }

@@ -20,10 +20,10 @@ import {
 export async function withSecretsAsFiles(
   model: unknown,
   release: SecretConsumer,
-  { folder: dir, findStored }: SecretFiles,
+  { directory: dir, findStored }: SecretFiles,
   signal: AbortSignal | undefined,
 ): Promise<unknown> {
-  const location = { folder: dir, project: release.project };
+  const location = { directory: dir, project: release.project };
   const valueless = valuelessVariables(model);
   const names = valueless.length === 0 ? [] : await findStored(release, valueless, signal);
   return withVariableFiles(withSecretFiles(model, location), { ...location, names });

@@ -9,7 +9,7 @@ import { dockerEnvironment } from './compose.ts';
 export const SCRIPT_TIMEOUT_MS = 6 * 60 * MINUTE_MS;
 
 export interface ScriptCall {
-  folder: string;
+  releaseDir: string;
   /** The name of a file directly in the release directory. */
   script: string;
   args: readonly string[];
@@ -28,7 +28,7 @@ export interface ScriptCall {
  * Errors: `invalid` (the name), `failed` with the script's last output, `timeout`, `cancelled`.
  */
 export async function runReleaseScript({
-  folder,
+  releaseDir,
   script,
   args,
   project,
@@ -45,7 +45,7 @@ export async function runReleaseScript({
   await runCommand('sh', [script, ...args], {
     timeoutMs: SCRIPT_TIMEOUT_MS,
     ...rest,
-    cwd: folder,
+    cwd: releaseDir,
     env: {
       ...dockerEnvironment({ dockerConfig, clusterDockerConfig }),
       COMPOSE_PROJECT_NAME: project,

@@ -32,7 +32,7 @@ export interface SecretConsumer {
 /** Provides secrets as files, which are stored in memory and never on disk. */
 export interface SecretFiles {
   /** The directory of the files. It has the same path on the host and in the peer's container. */
-  folder: string;
+  directory: string;
   /** Returns those of `names` that the app has a stored secret for. Throws if one is unreadable. */
   findStored(
     release: SecretConsumer,
@@ -90,7 +90,7 @@ const config = z.looseObject({
  */
 export function withSecretFiles(
   model: unknown,
-  { folder: dir, project }: { folder: string; project: string },
+  { directory: dir, project }: { directory: string; project: string },
 ) {
   const { services, secrets, ...rest } = config.parse(model);
   const external = Object.entries(secrets ?? {}).filter(([, each]) => each.external);

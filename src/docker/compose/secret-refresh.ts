@@ -24,7 +24,7 @@ interface PinnedRelease {
  * secrets that exist at the time, so a secret that was created later would reach no container.
  */
 export async function refreshSecretVariables(
-  secrets: Pick<SecretFiles, 'folder' | 'findStored'>,
+  secrets: Pick<SecretFiles, 'directory' | 'findStored'>,
   { folder: dir, project }: PinnedRelease,
   signal: AbortSignal,
 ): Promise<void> {
@@ -37,7 +37,7 @@ export async function refreshSecretVariables(
   const names = await secrets.findStored(consumer, valueless, signal);
   const current = variableFilesOf(pinned).map(({ name }) => name);
   if (isDeepStrictEqual(new Set(names), new Set(current))) return;
-  const model = withVariableFiles(declared, { folder: secrets.folder, project, names });
+  const model = withVariableFiles(declared, { directory: secrets.directory, project, names });
   await writePinnedModel(dir, project, model);
 }
 

@@ -38,7 +38,7 @@ const valuelessIn = (environment: Record<string, unknown> | null | undefined): s
  */
 export function withVariableFiles(
   model: unknown,
-  { folder: dir, project, names }: { folder: string; project: string; names: readonly string[] },
+  { directory: dir, project, names }: { directory: string; project: string; names: readonly string[] },
 ): unknown {
   if (names.length === 0) return model;
   const { services, ...rest } = config.parse(model);

@@ -125,7 +125,11 @@ export const clearStep = defineNodeStep({
       await store.remove(volume, { signal });
     }
     if (discardsSince !== undefined)
-      await discardPreviewSnapshots(store, { project, volumes, spared, since: discardsSince }, signal);
+      await discardPreviewSnapshots(
+        store,
+        { project, volumes, retained: spared, since: discardsSince },
+        signal,
+      );
     report(-1, 'removing old release directories');
     const staying = everything || folder === '' ? [] : await engine.containers({ project, signal });
     const isInUse = (dir: string) => staying.some((each) => !each.oneOff && mountsDirectory(each, dir));
@@ -175,7 +179,7 @@ async function saveLocalVolume(
   const localVolume = await engine.localVolume(volume, { signal });
   if (localVolume === undefined || hasSnapshotsOff(localVolume.labels)) return undefined;
   try {
-    const snapshot = await store.snapshotDirectory(volume, localVolume.folder, {
+    const snapshot = await store.snapshotDirectory(volume, localVolume.mountpoint, {
       label: REMOVED_LABEL,
       signal,
     });

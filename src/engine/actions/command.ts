@@ -37,14 +37,14 @@ export const commandStep = defineNodeStep({
   run: async ({ engine, compose }: CommandDeps, action, { signal }) => {
     const filter = await commandOutputFilter(
       compose,
-      { folder: action.variablesOf, project: action.project },
+      { releaseDir: action.variablesOf, project: action.project },
       signal,
     );
     await runInService(engine, action, { signal, timeoutMs: COMMAND_TIMEOUT_MS, filter });
   },
   undo: async ({ engine, compose }, { project, variablesOf, ends }, _result, { signal }) => {
     if (ends === undefined) return [];
-    const filter = await commandOutputFilter(compose, { folder: variablesOf, project }, signal);
+    const filter = await commandOutputFilter(compose, { releaseDir: variablesOf, project }, signal);
     try {
       await runInService(engine, { project, ...ends }, { signal, timeoutMs: END_COMMAND_TIMEOUT_MS, filter });
       return [];

@@ -178,7 +178,7 @@ export const scriptStep = defineNodeStep({
   ) => {
     if (!(await exists(join(folder, name)))) return;
     const call = {
-      folder,
+      releaseDir: folder,
       script: name,
       args,
       project,

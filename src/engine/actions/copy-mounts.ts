@@ -63,7 +63,7 @@ export const copyStep = defineNodeStep({
         // The journals of a mounted file are in the container's own layer.
         const exists =
           file && inContainer && seed !== undefined
-            ? await copyDataFile({ folder, seed, file }, into, (suffix, directory) =>
+            ? await copyDataFile({ releaseDir: folder, seed, file }, into, (suffix, directory) =>
                 mountAccess.readFromContainer(
                   { ...inContainer, path: inContainer.path + suffix },
                   extract(directory),
@@ -72,7 +72,7 @@ export const copyStep = defineNodeStep({
               )
             : await mountAccess.read(from, extract(into), { name: readerNameOf(name), image, signal });
         if (seed === undefined) return;
-        const request = { folder, seed, file, volume: name, isTenant, mountAccess };
+        const request = { releaseDir: folder, seed, file, volume: name, isTenant, mountAccess };
         if (!exists) await copySeed(request, into, signal);
         else if (from.type === 'bind') await giveCopyToUser(request, into, signal);
       };

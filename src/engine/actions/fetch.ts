@@ -192,9 +192,9 @@ async function copyFromNode(
   return { commit };
 }
 
-async function isCheckedOutAt(git: Git, folder: string, commit: string): Promise<boolean> {
+async function isCheckedOutAt(git: Git, releaseDir: string, commit: string): Promise<boolean> {
   try {
-    return (await git.commitOf(folder)) === commit;
+    return (await git.commitOf(releaseDir)) === commit;
   } catch (thrown) {
     if (asCoveyError(thrown).code === 'not-found') return false;
     throw thrown;

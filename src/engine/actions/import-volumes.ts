@@ -39,7 +39,7 @@ export const importStep = defineNodeStep({
       if (local === undefined) continue; // An earlier attempt has already imported it.
       if (!(await isImported(deps, name, action))) {
         const containers = await ownContainers(deps, name, action, signal);
-        await assertReplaceable(local.folder, store.root, signal).catch((thrown) => {
+        await assertReplaceable(local.mountpoint, store.root, signal).catch((thrown) => {
           signal.throwIfAborted();
           throw new CoveyError(
             'refused',
@@ -53,7 +53,7 @@ export const importStep = defineNodeStep({
         if (action.checkOnly) continue;
         await assertVolumesUnused(deps, [name], signal);
         report(-1, name);
-        const copy = await store.snapshotDirectory(name, local.folder, {
+        const copy = await store.snapshotDirectory(name, local.mountpoint, {
           label: action.label,
           copyOnWrite,
           signal,

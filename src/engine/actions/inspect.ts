@@ -66,7 +66,7 @@ export const inspectStep = defineNodeStep({
     // Validate the files as they are now. The later steps then use exactly this model.
     clearSourceCache();
     const warnings = owned
-      ? await checkTenantPolicy(compose, { folder, project, driver, owned, signal })
+      ? await checkTenantPolicy(compose, { releaseDir: folder, project, driver, owned, signal })
       : [];
     const serviceJson = await readServiceJson(folder);
     if (serviceJson !== undefined) assertServiceJson(serviceJson, { isOld });
@@ -80,7 +80,7 @@ export const inspectStep = defineNodeStep({
       before: previousConfig,
       project,
       commit,
-      folder,
+      releaseDir: folder,
       files: await findFilePaths(mountedPaths(config)),
       driver,
       hasUpdateScript: await exists(join(folder, 'update.sh')),
@@ -91,7 +91,7 @@ export const inspectStep = defineNodeStep({
     });
     if (!step.listsProblems) warnings.push(...checkSettingsProblems(release.summary?.problems ?? [], isOld));
     const allProfiles = () => compose.config(folder, project, { signal, allProfiles: true });
-    warnings.push(...(await checkPreview({ folder, config: allProfiles, release, nodes })));
+    warnings.push(...(await checkPreview({ releaseDir: folder, config: allProfiles, release, nodes })));
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));
     const inspected = { ...release, ...warningFields([...readWarnings(release), ...warnings]) };
     if (!owned) return inspected;
@@ -140,8 +140,8 @@ async function checkEngineVersion(
 }
 
 /** Returns whether the release has a script. A tenant's script needs a service to run in. */
-async function hasScript(folder: string): Promise<boolean> {
-  const texts = ['update.sh', 'post_migrate.sh'].map((name) => readReleaseFile(folder, name));
+async function hasScript(releaseDir: string): Promise<boolean> {
+  const texts = ['update.sh', 'post_migrate.sh'].map((name) => readReleaseFile(releaseDir, name));
   return (await Promise.all(texts)).some((text) => text !== undefined);
 }
 
@@ -152,19 +152,21 @@ async function hasScript(folder: string): Promise<boolean> {
 async function checkTenantPolicy(
   compose: Compose,
   options: {
-    folder: string;
+    releaseDir: string;
     project: string;
     driver: string;
     owned: { name: string; limits: TenantLimits; taken: string[]; ran: boolean };
     signal: AbortSignal;
   },
 ): Promise<Problem[]> {
-  const { folder, project, driver, owned, signal } = options;
+  const { releaseDir, project, driver, owned, signal } = options;
   const { name, limits, taken, ran } = owned;
   // Otherwise a repository could supply the pinned file, which Compose reads instead of all others.
-  await unpinRelease(folder);
-  const checkout = openCheckout(folder, () => compose.config(folder, project, { signal, allProfiles: true }));
-  const { refusals } = await validateTenantRelease(checkout, { limits, project, folder, driver, taken });
+  await unpinRelease(releaseDir);
+  const checkout = openCheckout(releaseDir, () =>
+    compose.config(releaseDir, project, { signal, allProfiles: true }),
+  );
+  const { refusals } = await validateTenantRelease(checkout, { limits, project, releaseDir, driver, taken });
   if (refusals.length > 0 && !ran) throw policyViolationError(name, refusals);
   return refusals.map((refusal) => noLongerAllowedWarning(formatPolicyViolation(refusal)));
 }
@@ -175,12 +177,12 @@ async function checkTenantPolicy(
  */
 async function readPreviousConfig(
   compose: Compose,
-  folder: string,
+  releaseDir: string,
   project: string,
   signal: AbortSignal,
 ): Promise<unknown> {
   try {
-    return await compose.config(folder, project, { signal });
+    return await compose.config(releaseDir, project, { signal });
   } catch {
     signal.throwIfAborted();
     return undefined; // The new release can be deployed without the comparison.

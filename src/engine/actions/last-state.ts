@@ -36,7 +36,7 @@ interface DestroyedPreview {
   project: string;
   volumes: readonly string[];
   /** Volumes that other apps use. */
-  spared: readonly string[];
+  retained: readonly string[];
   /** When the preview was created, in Unix milliseconds, or 0 if that is unknown. */
   since: number;
 }
@@ -44,7 +44,7 @@ interface DestroyedPreview {
 /** Deletes a preview's snapshots. The safety snapshots of an earlier app with its name stay. */
 export async function discardPreviewSnapshots(
   store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>,
-  { project, volumes, spared, since }: DestroyedPreview,
+  { project, volumes, retained, since }: DestroyedPreview,
   signal: AbortSignal,
 ): Promise<void> {
   const isOfPreview = ({ volume, kind, mark, at }: SnapshotName) => {
@@ -55,6 +55,6 @@ export async function discardPreviewSnapshots(
     return isSinceCreation || kind !== 'aside' || mark === FROM_BACKUP_LABEL;
   };
   for (const snapshot of await store.snapshots(undefined, { parts: true }))
-    if (isOfPreview(snapshot) && !spared.includes(snapshot.volume))
+    if (isOfPreview(snapshot) && !retained.includes(snapshot.volume))
       await store.removeSnapshot(snapshot.name, { signal });
 }

@@ -19,7 +19,7 @@ import { preStopWarningsOf, stopGracefully, stopInDependencyOrder } from './stop
 
 interface ResumeDeps extends ComposeDeps {
   regainImage: RegainImage;
-  secrets: Pick<SecretFiles, 'folder' | 'findStored'>;
+  secrets: Pick<SecretFiles, 'directory' | 'findStored'>;
 }
 
 interface RestartDeps extends ResumeDeps {

@@ -11,16 +11,16 @@ import { createDirectoryInside } from './filled-volumes.ts';
  * Creates the directories at which a pinned release with settings mounts volumes inside read-only
  * parts of itself. Docker cannot create them there, and an upload leaves out data directories.
  */
-export async function createMountPoints(folder: string): Promise<void> {
-  const model = await readPinnedModel(folder);
+export async function createMountPoints(releaseDir: string): Promise<void> {
+  const model = await readPinnedModel(releaseDir);
   if (summaryOf(model) === undefined) return;
   for (const service of Object.values(projectModelSchema.parse(model).services)) {
     const mounts = service.volumes ?? [];
     for (const outer of mounts.filter(({ type, read_only: readOnly }) => type === 'bind' && readOnly)) {
       for (const inner of mounts.filter(({ type }) => type !== 'bind')) {
         const subpath = subpathOf(mountTargetOf(outer), mountTargetOf(inner));
-        const path = subpath && subpathOf(folder, posix.join(unescapeText(outer.source ?? ''), subpath));
-        if (path) await createDirectoryInside(folder, path);
+        const path = subpath && subpathOf(releaseDir, posix.join(unescapeText(outer.source ?? ''), subpath));
+        if (path) await createDirectoryInside(releaseDir, path);
       }
     }
   }

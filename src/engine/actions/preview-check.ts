@@ -18,26 +18,26 @@ import type { Problem } from '../../lib/problem.ts';
  * @throws CoveyError `refused` with everything that cannot be isolated
  */
 export async function checkPreview(options: {
-  folder: string;
+  releaseDir: string;
   config: () => Promise<unknown>;
   release: Pick<Release, 'caddyfile' | 'containers'>;
   nodes: readonly string[] | undefined;
 }): Promise<Problem[]> {
-  const { folder, config, release, nodes = [] } = options;
-  if ((await readPreviewHosts(folder)) === undefined) return [];
+  const { releaseDir, config, release, nodes = [] } = options;
+  if ((await readPreviewHosts(releaseDir)) === undefined) return [];
   const model = previewModelSchema.parse(await config());
   if (model[PREVIEW_NOTES] === undefined) return [];
   const notes = previewNotesSchema.parse(model[PREVIEW_NOTES]);
   const links = await withoutDataFileMounts(
-    folder,
-    await findEscapingPaths(folder, referencedHostPaths(model)),
+    releaseDir,
+    await findEscapingPaths(releaseDir, referencedHostPaths(model)),
   );
   const refusals = [
     ...notes.refusals,
-    ...links.map((path) => `.${path.slice(folder.length)} is a symbolic link out of the repository`),
+    ...links.map((path) => `.${path.slice(releaseDir.length)} is a symbolic link out of the repository`),
     ...liveEndpoints(model, notes, nodes),
     ...foreignUpstreams(release),
-    ...(await scriptsUsing(folder, notes.liveNames)),
+    ...(await scriptsUsing(releaseDir, notes.liveNames)),
   ];
   if (refusals.length === 0) return notes.warnings;
   throw new CoveyError('refused', `The preview could reach live data: ${refusals.join('; ')}.`, {
@@ -46,10 +46,10 @@ export async function checkPreview(options: {
 }
 
 /** These scripts run on the node, where `docker exec NAME` finds the live app's container. */
-async function scriptsUsing(folder: string, liveNames: readonly string[]): Promise<string[]> {
+async function scriptsUsing(releaseDir: string, liveNames: readonly string[]): Promise<string[]> {
   const found: string[] = [];
   for (const script of ['update.sh', 'post_migrate.sh']) {
-    const text = ((await readReleaseFile(folder, script)) ?? '').replaceAll('\\\n', ' ');
+    const text = ((await readReleaseFile(releaseDir, script)) ?? '').replaceAll('\\\n', ' ');
     const commands = text.match(/^[^#\n]*\bdocker[ \t]+(?!compose\b).*/gm) ?? [];
     const words = new Set(commands.flatMap((command) => command.split(/[^\w.-]+/)));
     for (const name of liveNames.filter((each) => words.has(each)))

@@ -11,7 +11,7 @@ import type { FilledVolume } from './filled-volumes.ts';
 
 interface DataFileRequest {
   /** The release directory, and the file relative to it. */
-  folder: string;
+  releaseDir: string;
   seed: string;
   file: NonNullable<FilledVolume['file']>;
 }
@@ -25,12 +25,12 @@ export async function copySourceFile(
   into: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const { folder, seed, file } = request;
+  const { releaseDir, seed, file } = request;
   const source = file.isLinked ? join(REPLACED_FILES_DIRECTORY, seed) : seed;
   for (const suffix of ['', ...JOURNAL_SUFFIXES]) {
-    const from = join(folder, source + suffix);
+    const from = join(releaseDir, source + suffix);
     if (!(await ifExists(lstat(from)))) continue;
-    if (await escapesDirectory(folder, source + suffix))
+    if (await escapesDirectory(releaseDir, source + suffix))
       throw new CoveyError('invalid', `Cannot fill a volume from ${seed}: it is not a file of the source.`, {
         hint: 'Replace the link by a file.',
       });
@@ -71,11 +71,14 @@ export async function copyDataFile(
 }
 
 /** Creates the files that are mounted, and lets the file's writers create journals next to it. */
-export async function completeDataFile({ folder, seed, file }: DataFileRequest, into: string): Promise<void> {
+export async function completeDataFile(
+  { releaseDir, seed, file }: DataFileRequest,
+  into: string,
+): Promise<void> {
   const path = join(into, basename(seed));
   const found = await ifExists(lstat(path));
   // A missing file would be created by a user who can write to its directory.
-  const parent = found ? undefined : await ifExists(lstat(join(folder, dirname(seed))));
+  const parent = found ? undefined : await ifExists(lstat(join(releaseDir, dirname(seed))));
   const { uid, gid } = found ?? (parent?.uid ? parent : await lstat(into));
   const mode = ((found ?? parent)?.mode ?? 0o644) & 0o666;
   if (file.isMounted) await createMountedFiles(path, file.format);

@@ -24,8 +24,8 @@ type ManifestEntry = UploadManifest['entries'][number];
 
 export interface SeedRequest {
   /** The release directory, which is pinned. */
-  folder: string;
-  /** The directory to copy, relative to `folder`. */
+  releaseDir: string;
+  /** The directory to copy, relative to `releaseDir`. */
   seed: string;
   /** Set if `seed` is a single file. */
   file?: FilledVolume['file'];
@@ -44,15 +44,15 @@ const MAX_MANIFEST_BYTES = 128 * 1024 ** 2;
  * volume store is too full.
  */
 export async function copySeed(request: SeedRequest, into: string, signal: AbortSignal): Promise<void> {
-  const { folder, seed, isTenant } = request;
-  const source = request.file ? undefined : await resolveSeed(folder, seed);
+  const { releaseDir, seed, isTenant } = request;
+  const source = request.file ? undefined : await resolveSeed(releaseDir, seed);
   const options = { signal, timeoutMs: 0 };
   if (request.file) await copySourceFile({ ...request, file: request.file }, into, signal);
   if (source !== undefined) {
-    await assertCopyable(join(folder, source), into, { signal });
-    await runCommand('cp', ['--archive', '--reflink=auto', `${join(folder, source)}/.`, into], options);
+    await assertCopyable(join(releaseDir, source), into, { signal });
+    await runCommand('cp', ['--archive', '--reflink=auto', `${join(releaseDir, source)}/.`, into], options);
   }
-  const entries = await manifestEntriesIn(folder, source ?? seed);
+  const entries = await manifestEntriesIn(releaseDir, source ?? seed);
   const hasOwners = entries.some(({ uid }) => uid !== undefined);
   const users = hasOwners ? [] : await usersOfVolume(request, signal);
   const user = users.find(({ uid }) => uid !== 0);
@@ -78,7 +78,7 @@ export async function giveCopyToUser(request: SeedRequest, into: string, signal:
   const users = await usersOfVolume(request, signal);
   const user = users.find(({ uid }) => uid !== 0);
   if (user === undefined) return;
-  const hasOwners = (await manifestEntriesIn(request.folder, request.seed)).some(
+  const hasOwners = (await manifestEntriesIn(request.releaseDir, request.seed)).some(
     ({ uid }) => uid !== undefined,
   );
   if (!hasOwners || users.every(({ uid }) => uid !== 0)) await changeOwner(into, user, ['--from=+0'], signal);
@@ -91,10 +91,10 @@ const changeOwner = (root: string, { uid, gid }: NumericUser, flags: string[], s
   });
 
 /** Returns the real path of the directory relative to the release, or undefined if it is missing. */
-async function resolveSeed(folder: string, seed: string): Promise<string | undefined> {
-  const real = await ifExists(realpath(join(folder, seed)));
+async function resolveSeed(releaseDir: string, seed: string): Promise<string | undefined> {
+  const real = await ifExists(realpath(join(releaseDir, seed)));
   if (real === undefined) return undefined;
-  const inside = subpathOf(await realpath(folder), real);
+  const inside = subpathOf(await realpath(releaseDir), real);
   if (inside === undefined || inside.split('/').includes('.git') || !(await stat(real)).isDirectory())
     throw new CoveyError(
       'invalid',
@@ -108,10 +108,10 @@ async function resolveSeed(folder: string, seed: string): Promise<string | undef
 
 /** Returns the users of the services that write to a volume, or else of those that read it. */
 async function usersOfVolume(
-  { folder, volume, mountAccess }: SeedRequest,
+  { releaseDir, volume, mountAccess }: SeedRequest,
   signal: AbortSignal,
 ): Promise<NumericUser[]> {
-  const { services, volumes } = projectModelSchema.parse((await readPinnedModel(folder)) ?? {});
+  const { services, volumes } = projectModelSchema.parse((await readPinnedModel(releaseDir)) ?? {});
   const mounting = Object.values(services).flatMap((service) =>
     (service.volumes ?? [])
       .filter(({ source }) => volumes?.[source ?? '']?.name === volume)
@@ -141,11 +141,11 @@ function writableByAll(entry: ManifestEntry): ManifestEntry {
  * Returns the entries of a directory with paths relative to it, parents first. Its own path is `.`.
  * For a single file, the only entry has the file's name.
  */
-async function manifestEntriesIn(folder: string, directory: string): Promise<ManifestEntry[]> {
+async function manifestEntriesIn(releaseDir: string, directory: string): Promise<ManifestEntry[]> {
   // Only the checkout of an upload moves the manifest. A git repository may have one too.
   const text =
-    (await readReleaseFile(folder, RELEASE_MANIFEST_FILE, MAX_MANIFEST_BYTES)) ??
-    (await readReleaseFile(folder, UPLOAD_MANIFEST_FILE, MAX_MANIFEST_BYTES));
+    (await readReleaseFile(releaseDir, RELEASE_MANIFEST_FILE, MAX_MANIFEST_BYTES)) ??
+    (await readReleaseFile(releaseDir, UPLOAD_MANIFEST_FILE, MAX_MANIFEST_BYTES));
   if (text === undefined) return [];
   return parseManifest(text)
     .entries.flatMap((entry) => {

@@ -24,7 +24,7 @@ export const seedStep = defineNodeStep({
     for (const volume of volumes) {
       report(-1, volume.name);
       const request = {
-        folder,
+        releaseDir: folder,
         seed: volume.seed,
         file: volume.file,
         volume: volume.name,

@@ -137,11 +137,11 @@ async function revertAroundKeptServices(
     containers.filter(isKept),
     signal,
   );
-  const findChanged = async (isSpared: boolean) => {
+  const findChanged = async (isRetained: boolean) => {
     const changed: [string, string][] = [];
     for (const [volume, name] of Object.entries(snapshots))
       if (
-        spared.includes(volume) === isSpared &&
+        spared.includes(volume) === isRetained &&
         !(await isVolumeAtSnapshot(store, volume, name, { signal }))
       )
         changed.push([volume, name]);

@@ -48,15 +48,15 @@ export const writesStep = defineNodeStep({
 });
 
 async function formatsOfFiles(
-  folder: string,
+  releaseDir: string,
   paths: readonly string[],
 ): Promise<Record<string, DataFileFormat>> {
-  const project = (await readReleaseSettings(folder))?.settings.path ?? '';
+  const project = (await readReleaseSettings(releaseDir))?.settings.path ?? '';
   const formats: Record<string, DataFileFormat> = {};
   for (const path of paths) {
     const relative = posix.join(project, path);
-    const file = posix.join(folder, relative);
-    if ((await escapesDirectory(folder, relative)) || !(await ifExists(lstat(file)))?.isFile()) continue;
+    const file = posix.join(releaseDir, relative);
+    if ((await escapesDirectory(releaseDir, relative)) || !(await ifExists(lstat(file)))?.isFile()) continue;
     formats[path] = (await readDatabaseFormat(file)) ?? (isSqliteName(path) ? 'sqlite' : 'other');
   }
   return formats;

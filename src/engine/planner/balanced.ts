@@ -160,7 +160,7 @@ function addBuilds(steps: PlanBuilder, input: DeployInput, from: string): void {
 }
 
 function addRollingUpdate(steps: PlanBuilder, input: DeployInput, nodes: readonly string[]): void {
-  const { identity, folder, record, release, additionalSurveys } = input;
+  const { identity, releaseDir, record, release, additionalSurveys } = input;
   const { project } = identity;
   const { runningOld } = rolesOf(input);
   const services = servicesOf(record);
@@ -176,11 +176,11 @@ function addRollingUpdate(steps: PlanBuilder, input: DeployInput, nodes: readonl
     if (wasServing) addRouteAway(steps, input, node);
     if (wasServing) addStopOnNode(steps, input, node);
     const newVolumes = local.filter((full) => !additionalSurveys[node]?.volumes.includes(full));
-    steps.add(node, title, { kind: 'start', folder, project, newVolumes, services, ...only });
+    steps.add(node, title, { kind: 'start', folder: releaseDir, project, newVolumes, services, ...only });
     if (starting.length > 0)
       steps.add(node, 'wait until the containers are healthy', {
         kind: 'health',
-        folder,
+        folder: releaseDir,
         project,
         sites,
         ...only,

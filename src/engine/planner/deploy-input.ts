@@ -31,14 +31,14 @@ export interface DeployInput {
   coordinator: string;
   identity: Identity;
   /** The directory of the new release, which is the same on every node. */
-  folder: string;
+  releaseDir: string;
   /** The directory that contains all release directories. */
   root: string;
   existing: ExistingRecord | undefined;
   /** Volumes that other apps use too. They are never removed, and `existing` does not list them. */
-  spared?: readonly string[];
+  protectedVolumes?: readonly string[];
   /** Volumes that other apps write to on the new master. Their data is never replaced. */
-  ofBoth?: readonly string[];
+  jointlyWritten?: readonly string[];
   /** The record to commit. */
   record: AppRecord;
   release: Release;

@@ -143,13 +143,13 @@ function addBuild(
   input: DeployInput,
   startFirst: Exclude<ReturnType<typeof findStartFirstDeploy>, string>,
 ): string {
-  const { identity, folder, record, survey, images, prepared, data } = input;
+  const { identity, releaseDir, record, survey, images, prepared, data } = input;
   const { project } = identity;
   const { master } = record;
   const imageSource = images && images.node !== master && !input.insecure ? images.node : undefined;
   return steps.add(master, prepared ? 'pin the release to its images' : buildStepTitle(images, imageSource), {
     kind: 'build',
-    folder,
+    folder: releaseDir,
     project,
     images: survey.images,
     reuse: { ...images?.ids },
@@ -204,7 +204,7 @@ function chooseStartFirst(input: DeployInput): ReturnType<typeof findStartFirstD
 
 /** Adds the steps that stop the running release and start the new one in its place. */
 function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources['data'] {
-  const { identity, folder, record, release, survey } = input;
+  const { identity, releaseDir, record, release, survey } = input;
   const arriving = arrivingVolumes(input);
   const newVolumes = release.volumes
     .map((volume) => volume.full)
@@ -221,7 +221,7 @@ function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources[
   if (runsScript(input) && !runsInContainer) {
     steps.add(record.master, 'run update.sh', {
       kind: 'script',
-      folder,
+      folder: releaseDir,
       project: identity.project,
       ...update,
       newVolumes,

@@ -15,7 +15,7 @@ export interface DestroyInput {
   project: string;
   existing: ExistingRecord;
   /** Volumes that other apps also declare as their own. They are not removed. */
-  spared?: readonly string[];
+  protectedVolumes?: readonly string[];
   live: readonly string[];
   /** The app's current state on the master, or null if the master is lost and takes no part. */
   survey: NodeSurvey | null;
@@ -26,9 +26,9 @@ export interface DestroyInput {
  * except those of a preview.
  */
 export function planDestroy(input: DestroyInput): Plan {
-  const { project, existing, survey, spared = [] } = input;
+  const { project, existing, survey, protectedVolumes = [] } = input;
   const { name, record } = existing;
-  const retained = [...spared, ...externalVolumes(record)];
+  const retained = [...protectedVolumes, ...externalVolumes(record)];
   const steps = createPlanBuilder(input.coordinator);
   if (survey !== null) {
     const { images, running } = survey;
@@ -79,9 +79,9 @@ export function planDestroy(input: DestroyInput): Plan {
   };
 }
 
-function previewWarnings({ record }: ExistingRecord, spared: readonly string[]): Problem[] {
+function previewWarnings({ record }: ExistingRecord, protectedVolumes: readonly string[]): Problem[] {
   return (record.trial ? record.volumes : [])
-    .filter((volume) => !spared.includes(volume))
+    .filter((volume) => !protectedVolumes.includes(volume))
     .map((volume) =>
       createWarning('volume-deleted', {
         volume,
@@ -94,7 +94,7 @@ function previewWarnings({ record }: ExistingRecord, spared: readonly string[]):
 /** Warns of the volumes outside the BTRFS store. Only volumes in the store leave a snapshot. */
 function deletionWarnings(
   { existing: { record }, survey }: DestroyInput,
-  spared: readonly string[],
+  protectedVolumes: readonly string[],
 ): Problem[] {
   // Without the master, only the other nodes of a multi-node app have volumes to delete.
   if (survey === null && !record.balanced) return [];
@@ -111,7 +111,7 @@ function deletionWarnings(
   const volumes = new Set([...declared, ...Object.keys(survey?.outsideStore ?? {})]);
   return [
     ...[...volumes]
-      .filter((volume) => !spared.includes(volume))
+      .filter((volume) => !protectedVolumes.includes(volume))
       .map((volume) => deleted(`Volume ${volume} is not replicated, so it`, { volume })),
     ...(survey?.unnamed ?? record.unnamed ?? []).map((subject) =>
       deleted(`The anonymous volume at ${subject}`, { subject }),

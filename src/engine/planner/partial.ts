@@ -90,7 +90,7 @@ export function addPartialDeploy(
   input: DeployInput,
   partial: PartialDeploy,
 ): ReleaseSources['data'] {
-  const { identity, folder, record, release, survey, inMaintenance } = input;
+  const { identity, releaseDir, record, release, survey, inMaintenance } = input;
   const { before, changed, kept, startFirst, needsHold } = partial;
   const { name, project } = identity;
   const { master } = record;
@@ -114,7 +114,7 @@ export function addPartialDeploy(
       ...deploymentOf(input.root, name, project, old),
       images: survey.images,
       running: true,
-      partial: { services: namesOf(leaving), restarts: toStart(leaving, old), next: folder },
+      partial: { services: namesOf(leaving), restarts: toStart(leaving, old), next: releaseDir },
     });
     addMountCopy(steps, input);
   }
@@ -124,7 +124,7 @@ export function addPartialDeploy(
     const title = names === '' ? 'remove the old containers' : `start ${names}`;
     steps.add(master, startFirst ? `${title} alongside the old containers` : title, {
       kind: 'start',
-      folder,
+      folder: releaseDir,
       project,
       newVolumes,
       ...(record.trial && { isPreview: true }),
@@ -138,7 +138,7 @@ export function addPartialDeploy(
   }
   steps.add(master, 'wait until the containers are healthy', {
     kind: 'health',
-    folder,
+    folder: releaseDir,
     project,
     sites: upstreamsOf(record),
     known: knownGoodServices(input, newVolumes),
@@ -154,7 +154,7 @@ export function addPartialDeploy(
 /** Adds the `prepare` step. Returns whether it creates the new containers. */
 function addPrepare(
   steps: PlanBuilder,
-  { identity, folder, record }: DeployInput,
+  { identity, releaseDir, record }: DeployInput,
   { changed, kept, startFirst }: PartialDeploy,
   newVolumes: string[],
 ): boolean {
@@ -170,7 +170,7 @@ function addPrepare(
     : 'adopt the containers of the unchanged services';
   steps.add(record.master, title, {
     kind: 'prepare',
-    folder,
+    folder: releaseDir,
     project: identity.project,
     kept: namesOf(kept),
     joining,
@@ -189,13 +189,13 @@ function addSnapshot(
   { before, kept, needsHold }: PartialDeploy,
   running: string[],
 ): string {
-  const { identity, record, survey, inMaintenance, ofBoth = [] } = input;
+  const { identity, record, survey, inMaintenance, jointlyWritten = [] } = input;
   const seeded = volumesToSeed(input).map(({ name }) => name);
   const all = [...new Set([...before.record.volumes, ...record.volumes])].filter(
     (volume) => survey.volumes.includes(volume) && !seeded.includes(volume),
   );
-  const shared = all.filter((volume) => ofBoth.includes(volume));
-  const volumes = all.filter((volume) => !ofBoth.includes(volume));
+  const shared = all.filter((volume) => jointlyWritten.includes(volume));
+  const volumes = all.filter((volume) => !jointlyWritten.includes(volume));
   if (shared.length > 0)
     steps.add(
       record.master,
@@ -232,7 +232,12 @@ function hasDirectClients(
 export function addDetach(steps: PlanBuilder, input: DeployInput, { kept }: PartialDeploy): void {
   const leaving = namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'leaves'));
   if (leaving.length === 0) return;
-  const action = { kind: 'detach', folder: input.folder, project: input.identity.project, leaving } as const;
+  const action = {
+    kind: 'detach',
+    folder: input.releaseDir,
+    project: input.identity.project,
+    leaving,
+  } as const;
   steps.add(input.record.master, `disconnect ${leaving.join(', ')} from the proxies`, action);
 }
 

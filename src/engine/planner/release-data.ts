@@ -14,12 +14,12 @@ import type { SnapshotChoice } from './snapshot-choice.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
-export function arrivingVolumes({ existing, record, data, spared = [] }: DeployInput): string[] {
+export function arrivingVolumes({ existing, record, data, protectedVolumes = [] }: DeployInput): string[] {
   if (data.from === 'snapshots') return data.choices.map(({ volume }) => volume);
   if (!existing || existing.record.master === record.master) return [];
   // A failover includes shared volumes, since using a replica takes nothing away from the other
   // app.
-  const oldVolumes = [...existing.record.volumes, ...(data.from === 'replicas' ? spared : [])];
+  const oldVolumes = [...existing.record.volumes, ...(data.from === 'replicas' ? protectedVolumes : [])];
   return oldVolumes.filter((volume) => record.volumes.includes(volume));
 }
 
@@ -78,7 +78,7 @@ function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
  * undo or a rollback. Returns the ID of that step, or an empty string if there is none.
  */
 function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord): string {
-  const { identity, record, data, survey, ofBoth = [] } = input;
+  const { identity, record, data, survey, jointlyWritten = [] } = input;
   const { master } = record;
   const { project } = identity;
   const choices = data.from === 'snapshots' ? data.choices : [];
@@ -90,11 +90,11 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   // A seeded volume has nothing of the previous release, and an undo removes it.
   const seeded = volumesToSeed(input).map(({ name }) => name);
   const all = [...new Set([...old.volumes, ...record.volumes])].filter((volume) => !seeded.includes(volume));
-  const shared = all.filter((volume) => ofBoth.includes(volume));
+  const shared = all.filter((volume) => jointlyWritten.includes(volume));
   // Another app keeps writing to them, so their snapshot is only for users. No undo restores it.
   if (shared.length > 0)
     steps.add(master, 'take a snapshot of each shared volume', { kind: 'keep', volumes: shared });
-  const volumes = all.filter((volume) => !ofBoth.includes(volume));
+  const volumes = all.filter((volume) => !jointlyWritten.includes(volume));
   if (volumes.length === 0) return '';
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'snapshot', volumes, project });
   if (choices.length === 0) return from;
@@ -150,14 +150,14 @@ function addCreate(
   input: DeployInput,
   { volumes, from }: { volumes: string[]; from: string },
 ): boolean {
-  const { identity, folder, record, release, survey, update } = input;
+  const { identity, releaseDir, record, release, survey, update } = input;
   if (!survey.creates || survey.volumes.length > 0) return false;
   // The step removes its new volumes after a tolerated failure, and nothing would fill them again.
   const seeded = volumesToSeed(input).map(({ name }) => name);
   const all = release.volumes.map(({ full }) => full).filter((full) => !seeded.includes(full));
   steps.add(record.master, 'create the containers', {
     kind: 'create',
-    folder,
+    folder: releaseDir,
     project: identity.project,
     volumes,
     snapshots: {},

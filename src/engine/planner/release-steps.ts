@@ -21,7 +21,7 @@ interface ContainerScript {
 /** Lets a node fetch the commit from the master, so that it needs no access to the repository. */
 export function addFetch(
   steps: PlanBuilder,
-  { identity, folder, record, release }: DeployInput,
+  { identity, releaseDir, record, release }: DeployInput,
   node: string,
 ): void {
   const { project, repoUrl: repo, branch } = identity;
@@ -29,7 +29,7 @@ export function addFetch(
   const { commit } = release;
   const hosts = trial?.hosts;
   const settings = releaseSettingsOf(identity.name, record);
-  const fetch = { kind: 'fetch', folder, project, repo, branch, commit, from, hosts } as const;
+  const fetch = { kind: 'fetch', folder: releaseDir, project, repo, branch, commit, from, hosts } as const;
   steps.add(node, `fetch ${describeCode(commit, record.settings)} from ${from}`, {
     ...fetch,
     ...(settings && { settings }),
@@ -70,8 +70,13 @@ export function addImages(
   options: { from: string; images?: Record<string, string>; services?: string[] },
   suffix?: string,
 ): string {
-  const { folder, identity, record } = input;
-  const common = { folder, project: identity.project, giver: record.master, ...pinningFieldsOf(record) };
+  const { releaseDir, identity, record } = input;
+  const common = {
+    folder: releaseDir,
+    project: identity.project,
+    giver: record.master,
+    ...pinningFieldsOf(record),
+  };
   const build = { kind: 'build', ...common, images: {}, reuse: {}, ...options } as const;
   return steps.add(node, imageTransferTitle(input), build, suffix);
 }
@@ -116,7 +121,7 @@ export function addStart(
     script,
   }: { newVolumes: string[]; known: KnownServiceImages; script: ContainerScript | undefined },
 ): void {
-  const { identity, folder, record, existing } = input;
+  const { identity, releaseDir, record, existing } = input;
   const { name, project } = identity;
   const { master } = record;
   const registered = existing?.record.master === master ? existing.record : undefined;
@@ -129,7 +134,7 @@ export function addStart(
   };
   const start = {
     kind: 'start',
-    folder,
+    folder: releaseDir,
     project,
     newVolumes,
     ...(record.trial && { isPreview: true }),
@@ -139,7 +144,8 @@ export function addStart(
     addStartupHold(steps, input);
   const failover = resumesRunningCode(input) && { isFailover: true };
   steps.add(master, title, { ...start, ...inherits, ...only, ...created, ...failover });
-  if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
+  if (script)
+    steps.add(master, `run ${script.script}`, { kind: 'inside', folder: releaseDir, project, ...script });
   const sites = upstreamsOf(record);
   if (!isStopped)
     steps.add(
@@ -147,7 +153,7 @@ export function addStart(
       failover ? 'wait for the containers to start' : 'wait until the containers are healthy',
       {
         kind: 'health',
-        folder,
+        folder: releaseDir,
         project,
         sites,
         known,
@@ -198,21 +204,25 @@ export function addCleanupOn(
   node: string,
   options: { stays: boolean; everything: boolean; volumes: string[]; isOut: boolean },
 ): void {
-  const { identity, folder, existing, record } = input;
+  const { identity, releaseDir, existing, record } = input;
   const staying = perNodeVolumesOn(node, record);
-  const spared = [...(input.spared ?? []), ...externalVolumes(existing?.record, record), ...staying];
+  const retained = [
+    ...(input.protectedVolumes ?? []),
+    ...externalVolumes(existing?.record, record),
+    ...staying,
+  ];
   const { name, project } = identity;
   const { stays, everything, volumes, isOut } = options;
   steps.add(node, isOut ? 'remove the app from this node' : 'clean up the previous release', {
     kind: 'clear',
-    folder: stays ? folder : '',
+    folder: stays ? releaseDir : '',
     project,
     name,
     everything,
     volumes,
     leftTo: '',
     past: stays && existing ? pastDirectoriesAfter(input, existing.record) : [],
-    ...(spared.length > 0 && { spared }),
+    ...(retained.length > 0 && { spared: retained }),
     ...(everything && { copies: true }),
     ...clearScopeOf(record),
   });

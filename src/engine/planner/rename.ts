@@ -170,10 +170,10 @@ function addOldNameRemoval(
   { copied, pushed }: { copied: string[]; pushed: Record<string, string> },
 ): void {
   const { master, slave, owner } = old;
-  const spared = [
+  const retained = [
     ...deploy.release.volumes.map(({ full }) => full),
     ...externalVolumes(old),
-    ...(deploy.spared ?? []),
+    ...(deploy.protectedVolumes ?? []),
   ];
   // The slave comes first, because a failover needs its snapshots under the new name.
   for (const node of new Set([slave ?? master, master, ...nodes]))
@@ -182,7 +182,7 @@ function addOldNameRemoval(
       ...rename,
       pushed,
       copied: node === master ? copied : [],
-      spared,
+      spared: retained,
       ...clearScopeOf(old),
     });
   steps.add(master, `remove the secrets of ${rename.from}`, {

@@ -73,10 +73,13 @@ export function startFirstUnavailableWarning({ release, comparison }: DeployInpu
 }
 
 /** Returns whether the release neither creates nor drops a volume. */
-function hasSameVolumes(old: AppRecord, { record, release, survey, spared = [] }: DeployInput): boolean {
+function hasSameVolumes(
+  old: AppRecord,
+  { record, release, survey, protectedVolumes = [] }: DeployInput,
+): boolean {
   const [before, after] = [old, record].map(({ volumes }) =>
     volumes
-      .filter((volume) => !spared.includes(volume))
+      .filter((volume) => !protectedVolumes.includes(volume))
       .toSorted()
       .join(' '),
   );
@@ -105,11 +108,11 @@ export function addStartFirst(
   input: DeployInput,
   startFirst: StartFirstDeploy,
 ): ReleaseSources['data'] {
-  const { identity, folder, record, survey } = input;
+  const { identity, releaseDir, record, survey } = input;
   const { before } = startFirst;
   const { name, project } = identity;
   const { master, volumes } = record;
-  const deployment = { folder, project };
+  const deployment = { folder: releaseDir, project };
   const keep = { kind: 'keep', volumes } as const;
   const snapshotStep = volumes.length > 0 ? steps.add(master, 'take a snapshot of each volume', keep) : '';
   const existingServices = new Set(survey.containers.map(({ service }) => service));

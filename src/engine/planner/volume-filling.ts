@@ -36,10 +36,10 @@ type RunningMount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number]
 
 /** Returns the volumes that neither exist on the master nor get their data from a snapshot or a node. */
 export function newDataVolumes(input: DeployInput): NewDataVolume[] {
-  const { existing, record, release, survey, data, spared = [] } = input;
+  const { existing, record, release, survey, data, protectedVolumes = [] } = input;
   const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
   // A failover also restores the volumes that the app shares with others.
-  const shared = data.from === 'replicas' ? spared : [];
+  const shared = data.from === 'replicas' ? protectedVolumes : [];
   const taken = [...survey.volumes, ...restored, ...shared, ...(existing?.record.volumes ?? [])];
   const paths = release.summary?.paths ?? [];
   return paths.flatMap((path) => {
@@ -161,10 +161,10 @@ export function volumesToSeed(input: DeployInput): (FilledVolume & { seed: strin
 
 /** Adds the step that fills new volumes from the source. The previous release may still be running. */
 export function addSeed(steps: PlanBuilder, input: DeployInput): void {
-  const { folder, record } = input;
+  const { releaseDir, record } = input;
   const volumes = volumesToSeed(input);
   if (volumes.length === 0) return;
-  const action = { kind: 'seed', folder, volumes, isTenant: Boolean(record.owner) } as const;
+  const action = { kind: 'seed', folder: releaseDir, volumes, isTenant: Boolean(record.owner) } as const;
   steps.add(record.master, 'fill the new volumes from the source', action);
 }
 
@@ -173,7 +173,7 @@ export function addSeed(steps: PlanBuilder, input: DeployInput): void {
  * then. The step is also needed without a copy, because its undo brings back anonymous volumes.
  */
 export function addMountCopy(steps: PlanBuilder, input: DeployInput): void {
-  const { folder, identity, record, survey } = input;
+  const { releaseDir, identity, record, survey } = input;
   const { project } = identity;
   const volumes = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? [{ ...volume, ...copy }] : []));
   const anonymous = (survey.mounted ?? []).flatMap(({ imageId, mounts, ...container }) => {
@@ -188,7 +188,7 @@ export function addMountCopy(steps: PlanBuilder, input: DeployInput): void {
   const title = volumes.length > 0 ? 'copy the data into its new volumes' : 'record the anonymous volumes';
   steps.add(record.master, title, {
     kind: 'copy',
-    folder,
+    folder: releaseDir,
     project,
     volumes,
     anonymous,

@@ -46,7 +46,7 @@ export function destroyHandler(deps: EngineContext): StreamHandler<DestroyReques
             root: deps.deployRoot,
             project,
             existing: withoutOthersVolumes(existing, others),
-            spared: protectedVolumes([record], others),
+            protectedVolumes: protectedVolumes([record], others),
             live,
             survey,
           });

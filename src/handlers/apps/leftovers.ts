@@ -35,7 +35,7 @@ export async function removeLeftovers(deps: EngineContext, app: string, signal: 
       readable.filter((each) => each !== existing),
     );
     const { record } = withoutOthersVolumes(existing, others);
-    const spared = [
+    const retained = [
       ...protectedVolumes([existing.record], others),
       ...externalVolumes(existing.record),
       ...perNodeVolumesOn(node, existing.record),
@@ -59,7 +59,7 @@ export async function removeLeftovers(deps: EngineContext, app: string, signal: 
       leftTo: record.master,
       copies: true,
       past: isSlave ? rollbackDirectoriesOf(app, record, releases) : [],
-      ...(spared.length > 0 && { spared }),
+      ...(retained.length > 0 && { spared: retained }),
       ...clearScopeOf(record),
     });
     const hasNoRole = !isSlave && !additionalNodes(record).includes(node);

@@ -122,8 +122,8 @@ async function inspectApp(
 ) {
   const { master, commit = '' } = record;
   const project = projectOf(name);
-  const folder = deployDirectory(deps.deployRoot, name, record);
-  const inspect = { kind: 'inspect', folder, project, commit, isOld: true } as const;
+  const releaseDir = deployDirectory(deps.deployRoot, name, record);
+  const inspect = { kind: 'inspect', folder: releaseDir, project, commit, isOld: true } as const;
   const title = `read the release of ${name}`;
   const release = releaseSchema.parse(await operation.prepare(master, title, inspect, source));
   const volumes = release.volumes.map((volume) => volume.full);

@@ -100,8 +100,8 @@ export function followHandler({
       return { ...baseReply, ...(updated && replyFieldsOf(updated)) };
     }
     const hours = parseHoursChange(request.notBetween, request.zone);
-    const trials = parsePreviewLifetimeChange(request.trials);
-    if (trials && record.trial)
+    const previewLifetime = parsePreviewLifetimeChange(request.trials);
+    if (previewLifetime && record.trial)
       throw new CoveyError('invalid', `${app} is a preview, so it cannot have previews of its own.`, {
         hint: `Run the command for the original app, ${record.trial.of}.`,
       });
@@ -133,7 +133,7 @@ export function followHandler({
       asked: nextRequestTime(before),
       ...(hours !== undefined && { hours: hours ?? undefined }),
       ...(report !== undefined && { report: report ?? undefined, reportError: undefined }),
-      ...(trials !== undefined && { trials: trials ?? undefined }),
+      ...(previewLifetime !== undefined && { trials: previewLifetime ?? undefined }),
       ...(webhookSecret && { webhook: { key: webhookSecret.key, id } }),
     }));
     logger.info({ app, by: caller.name }, 'Automatic deploys were enabled for the app');

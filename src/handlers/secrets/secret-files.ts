@@ -274,7 +274,7 @@ export function createSecretFiles(deps: {
   }
 
   return {
-    folder: directory,
+    directory,
     variables,
     check: {
       name: 'secrets',

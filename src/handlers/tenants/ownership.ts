@@ -26,11 +26,11 @@ export interface AppOwner extends Tenant {
 export function appWithOwnerOf(deploy: {
   existing: ExistingRecord | undefined;
   records: AppRecords;
-  spec: { trial?: { of: string } | undefined };
+  spec: { preview?: { of: string } | undefined };
 }): ExistingRecord | undefined {
   const { existing, records, spec } = deploy;
   if (existing) return tenantOriginalOf(existing, records.readable) ?? existing;
-  return records.readable.find(({ name }) => name === spec.trial?.of);
+  return records.readable.find(({ name }) => name === spec.preview?.of);
 }
 
 /**

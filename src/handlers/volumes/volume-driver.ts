@@ -44,7 +44,7 @@ export function startVolumeDriver(
   const mayMount = createMountCheck(store, mounts);
   const mayCreate = createVolumeCreationCheck({ store, mounts, remakes, replicaOn }, driver.name);
   return serveVolumeDriver(driver.name, createVolumeDriver({ store, log: logger, mayMount, mayCreate }), {
-    folder: driver.pluginDir,
+    directory: driver.pluginDir,
   });
 }
 

@@ -62,11 +62,11 @@ export function createWebUiServer(deps: {
   signOut?: (id: string, signal: AbortSignal) => Promise<void>;
   logger: Logger;
   handleGitWebhook: HandleGitWebhook;
-  folder?: URL;
+  directory?: URL;
   limits?: typeof UNAUTHENTICATED_LIMITS;
 }): WebUiServer {
   const { node, ca, listens, access, logger, handleGitWebhook } = deps;
-  const { folder: assetsDir = ASSETS_DIR, limits = UNAUTHENTICATED_LIMITS } = deps;
+  const { directory: assetsDir = ASSETS_DIR, limits = UNAUTHENTICATED_LIMITS } = deps;
   const { isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
   const attempts = createLoginAttemptLimiter();
   const warn = createThrottledWarn(logger);

@@ -30,7 +30,7 @@ export interface ReconcileSituation {
   containers: readonly Container[];
   /** The app's replicated volumes that are live on this node. */
   volumes: readonly string[];
-  folders: readonly string[];
+  releaseDirs: readonly string[];
   /** The app runs on several nodes, and this one has been taken out of load balancing. */
   isOut: boolean;
   /**
@@ -342,12 +342,17 @@ function isAsRecorded(
  * An operation removes its own directories, unless its journal was lost with Consul's data.
  */
 function hasUnusedReleaseDirs(situation: ReconcileSituation, { name, record }: RecordedApp): boolean {
-  const { deployRoot, isCurrent, containers, folders } = situation;
+  const { deployRoot, isCurrent, containers, releaseDirs } = situation;
   const recordedDir = deployDirectory(deployRoot, name, record);
-  if (!isCurrent || record.commit === undefined || folders.length < 2 || !folders.includes(recordedDir))
+  if (
+    !isCurrent ||
+    record.commit === undefined ||
+    releaseDirs.length < 2 ||
+    !releaseDirs.includes(recordedDir)
+  )
     return false;
   // Compose reuses an unchanged container in a redeploy, so its directory may no longer exist.
-  const others = folders.filter((folder) => folder !== recordedDir);
+  const others = releaseDirs.filter((releaseDir) => releaseDir !== recordedDir);
   const usesOther = (container: Container) =>
     others.some((dir) => container.workingDir === dir || mountsDirectory(container, dir));
   return containers.length > 0 && !containers.some(usesOther);
@@ -355,10 +360,10 @@ function hasUnusedReleaseDirs(situation: ReconcileSituation, { name, record }: R
 
 /** Returns true if there are directories to remove. A slave keeps its only one, of any release. */
 function hasOldReleaseDirs(
-  { node, folders }: ReconcileSituation,
+  { node, releaseDirs }: ReconcileSituation,
   { slave }: AppRecord,
   recordedDir: string,
 ): boolean {
-  if (slave !== node) return folders.length > 0;
-  return folders.length > 1 && folders.includes(recordedDir);
+  if (slave !== node) return releaseDirs.length > 0;
+  return releaseDirs.length > 1 && releaseDirs.includes(recordedDir);
 }

@@ -41,7 +41,7 @@ export interface LocalAppResources {
   volumes: ReadonlySet<string>;
   /** For each volume, the apps that own it or write to it on this node. */
   writers: ReadonlyMap<string, readonly string[]>;
-  folders: (app: string) => string[];
+  releaseDirs: (app: string) => string[];
   /** When the machine booted, in Unix milliseconds. */
   bootedAt: number;
 }
@@ -60,7 +60,7 @@ export async function scanLocalResources(
     containers: Map.groupBy(containers, (container) => container.project),
     volumes: new Set(await store.list()),
     writers: volumeWritersOn(node, recordedAppsIn(view)),
-    folders: await deployments(),
+    releaseDirs: await deployments(),
     bootedAt: Date.now() - uptime() * 1000,
   };
 }
@@ -101,7 +101,7 @@ export async function buildReconcileSituation(
     volumes: (recorded?.record.volumes ?? []).filter(
       (volume) => local.volumes.has(volume) && isRelevant(volume),
     ),
-    folders: local.folders(name),
+    releaseDirs: local.releaseDirs(name),
     isOut: 'out' in (view.balance?.get(name) ?? {}),
     hasRelease: !loopState.isCurrent || !recorded || (await deps.releases.isHere(recorded)),
     isForbidden: lease.forbids(name),

@@ -207,11 +207,11 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       const all = decision.containers ?? (await deps.engine.containers({ project, signal }));
       await stop(name, all, decision.why, signal);
     } else if (record) {
-      const folder = deployDirectory(deps.deployRoot, name, record);
+      const releaseDir = deployDirectory(deps.deployRoot, name, record);
       const underscores = hasUnderscores(project, record);
-      const release = { folder, project, underscores, ...onlyRunningField(record) };
+      const release = { folder: releaseDir, project, underscores, ...onlyRunningField(record) };
       if (decision.verdict === 'resume') {
-        const isWaiting = (container: Container) => isNeverStarted(container, folder);
+        const isWaiting = (container: Container) => isNeverStarted(container, releaseDir);
         const onLine = (line: string) => logger.info({ app: name }, `Dependencies are ready: ${line}`);
         await startUnblockedContainers(deps, release, { signal, onLine, isWaiting, waitMs: 0 });
         return;

@@ -86,10 +86,10 @@ export async function expectEverywhere(
  * Returns the app's resources on a node, and the responses that a client gets through that node.
  */
 async function inspectNode(app: AcceptanceApp, node: NodeName, exists: boolean) {
-  const { containers, staging, folders } = await resourcesOn(app, node);
+  const { containers, staging, releaseDirs } = await resourcesOn(app, node);
   const commitOf = (directory: string) =>
     must(node, 'git', '-C', `/deploy/${directory}`, 'rev-parse', 'HEAD');
-  const commits = (await Promise.all(folders.map(commitOf))).map((commit) => commit.trim());
+  const commits = (await Promise.all(releaseDirs.map(commitOf))).map((commit) => commit.trim());
   const volumes = (await must(node, 'ls', '-A', VOLUMES))
     .split('\n')
     .filter((it) => it.includes(app.project));
@@ -104,7 +104,7 @@ async function inspectNode(app: AcceptanceApp, node: NodeName, exists: boolean) 
   return {
     containers,
     staging,
-    folders,
+    releaseDirs,
     commits,
     volumes,
     data: await Promise.all(volumes.map((volume) => notesIn(node, volume))),
@@ -127,7 +127,7 @@ function expectedOn(
   return {
     containers: isMaster ? 1 : 0,
     staging: [],
-    folders: hasDirectory ? [`${app.name}-${deployId}`] : [],
+    releaseDirs: hasDirectory ? [`${app.name}-${deployId}`] : [],
     commits: hasDirectory ? [expected.commit] : [],
     volumes: hasData ? [`${app.project}_data`] : [],
     data: hasData ? [expected.notes] : [],

@@ -7,7 +7,7 @@ import { ensureImages } from '../../../lab/host/images.ts';
 import { requestSite } from '../../../lab/http-client.ts';
 import { images } from '../../../lab/settings.ts';
 import { CLOUD_NETWORK, type FirewallRule } from '../../../lab/systemd/cloud.ts';
-import { folder } from '../../integration/peer/installed.ts';
+import { tempDir } from '../../integration/peer/installed.ts';
 import { type AcmeCa, startPebble } from '../../integration/proxy/acme-ca.ts';
 import {
   addresses,
@@ -142,7 +142,7 @@ it("`domain check` passes, and names a port that the cloud's firewall closes", a
 it('a CI job deploys with a token that cannot run commands or destroy the app', async () => {
   await must(['user', 'add', 'ci', '--role', 'operator']);
   const { stdout: token } = await covey(['token', 'add', 'ci', '--deploy', 'book']);
-  const env = { HOME: join(folder, 'runner'), COVEY_TOKEN: token, COVEY_PEERS: addresses.server3 };
+  const env = { HOME: join(tempDir, 'runner'), COVEY_TOKEN: token, COVEY_PEERS: addresses.server3 };
   const web = { ports: ['8000:8000'], environment: { RELEASE: 'from-ci' } };
   await writeProject(guestbook(web, { volumes: { data: {} } }));
   await must(['up', '--name', 'book', '--yes', '--wait'], { env });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { requestSite } from '../../../lab/http-client.ts';
 import { isMachineReachable } from '../../../src/rpc/reachability.ts';
-import { folder } from '../../integration/peer/installed.ts';
+import { tempDir } from '../../integration/peer/installed.ts';
 import {
   addresses,
   covey,
@@ -339,7 +339,7 @@ it('`cluster uninstall` removes everything except the data', async () => {
   expect(files).toContain('PG_VERSION');
   // PostgreSQL removes this file in a clean shutdown.
   expect(files).not.toContain('postmaster.pid');
-  const home = join(folder, 'home/.covey');
+  const home = join(tempDir, 'home/.covey');
   const local = await readdir(home, { recursive: true });
   expect(local.filter((path) => /[.](key|pem|env)$/.test(path))).toEqual([]);
   expect(

@@ -9,7 +9,7 @@ import { build } from '../../../lab/host/build.ts';
 import { requestSite } from '../../../lab/http-client.ts';
 import { root, type ServerRelease } from '../../../lab/settings.ts';
 import { createSystemdMachines, type SystemdMachines } from '../../../lab/systemd/machines.ts';
-import { folder, install, pack, useInstallDirectory } from '../../integration/peer/installed.ts';
+import { install, pack, tempDir, useInstallDirectory } from '../../integration/peer/installed.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { freePort } from '../../support/free-port.ts';
 import { startClient } from '../node-loss/client.ts';
@@ -30,8 +30,8 @@ export function useServers(releases: ServerRelease[], { isCloud = false } = {}):
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());
     installed = await install(await pack(), 'laptop');
-    for (const name of ['machines', 'book']) await mkdir(join(folder, name));
-    machines = await createSystemdMachines(join(folder, 'machines'), console.error, { isCloud });
+    for (const name of ['machines', 'book']) await mkdir(join(tempDir, name));
+    machines = await createSystemdMachines(join(tempDir, 'machines'), console.error, { isCloud });
     for (const [index, name] of SERVERS.entries())
       addresses[name] = await machines.add(name, releases[index]);
     const hostAddress = await inspect('network', machines.network, '{{(index .IPAM.Config 0).Gateway}}');
@@ -79,21 +79,21 @@ export const guestbook = (web: object, top: object): string =>
     ...top,
   });
 
-export const writeProject = (compose: string) => writeFile(join(folder, 'book/compose.yaml'), compose);
+export const writeProject = (compose: string) => writeFile(join(tempDir, 'book/compose.yaml'), compose);
 
 /** Runs the installed CLI in the project's directory, and logs the output of `covey cluster`. */
 export function covey(args: string[], { program = installed, input = '', env = {} } = {}) {
   const subprocess = execa(join(program, 'bin/covey'), args, {
     env: {
       PATH: `${machines.programs}:${process.env.PATH}`,
-      HOME: join(folder, 'home'),
+      HOME: join(tempDir, 'home'),
       DOCKER_CONFIG: dockerConfig,
       ...env,
     },
     extendEnv: false,
     reject: false,
     input,
-    cwd: join(folder, 'book'),
+    cwd: join(tempDir, 'book'),
     all: true,
   });
   if (args[0] === 'cluster') subprocess.all.on('data', (chunk) => process.stderr.write(chunk));

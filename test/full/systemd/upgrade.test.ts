@@ -7,7 +7,7 @@ import { RELEASES } from '../../../lab/releases.ts';
 import { pipe, run } from '../../../lab/run.ts';
 import { images, serviceImages } from '../../../lab/settings.ts';
 import { version } from '../../../src/lib/version.ts';
-import { folder, install } from '../../integration/peer/installed.ts';
+import { install, tempDir } from '../../integration/peer/installed.ts';
 import {
   addresses,
   covey,
@@ -49,8 +49,8 @@ const installRelease = () =>
     const tags = serviceImages(await readFile(join(checkout, 'docker-compose.yml'), 'utf8'));
     for (const [service, tag] of Object.entries(tags)) await machines.mirror(images[service], tag);
     await run(['npm', 'ci', '--ignore-scripts', '--no-audit'], { cwd: checkout });
-    const output = await run(['npm', 'pack', '--pack-destination', folder], { cwd: checkout });
-    return install(join(folder, output.split('\n').at(-1)), 'release');
+    const output = await run(['npm', 'pack', '--pack-destination', tempDir], { cwd: checkout });
+    return install(join(tempDir, output.split('\n').at(-1)), 'release');
   });
 
 beforeAll(async () => {

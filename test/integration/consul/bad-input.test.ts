@@ -24,7 +24,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'covey-bad-input-'));
   const optional = { serf_wan: await freePort(), dns: await freePort(), grpc: await freePort() };
   await writeFile(join(directory, 'ports.json'), JSON.stringify({ ports: optional }));
-  consul = await startConsul({ folder: directory });
+  consul = await startConsul({ directory });
   const portOf = (address: string) => Number(address.split(':')[1]);
   ports = { ...optional, http: consul.port, server: portOf(consul.server), serf_lan: portOf(consul.lan) };
 });

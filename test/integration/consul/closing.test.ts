@@ -72,7 +72,7 @@ it('a cluster accepts writes throughout while it is secured node by node', async
     await writeConfig(name, 'open', { encrypt: '', gossip: '' });
     // Server certificates contain the name of the datacenter, so use a custom one.
     await writeFile(join(dirOf(name), 'own.hcl'), 'primary_datacenter = "paris"\ndatacenter = "Paris"\n');
-    servers.push(await startConsul({ node: name, expect: 3, folder: dirOf(name) }));
+    servers.push(await startConsul({ node: name, expect: 3, directory: dirOf(name) }));
   }
   const kvs = servers.map(({ client }) => createKv(client));
   const hasLeader = async () => {

@@ -8,7 +8,7 @@ import { isPinnedRelease, writePinnedModel } from '../../../src/docker/compose/r
 import { runCommand } from '../../../src/lib/command.ts';
 import { writeIfChanged } from '../../../src/lib/files.ts';
 import { createReleaseDir } from '../../../src/lib/release-dirs.ts';
-import { commit, folder, git, repo, useRepo } from '../git/git-repo.ts';
+import { commit, git, repo, tempDir, useRepo } from '../git/git-repo.ts';
 
 useRepo();
 // xfs_io can shut down a file system as a power cut does. It also works on ext4.
@@ -50,7 +50,7 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
   it.each(['written', 'lost'] as const)(
     'a release directory is complete, with the journal %s',
     async (journal) => {
-      const from = path.join(folder, 'from');
+      const from = path.join(tempDir, 'from');
       const first = await commit('one');
       await git.checkout(repo, 'master', first, from);
       const second = await commit('two');

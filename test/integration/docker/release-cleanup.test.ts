@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/docker/release-cleanup.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo } from '../git/git-repo.ts';
+import { bare, commit, git, inWork, repo, tempDir, useRepo } from '../git/git-repo.ts';
 
 useRepo();
 const { signal } = new AbortController();
@@ -11,11 +11,11 @@ const { signal } = new AbortController();
 /** Creates a checkout with a submodule and files that the app wrote. Returns it with its commit. */
 async function createUsedRelease(): Promise<{ dir: string; at: string }> {
   await commit('library');
-  const library = path.join(folder, 'library.git');
+  const library = path.join(tempDir, 'library.git');
   await runCommand('git', ['clone', '-q', '--bare', bare, library]);
   await inWork('submodule', 'add', '-q', `file://${library}`, 'lib');
   const at = await commit('app');
-  const dir = path.join(folder, 'deploy', 'app-1');
+  const dir = path.join(tempDir, 'deploy', 'app-1');
   await git.checkout(repo, 'master', null, dir);
   await mkdir(path.join(dir, 'data'));
   for (const file of ['data/big', '.env', 'file', 'lib/file'])
@@ -65,7 +65,7 @@ it('replaces an existing archive if a release is archived again', async () => {
 it('fails to restore a release with a missing submodule, and names it instead of fetching it', async () => {
   const { dir, at } = await createUsedRelease();
   await rm(path.join(dir, '.git', 'modules'), { recursive: true });
-  const restored = path.join(folder, 'back');
+  const restored = path.join(tempDir, 'back');
   await expect(
     git.restore(path.join(dir, '.git'), { branch: 'master', commit: at }, restored),
   ).rejects.toMatchObject({
@@ -76,8 +76,8 @@ it('fails to restore a release with a missing submodule, and names it instead of
 
 it("runs no command that a container has added to git's configuration or hooks", async () => {
   const { dir, at } = await createUsedRelease();
-  const marker = path.join(folder, 'ran');
-  const program = path.join(folder, 'program');
+  const marker = path.join(tempDir, 'ran');
+  const program = path.join(tempDir, 'program');
   await writeFile(program, `#!/bin/sh\ntouch '${marker}'\ncat\n`, { mode: 0o755 });
   const settings = ['core.fsmonitor', 'filter.any.clean', 'filter.any.smudge', 'uploadpack.packObjectsHook'];
   for (const each of [dir, path.join(dir, 'lib')]) {
@@ -92,14 +92,14 @@ it("runs no command that a container has added to git's configuration or hooks",
   }
   await runCommand('git', ['status'], { cwd: dir });
   await rm(marker); // This proves that the injected commands normally run.
-  await git.restore(path.join(dir, '.git'), { branch: 'master', commit: at }, path.join(folder, 'back'));
+  await git.restore(path.join(dir, '.git'), { branch: 'master', commit: at }, path.join(tempDir, 'back'));
   await removeOldReleaseDirs(path.dirname(dir), 'app', { keep: '', past: ['app-1'] }, signal);
   await expect(lstat(marker)).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
 it('does not fetch a missing commit from a remote that a container has configured', async () => {
   const { dir } = await createUsedRelease();
-  const marker = path.join(folder, 'ran');
+  const marker = path.join(tempDir, 'ran');
   const settings = {
     'core.repositoryFormatVersion': '1',
     'extensions.partialClone': 'any',

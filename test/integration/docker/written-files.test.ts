@@ -22,7 +22,7 @@ import { fetchStep } from '../../../src/engine/actions/fetch.ts';
 import { undoRemarksOf } from '../../../src/engine/actions/volume-undo.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import type { StepFakes } from '../../support/steps.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo, work } from '../git/git-repo.ts';
+import { bare, commit, git, inWork, repo, tempDir, useRepo, work } from '../git/git-repo.ts';
 
 useRepo();
 const { signal } = new AbortController();
@@ -31,7 +31,7 @@ let dir: string;
 let savedDir: string;
 
 beforeEach(() => {
-  root = path.join(folder, 'deploy');
+  root = path.join(tempDir, 'deploy');
   dir = path.join(root, 'app-1');
   savedDir = path.join(root, '.written', 'app-1');
 });
@@ -161,8 +161,8 @@ describe('removing a release directory', () => {
   it('saves files written in submodules and in nested submodules', async () => {
     for (const name of ['inner', 'outer']) {
       await commit(name);
-      await cp(bare, path.join(folder, `${name}.git`), { recursive: true });
-      await inWork('submodule', 'add', '-q', `file://${folder}/${name}.git`, `${name}-lib`);
+      await cp(bare, path.join(tempDir, `${name}.git`), { recursive: true });
+      await inWork('submodule', 'add', '-q', `file://${tempDir}/${name}.git`, `${name}-lib`);
     }
     await checkOutRelease({ 'index.php': 'one' });
     const written = { 'outer-lib/new': 'n', 'outer-lib/inner-lib/file': 'changed', 'inner-lib/data/x': 'x' };
@@ -233,7 +233,7 @@ describe('removing a release directory that involves other file systems', () => 
 
   it('leaves a directory that contains a mount point untouched, and reports the mount', async () => {
     await checkOutRelease({ 'uploads/.gitkeep': '', page: 'one' });
-    const share = path.join(folder, 'share');
+    const share = path.join(tempDir, 'share');
     await write({ '.gitkeep': '', photo: 'p' }, share);
     const at = path.join(dir, 'uploads');
     await mount(share, at);
@@ -246,7 +246,7 @@ describe('removing a release directory that involves other file systems', () => 
   it('leaves written files in the directory if they cannot be moved', async () => {
     await checkOutRelease({ page: 'one' });
     await write({ photo: 'p' });
-    await mount(path.join(folder, 'elsewhere'), path.join(root, '.written'));
+    await mount(path.join(tempDir, 'elsewhere'), path.join(root, '.written'));
     expect(await remove()).toEqual([{ place: dir }]);
     expect(await content(dir)).toEqual({ photo: 'p' });
   });
@@ -254,10 +254,10 @@ describe('removing a release directory that involves other file systems', () => 
 
 it('does not follow a symlink that replaced a directory or a submodule when removing a release', async () => {
   await commit('library');
-  await cp(bare, path.join(folder, 'library.git'), { recursive: true });
-  await inWork('submodule', 'add', '-q', `file://${folder}/library.git`, 'lib');
+  await cp(bare, path.join(tempDir, 'library.git'), { recursive: true });
+  await inWork('submodule', 'add', '-q', `file://${tempDir}/library.git`, 'lib');
   await checkOutRelease({ 'conf/a': 'same' });
-  const elsewhere = path.join(folder, 'elsewhere');
+  const elsewhere = path.join(tempDir, 'elsewhere');
   await mkdir(elsewhere);
   for (const each of ['conf', 'lib']) {
     await rename(path.join(dir, each), path.join(elsewhere, each));

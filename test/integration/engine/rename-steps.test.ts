@@ -134,9 +134,9 @@ volumes:
   await inApp('echo one > /cache/row; echo two > /box/row');
   const [old] = await engine.containers({ project });
   const anonymous = old?.mounts.find(({ target }) => target === '/box')?.name ?? '';
-  const folder = (await engine.localVolume(`${project}_cache`))?.folder ?? '';
-  await runCommand('chown', ['--recursive', '999:998', folder]);
-  await runCommand('chmod', ['700', folder]);
+  const directory = (await engine.localVolume(`${project}_cache`))?.mountpoint ?? '';
+  await runCommand('chown', ['--recursive', '999:998', directory]);
+  await runCommand('chmod', ['700', directory]);
   await engine.stopContainer(old?.id ?? '');
   const copy = [...anonymous].reverse().join('');
   const local = { [`${project}_cache`]: `${to}_cache`, [anonymous]: copy };
@@ -150,7 +150,7 @@ volumes:
   await finish(to, Object.keys(local));
 
   expect(await inApp('cat /cache/row /box/row')).toBe('one\ntwo');
-  const copied = (await engine.localVolume(`${to}_cache`))?.folder ?? '';
+  const copied = (await engine.localVolume(`${to}_cache`))?.mountpoint ?? '';
   const { stdout } = await runCommand('stat', ['--format', '%u:%g %a', copied, `${copied}/row`]);
   expect(stdout.trim()).toBe('999:998 700\n999:998 644');
   expect(await engine.volumes({ project: to })).toEqual([`${to}_cache`]);

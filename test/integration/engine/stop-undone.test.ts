@@ -15,14 +15,14 @@ const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
 const options = { signal, report: () => undefined, mandate: { app: 'foo', fence: 1, operation: 'o' } };
 let compose: ReturnType<typeof createCompose>;
-let folder: string;
+let directory: string;
 let project: string;
 
 beforeAll(async () => {
   compose = createCompose(await dockerTools());
 }, 300_000);
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-undone-'));
+  directory = await mkdtemp(path.join(tmpdir(), 'covey-undone-'));
   project = `coveytest${randomBytes(3).toString('hex')}`;
   await startWith('4s');
 });
@@ -36,17 +36,17 @@ async function startWith(grace: string): Promise<void> {
     restart: unless-stopped
     stop_grace_period: ${grace}
 `;
-  await writeFile(path.join(folder, 'compose.yml'), file);
-  await compose.up(folder, project, { signal });
+  await writeFile(path.join(directory, 'compose.yml'), file);
+  await compose.up(directory, project, { signal });
 }
 afterEach(async () => {
-  await compose.down(folder, project);
-  await rm(folder, { recursive: true });
+  await compose.down(directory, project);
+  await rm(directory, { recursive: true });
 }, 120_000);
 
 const container = async () => (await engine.containers({ project, signal }))[0];
 const actions = () => actionsWith({ compose, engine, dockerConfig: '' } as unknown as StepFakes);
-const action = (): Action => ({ kind: 'stop', folder, project, images: {}, running: true });
+const action = (): Action => ({ kind: 'stop', folder: directory, project, images: {}, running: true });
 const stoppingIds = () => engine.stoppingContainers(project, { signal });
 
 /** Asserts that the container is running, was restarted, and has no stop in progress. */

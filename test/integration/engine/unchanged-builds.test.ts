@@ -36,8 +36,8 @@ const variables = {
 /** Creates a running release, and the same source with another value of VALUE. */
 async function createReleases(files: Record<string, string>) {
   const compose = createCompose({ dockerConfig, driver, variables, env: { COMPOSE_BAKE: 'false' } });
-  const [before, folder] = [path.join(dir, 'one'), path.join(dir, 'two')];
-  for (const each of [before, folder]) {
+  const [before, directory] = [path.join(dir, 'one'), path.join(dir, 'two')];
+  for (const each of [before, directory]) {
     await mkdir(path.join(each, '.git'), { recursive: true });
     for (const [name, text] of Object.entries(files)) await writeFile(path.join(each, name), text);
     const settings = appSettingsSchema.parse({
@@ -57,7 +57,7 @@ async function createReleases(files: Record<string, string>) {
   });
   const byService = (value: string) => Object.fromEntries(services.map((service) => [service, value]));
   await compose.pin(before, project, { images: byService(tag), logLimits: undefined });
-  return { compose, before, folder, running, unchanged: byService(running) };
+  return { compose, before, folder: directory, running, unchanged: byService(running) };
 }
 
 it('a changed variable builds only the services whose build reads it', { timeout: 120_000 }, async () => {

@@ -139,11 +139,14 @@ describe('the undo of a redeploy', () => {
 });
 
 describe('data that a release wrote to a new volume', () => {
-  const folder = '/deploy/shop';
+  const directory = '/deploy/shop';
   const volumeFields = { volumes: ['new'], present: [], from: '' };
   it.each<[string, Action]>([
-    ['start', { kind: 'start', folder, project: 'shop', newVolumes: ['new'] }],
-    ['script', { kind: 'script', folder, project: 'shop', script: 'x', args: [], newVolumes: ['new'] }],
+    ['start', { kind: 'start', folder: directory, project: 'shop', newVolumes: ['new'] }],
+    [
+      'script',
+      { kind: 'script', folder: directory, project: 'shop', script: 'x', args: [], newVolumes: ['new'] },
+    ],
     ['adopt', { kind: 'adopt', ...volumeFields, snapshots: {}, project: 'shop' }],
     ['restore', { kind: 'restore', ...volumeFields, snapshots: { new: 'new@x' }, kept: {}, project: 'shop' }],
   ])('is saved when the %s step is undone', async (_, action) => {

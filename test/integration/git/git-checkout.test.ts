@@ -6,7 +6,7 @@ import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createGit } from '../../../src/git/git.ts';
 import { baseEnvironment, runCommand } from '../../../src/lib/command.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
+import { bare, commit, git, inWork, repo, tempDir, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 
 useRepo();
@@ -14,7 +14,7 @@ useRepo();
 describe('checkout', () => {
   let dir: string;
   beforeEach(() => {
-    dir = path.join(folder, 'deploy', 'app-1');
+    dir = path.join(tempDir, 'deploy', 'app-1');
   });
   const content = () => readFile(path.join(dir, 'file'), 'utf8');
 
@@ -48,7 +48,7 @@ describe('checkout', () => {
 
   it('checks out a tag with its submodules', async () => {
     await commit('library');
-    const library = path.join(folder, 'library.git');
+    const library = path.join(tempDir, 'library.git');
     await runCommand('git', ['clone', '-q', '--bare', bare, library]);
     await inWork('submodule', 'add', '-q', `file://${library}`, 'lib');
     const withLibrary = await commit('app');
@@ -62,7 +62,7 @@ describe('checkout', () => {
   it('rejects a submodule URL that runs a command, and leaves no files behind', async () => {
     await writeFile(
       path.join(work, '.gitmodules'),
-      `[submodule "x"]\n\tpath = x\n\turl = ext::touch ${folder}/owned\n`,
+      `[submodule "x"]\n\tpath = x\n\turl = ext::touch ${tempDir}/owned\n`,
     );
     const first = await commit('one');
     await inWork('update-index', '--add', '--cacheinfo', `160000,${first},x`);
@@ -70,7 +70,7 @@ describe('checkout', () => {
     await inWork('push', '-q', '--all', 'origin');
     await expect(git.checkout(repo, 'master', null, dir)).rejects.toMatchObject({ code: 'unavailable' });
     expect(await readdir(path.dirname(dir))).toEqual([]);
-    expect(await readdir(folder)).not.toContain('owned');
+    expect(await readdir(tempDir)).not.toContain('owned');
   });
 
   it('keeps the existing checkout if the fetch fails', async () => {
@@ -86,7 +86,7 @@ describe('checkout', () => {
   it('clones from a static web server', async () => {
     const first = await commit('one');
     await runCommand('git', ['update-server-info'], { cwd: bare });
-    const server = await serveGit(folder, { isPlain: true });
+    const server = await serveGit(tempDir, { isPlain: true });
     expect(await git.checkout(`${server.url}/bare.git`, 'master', null, dir)).toBe(first);
     expect(await content()).toBe('one');
     // A rollback requests a commit that is older than the head of the branch.
@@ -116,12 +116,12 @@ describe('checkout', () => {
   });
 
   it("calls ssh with only the operator's key and known_hosts", async () => {
-    const ssh = path.join(folder, 'bin', 'ssh');
-    const keys = path.join(folder, 'keys');
+    const ssh = path.join(tempDir, 'bin', 'ssh');
+    const keys = path.join(tempDir, 'keys');
     await mkdir(path.dirname(ssh));
     await mkdir(keys);
     await writeFile(path.join(keys, 'id'), '');
-    await writeFile(ssh, `#!/bin/sh\necho "$@" > ${folder}/asked\necho refused >&2\nexit 255\n`);
+    await writeFile(ssh, `#!/bin/sh\necho "$@" > ${tempDir}/asked\necho refused >&2\nexit 255\n`);
     await chmod(ssh, 0o755);
     const PATH = `${path.dirname(ssh)}:${baseEnvironment.PATH}`;
     const sshGit = createGit({ sshDirectory: keys, env: { PATH } });
@@ -129,7 +129,7 @@ describe('checkout', () => {
       code: 'unavailable',
       message: expect.stringContaining('refused'),
     });
-    const sshArgs = await readFile(path.join(folder, 'asked'), 'utf8');
+    const sshArgs = await readFile(path.join(tempDir, 'asked'), 'utf8');
     for (const option of [
       `-i ${keys}/id`,
       'BatchMode=yes',

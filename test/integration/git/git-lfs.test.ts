@@ -7,7 +7,7 @@ import { removeOldReleaseDirs } from '../../../src/docker/release-cleanup.ts';
 import { createGit } from '../../../src/git/git.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
-import { bare, commit, folder, inWork, useRepo, work } from './git-repo.ts';
+import { bare, commit, inWork, tempDir, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 
 useRepo();
@@ -20,7 +20,7 @@ let dir: string;
 /** The objects on the Git LFS server, by hash. */
 let lfsObjects: Map<string, Uint8Array>;
 beforeEach(() => {
-  dir = path.join(folder, 'deploy', 'app-1');
+  dir = path.join(tempDir, 'deploy', 'app-1');
   lfsObjects = new Map();
 });
 
@@ -36,7 +36,7 @@ async function addLfsFile(name: string, size = 3_000): Promise<Buffer> {
 }
 
 async function serve(lfs: ReadonlyMap<string, Uint8Array> | undefined = lfsObjects) {
-  const server = await serveGit(folder, { ...(lfs && { lfs }) });
+  const server = await serveGit(tempDir, { ...(lfs && { lfs }) });
   cleanup.add(server.close);
   return `${server.url}/bare.git`;
 }
@@ -71,14 +71,14 @@ it('fails and names the file if Git LFS cannot fetch it', async () => {
     code: 'not-found',
     message: expect.stringContaining(`Git LFS cannot fetch logo.bin of the repository ${emptyLfsUrl}: `),
   });
-  const serverWithoutLfs = await serveGit(folder);
+  const serverWithoutLfs = await serveGit(tempDir);
   cleanup.add(serverWithoutLfs.close);
   await expect(checkout(`${serverWithoutLfs.url}/bare.git`)).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining('Git LFS cannot fetch logo.bin of '),
   });
   // Simulate a machine that has all programs except git-lfs.
-  const bin = path.join(folder, 'bin');
+  const bin = path.join(tempDir, 'bin');
   await mkdir(bin);
   for (const name of await readdir('/usr/bin'))
     if (name !== 'git-lfs') await symlink(`/usr/bin/${name}`, path.join(bin, name));
@@ -125,7 +125,7 @@ it('checks out and restores the Git LFS files of a submodule', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs\n');
   const content = await addLfsFile('logo.bin');
   await commit('library');
-  await runCommand('cp', ['-r', bare, path.join(folder, 'library.git')]);
+  await runCommand('cp', ['-r', bare, path.join(tempDir, 'library.git')]);
   const url = await serve();
   await inWork('submodule', 'add', '-q', '--', url.replace('bare', 'library'), 'lib');
   const head = await commit('app');

@@ -6,7 +6,7 @@ import { createGit } from '../../../src/git/git.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 
 export const git = createGit({ allowFile: true });
-export let folder: string;
+export let tempDir: string;
 export let work: string;
 export let bare: string;
 export let repo: string;
@@ -38,12 +38,12 @@ export async function commit(text: string): Promise<string> {
 export function useRepo(): void {
   vi.setConfig({ testTimeout: 60_000 });
   beforeEach(async () => {
-    folder = await mkdtemp(path.join(tmpdir(), 'covey-git-'));
-    [work, bare] = [path.join(folder, 'work'), path.join(folder, 'bare.git')];
+    tempDir = await mkdtemp(path.join(tmpdir(), 'covey-git-'));
+    [work, bare] = [path.join(tempDir, 'work'), path.join(tempDir, 'bare.git')];
     await runCommand('git', ['init', '-q', '--bare', '-b', 'master', bare]);
     await runCommand('git', ['init', '-q', '-b', 'master', work]);
     await inWork('remote', 'add', 'origin', bare);
     repo = `file://${bare}`;
   });
-  afterEach(() => rm(folder, { recursive: true }));
+  afterEach(() => rm(tempDir, { recursive: true }));
 }

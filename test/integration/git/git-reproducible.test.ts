@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createGit } from '../../../src/git/git.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
+import { bare, commit, git, inWork, repo, tempDir, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 
 useRepo();
@@ -34,10 +34,10 @@ async function contentOf(dir: string): Promise<string[]> {
 /** Creates a commit with every kind of file that git stores, a tag and nested submodules. */
 async function commitRelease(): Promise<string> {
   await commit('inner');
-  await runCommand('cp', ['-r', bare, path.join(folder, 'inner.git')]);
+  await runCommand('cp', ['-r', bare, path.join(tempDir, 'inner.git')]);
   await inWork('submodule', 'add', '-q', '../inner.git', 'deep/inner');
   await commit('library');
-  await runCommand('cp', ['-r', bare, path.join(folder, 'library.git')]);
+  await runCommand('cp', ['-r', bare, path.join(tempDir, 'library.git')]);
   await inWork('submodule', 'add', '-q', '../library.git', 'lib');
   await mkdir(path.join(work, 'bin'));
   await writeFile(path.join(work, 'bin', 'run.sh'), 'echo hello\n');
@@ -61,17 +61,17 @@ describe('checkouts of the same commit', () => {
     const head = await commitRelease();
     const fetched = async (name: string, url: string, umask: number) => {
       process.umask(umask);
-      const dir = path.join(folder, 'deploy', name);
+      const dir = path.join(tempDir, 'deploy', name);
       await createGit({ allowFile: true }).checkout(url, 'master', head, dir);
       return contentOf(dir);
     };
     const first = await fetched('first', repo, 0o022);
     expect(first.length).toBeGreaterThan(150);
     // Restore the release from its `.git`.
-    const gitDir = path.join(folder, 'deploy', 'first', '.git');
+    const gitDir = path.join(tempDir, 'deploy', 'first', '.git');
     for (const umask of [0o022, 0o077]) {
       process.umask(umask);
-      const again = path.join(folder, 'deploy', `kept${umask}`);
+      const again = path.join(tempDir, 'deploy', `kept${umask}`);
       await git.restore(gitDir, { branch: 'master', commit: head }, again);
       expect(await contentOf(again)).toEqual(first);
     }
@@ -79,13 +79,13 @@ describe('checkouts of the same commit', () => {
     // that sends only complete histories.
     await commit('later');
     for (const name of ['bare', 'library', 'inner']) {
-      const cwd = path.join(folder, `${name}.git`);
+      const cwd = path.join(tempDir, `${name}.git`);
       await runCommand('git', ['gc', '-q', '--aggressive', '--prune=now'], { cwd });
       await runCommand('git', ['update-server-info'], { cwd });
     }
     expect(await fetched('later', repo, 0o077)).toEqual(first);
     for (const settings of [{}, { speaksV2: true }, { isPlain: true }]) {
-      const server = await serveGit(folder, settings);
+      const server = await serveGit(tempDir, settings);
       cleanup.add(server.close);
       const name = Object.keys(settings).join() || 'http';
       expect(await fetched(name, `${server.url}/bare.git`, 0o002)).toEqual(first);
@@ -94,7 +94,7 @@ describe('checkouts of the same commit', () => {
 
   it('are valid repositories in which git commands work', async () => {
     const head = await commitRelease();
-    const dir = path.join(folder, 'deploy', 'app-1');
+    const dir = path.join(tempDir, 'deploy', 'app-1');
     await git.checkout(repo, 'master', null, dir);
     const gitOutput = async (...args: string[]) => (await runCommand('git', args, { cwd: dir })).stdout;
     expect(await gitOutput('rev-parse', 'HEAD')).toBe(head);

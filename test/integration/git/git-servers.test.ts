@@ -6,7 +6,7 @@ import { createGit } from '../../../src/git/git.ts';
 import { baseEnvironment, runCommand } from '../../../src/lib/command.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';
 import { createCleanup } from '../peer/support.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
+import { bare, commit, git, inWork, repo, tempDir, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 
 useRepo();
@@ -19,13 +19,13 @@ afterEach(() => cleanup.run());
 
 let dir: string;
 beforeEach(() => {
-  dir = path.join(folder, 'deploy', 'app-1');
+  dir = path.join(tempDir, 'deploy', 'app-1');
 });
 const content = () => readFile(path.join(dir, 'file'), 'utf8');
 
 /** Serves the repository through a default sshd, which drops GIT_PROTOCOL, as Debian's does. */
 async function serveOverSsh() {
-  const keys = path.join(folder, 'keys');
+  const keys = path.join(tempDir, 'keys');
   await mkdir(keys);
   const server = (await startSshd(keys)) as Sshd;
   cleanup.add(server.stop);
@@ -37,7 +37,7 @@ async function serveOverSsh() {
 
 /** Serves the repository through a web server. */
 async function serveOverHttp(settings: Parameters<typeof serveGit>[1] = {}) {
-  const server = await serveGit(folder, settings);
+  const server = await serveGit(tempDir, settings);
   cleanup.add(server.close);
   return { git: createGit(), url: `${server.url}/bare.git` };
 }
@@ -88,14 +88,14 @@ describe.each([
     const first = await commit('one');
     const server = await serve();
     // Wrap git in a script that pushes a new commit right after the branch is resolved.
-    const bin = path.join(folder, 'bin');
+    const bin = path.join(tempDir, 'bin');
     await mkdir(bin);
     const inOther = `env -i PATH=${baseEnvironment.PATH} git -C ${work}`;
     const push = `${inOther} -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m two && ${inOther} push -q --all origin`;
     const script = `#!/bin/sh\nPATH=${baseEnvironment.PATH}\ngit "$@" || exit\n[ "$1" != ls-remote ] || { ${push}; } >&2\n`;
     await writeFile(path.join(bin, 'git'), script);
     await chmod(path.join(bin, 'git'), 0o755);
-    const sshDirectory = path.join(folder, 'keys');
+    const sshDirectory = path.join(tempDir, 'keys');
     const racingGit = createGit({ sshDirectory, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
     expect(await racingGit.checkout(server.url, 'master', null, dir)).toBe(first);
     expect(await git.resolve(repo, 'master')).not.toBe(first);

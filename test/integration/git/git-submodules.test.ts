@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
+import { bare, commit, git, inWork, repo, tempDir, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 
 useRepo();
@@ -16,8 +16,8 @@ let library: string;
 /** The commit of the `library` repository at the start of each test. */
 let first: string;
 beforeEach(async () => {
-  dir = path.join(folder, 'deploy', 'app-1');
-  library = path.join(folder, 'library.git');
+  dir = path.join(tempDir, 'deploy', 'app-1');
+  library = path.join(tempDir, 'library.git');
   first = await commit('library');
   await runCommand('cp', ['-r', bare, library]);
 });
@@ -37,7 +37,7 @@ it('reports an unreadable submodule with its path and URL, but without the passw
     message: expect.stringContaining(`Cannot read ${name}: git fetch exited`),
   });
 
-  const server = await serveGit(path.join(folder, 'none'));
+  const server = await serveGit(path.join(tempDir, 'none'));
   cleanup.add(server.close);
   const secret = server.url.replace('//', '//me:hunter2@');
   await inWork('config', '--file', '.gitmodules', 'submodule.vendor/lib.url', `${secret}/x.git`);
@@ -57,7 +57,7 @@ it('reports an unreadable submodule with its path and URL, but without the passw
 it('names the parent submodule if a nested one is unreadable', async () => {
   await inWork('submodule', 'add', '-q', '../library.git', 'inner');
   await commit('library with one of its own');
-  await runCommand('cp', ['-r', bare, path.join(folder, 'outer.git')]);
+  await runCommand('cp', ['-r', bare, path.join(tempDir, 'outer.git')]);
   await inWork('rm', '-qf', 'inner');
   await inWork('submodule', 'add', '-q', '../outer.git', 'outer');
   await commit('app');
@@ -100,7 +100,7 @@ it('checks out the recorded commit of a submodule, and leaves one with update=no
   expect(await runCommand('git', ['rev-parse', 'master'], { cwd: library })).not.toMatchObject({
     stdout: first,
   });
-  const server = await serveGit(folder); // This server uses git's original protocol.
+  const server = await serveGit(tempDir); // This server uses git's original protocol.
   cleanup.add(server.close);
   await git.checkout(`${server.url}/bare.git`, 'master', null, dir);
   expect(await readFile(path.join(dir, 'lib', 'file'), 'utf8')).toBe('library');

@@ -6,15 +6,15 @@ import { runReleaseScript } from '../../../src/docker/compose/script-outside.ts'
 import { createGit } from '../../../src/git/git.ts';
 import { assertBranch } from '../../../src/git/names.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { commit, folder, git, repo, useRepo, work } from './git-repo.ts';
+import { commit, git, repo, tempDir, useRepo, work } from './git-repo.ts';
 
 useRepo();
 
 describe('commitOf', () => {
   it('rejects a directory that is not the root of a checkout', async () => {
-    await expect(git.commitOf(folder)).rejects.toMatchObject({
+    await expect(git.commitOf(tempDir)).rejects.toMatchObject({
       code: 'not-found',
-      message: `${folder} is not a git checkout.`,
+      message: `${tempDir} is not a git checkout.`,
     });
     await mkdir(path.join(work, 'below'));
     await expect(git.commitOf(path.join(work, 'below'))).rejects.toMatchObject({ code: 'not-found' });
@@ -22,7 +22,7 @@ describe('commitOf', () => {
 });
 
 it('works in a checkout whose owner a container has changed', async () => {
-  const dir = path.join(folder, 'deploy', 'app-1');
+  const dir = path.join(tempDir, 'deploy', 'app-1');
   const first = await commit('one');
   await writeFile(path.join(work, 'update.sh'), 'git log -1 --format=%s > said\n');
   const second = await commit('two');
@@ -30,13 +30,13 @@ it('works in a checkout whose owner a container has changed', async () => {
   await runCommand('chown', ['-R', '33:33', dir]);
   expect(await git.commitOf(dir)).toBe(second);
   expect(await git.checkout(repo, 'master', second, dir)).toBe(second);
-  await runReleaseScript({ folder: dir, script: 'update.sh', args: [], project: 'app1' });
+  await runReleaseScript({ releaseDir: dir, script: 'update.sh', args: [], project: 'app1' });
   expect(await readFile(path.join(dir, 'said'), 'utf8')).toBe('two\n');
   expect(await git.checkout(repo, 'master', first, dir)).toBe(first);
 });
 
 it('reports an invalid commit, SSH key directory or checkout', async () => {
-  const dir = path.join(folder, 'checkout');
+  const dir = path.join(tempDir, 'checkout');
   await expect(git.checkout(repo, 'master', 'HEAD', dir)).rejects.toMatchObject({
     code: 'invalid',
     message: '"HEAD" is not a full commit hash.',

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runLocalGit } from '../../../src/git/local.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { commit, folder, useRepo, work } from './git-repo.ts';
+import { commit, tempDir, useRepo, work } from './git-repo.ts';
 
 useRepo();
 
@@ -33,15 +33,15 @@ it("does not pass the peer's environment to git", async () => {
 });
 
 it('fails as unavailable if the directory or git is missing', async () => {
-  await expect(git(['status'], { cwd: path.join(folder, 'missing') })).rejects.toMatchObject({
+  await expect(git(['status'], { cwd: path.join(tempDir, 'missing') })).rejects.toMatchObject({
     code: 'unavailable',
   });
-  await expect(git(['status'], { env: { PATH: folder } })).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(git(['status'], { env: { PATH: tempDir } })).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 it('reports the errno, like runCommand, if git exists but cannot be started', async () => {
-  await writeFile(path.join(folder, 'git'), '', { mode: 0o644 });
-  await expect(git(['status'], { env: { PATH: folder } })).rejects.toMatchObject({
+  await writeFile(path.join(tempDir, 'git'), '', { mode: 0o644 });
+  await expect(git(['status'], { env: { PATH: tempDir } })).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringContaining('EACCES'),
   });

@@ -10,22 +10,22 @@ import { dockerTools } from '../../support/docker-tools.ts';
 import { certificates, peerArgs, startFakePeer } from '../cli/run-cli.ts';
 
 /** A directory outside the checkout, so that npm does not find the project's package.json. */
-export let folder: string;
+export let tempDir: string;
 let dockerConfig: string;
 
 /** Creates the installation directory for a test file. */
 export function useInstallDirectory(): void {
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());
-    folder = await mkdtemp(join(tmpdir(), 'covey-package-'));
+    tempDir = await mkdtemp(join(tmpdir(), 'covey-package-'));
   });
-  afterAll(() => rm(folder, { recursive: true }));
+  afterAll(() => rm(tempDir, { recursive: true }));
 }
 
 /** Packs this checkout with npm and returns the path of the tarball. */
 export async function pack(): Promise<string> {
-  await run(['npm', 'pack', '--pack-destination', folder], { cwd: root });
-  return join(folder, `covey-${version}.tgz`);
+  await run(['npm', 'pack', '--pack-destination', tempDir], { cwd: root });
+  return join(tempDir, `covey-${version}.tgz`);
 }
 
 /**
@@ -33,10 +33,10 @@ export async function pack(): Promise<string> {
  * Returns the npm prefix.
  */
 export async function install(source: string, name: string, ...flags: string[]): Promise<string> {
-  const prefix = join(folder, name);
+  const prefix = join(tempDir, name);
   // Since version 12, npm installs from git only if that is explicitly allowed.
   await run(['npm', 'install', '--global', '--allow-git=root', '--prefix', prefix, ...flags, source], {
-    cwd: folder,
+    cwd: tempDir,
   });
   return prefix;
 }
@@ -44,7 +44,7 @@ export async function install(source: string, name: string, ...flags: string[]):
 /** Installs that major version of Node.js from npm and returns the path of its binary. */
 export async function installNode(major: number): Promise<string> {
   const name = `node-linux-${process.arch}`;
-  const prefix = join(folder, `node-${major}`);
+  const prefix = join(tempDir, `node-${major}`);
   await mkdir(prefix);
   await run(['npm', 'install', '--prefix', prefix, `${name}@${major}`], { cwd: prefix });
   return join(prefix, 'node_modules', name, 'bin/node');
@@ -63,7 +63,7 @@ export const runInstalled = (prefix: string, node: string, args: string[]) =>
     extendEnv: false,
     reject: false,
     stdin: 'ignore',
-    cwd: folder,
+    cwd: tempDir,
     timeout: 60_000,
   });
 
@@ -72,7 +72,7 @@ export const runInstalled = (prefix: string, node: string, args: string[]) =>
  * a peer.
  */
 export async function expectWorks(prefix: string, node: string): Promise<void> {
-  const app = await mkdtemp(join(folder, 'app-'));
+  const app = await mkdtemp(join(tempDir, 'app-'));
   await writeFile(join(app, 'compose.yaml'), 'services: { web: { image: "nginx:1" } }\n');
   const apps = [{ name: 'shop_master.ddb14', repo: 'r', branch: 'b', master: 'node1' }];
   const peer = await startFakePeer({ Apps: async () => ({ apps }) });

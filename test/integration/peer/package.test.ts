@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { useCertificates } from '../cli/run-cli.ts';
-import { expectWorks, folder, install, installNode, pack, useInstallDirectory } from './installed.ts';
+import { expectWorks, install, installNode, pack, tempDir, useInstallDirectory } from './installed.ts';
 
 useCertificates();
 useInstallDirectory();
@@ -29,7 +29,7 @@ test('the installed CLI works with the oldest supported Node.js', async () => {
 
 test('the package contains a peer that loads and fails only because its settings are missing', async () => {
   const peer = join(prefix, 'lib/node_modules/covey/dist/peer.js');
-  const env = { COVEY_CONFIG: join(folder, 'nowhere') };
+  const env = { COVEY_CONFIG: join(tempDir, 'nowhere') };
   const { exitCode, stderr } = await execa(process.execPath, [peer], { env, reject: false });
   expect({ exitCode, stderr }).toEqual({ exitCode: 78, stderr: expect.stringContaining('does not exist') });
 });

@@ -267,14 +267,14 @@ it('does not delay internal certificates or certificate files', async () => {
 it("serves only a preview with the wildcard certificate of its owner's app on another node", async () => {
   const wildcard = '*.shop.example.com';
   const pair = await createSelfSigned(wildcard, state);
-  const trial = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
+  const previewSettings = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
   const [preview, foreign, plain] = [
     'cart.shop.example.com',
     'foreign.shop.example.com',
     'plain.shop.example.com',
   ];
   put(wildcard, '', { master: 'n2' });
-  put(preview, '', { trial });
+  put(preview, '', { trial: previewSettings });
   point(preview, [OWN]);
   await reload();
   await expect.poll(() => waitingOrder(preview), WITHIN).toMatchObject({ dns: '', error: '' });
@@ -286,7 +286,7 @@ it("serves only a preview with the wildcard certificate of its owner's app on an
   });
   await servedSerial(preview, pair.certificate);
 
-  put(foreign, '', { trial, owner: 'agency' });
+  put(foreign, '', { trial: previewSettings, owner: 'agency' });
   put(plain);
   for (const host of [foreign, plain]) point(host, [OWN]);
   await reload();

@@ -128,7 +128,7 @@ export async function startNode({
   };
   const removeDirectory = () => rm(dir, { recursive: true, force: true });
   const containers = await startProxyContainers({
-    folder: dir,
+    directory: dir,
     inside,
     prefix: 'covey-test',
     suffix,

@@ -69,7 +69,7 @@ export async function expectRejected(files: Files, message: RegExp, options: Che
   const input = {
     limits: limitsFromCheckOptions(options),
     project: 'own',
-    folder: dir,
+    releaseDir: dir,
     driver: DRIVER,
     taken: [],
   };

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isRepositoryAllowed } from '../../../src/access/repositories.ts';
 import { createGit } from '../../../src/git/git.ts';
 import { runCommand } from '../../../src/lib/command.ts';
-import { bare, commit, folder, inWork, useRepo, work } from '../git/git-repo.ts';
+import { bare, commit, inWork, tempDir, useRepo, work } from '../git/git-repo.ts';
 import { serveGit } from '../git/git-web.ts';
 
 useRepo();
@@ -23,18 +23,18 @@ let first: string;
 beforeEach(async () => {
   first = await commit('library');
   for (const name of ['mine/library.git', 'bank/library.git'])
-    await runCommand('cp', ['-r', '--', bare, path.join(folder, name)], {
+    await runCommand('cp', ['-r', '--', bare, path.join(tempDir, name)], {
       cwd: await ensureDir(path.dirname(name)),
     });
-  const server = await serveGit(folder);
+  const server = await serveGit(tempDir);
   onTestFinished(server.close);
   host = server.url;
-  dir = path.join(folder, 'deploy', 'app-1');
+  dir = path.join(tempDir, 'deploy', 'app-1');
 });
 
 async function ensureDir(name: string): Promise<string> {
-  await runCommand('mkdir', ['-p', '--', path.join(folder, name)]);
-  return folder;
+  await runCommand('mkdir', ['-p', '--', path.join(tempDir, name)]);
+  return tempDir;
 }
 
 /** Commits a submodule with this URL to the tenant's app, and checks out the app. */
@@ -48,8 +48,8 @@ async function checkout(url: string, branch = 'master'): Promise<string> {
 }
 
 async function pushAndCheckOut(branch = 'master'): Promise<string> {
-  await runCommand('rm', ['-rf', '--', path.join(folder, 'mine/app.git')]);
-  await runCommand('git', ['clone', '-q', '--bare', work, path.join(folder, 'mine/app.git')]);
+  await runCommand('rm', ['-rf', '--', path.join(tempDir, 'mine/app.git')]);
+  await runCommand('git', ['clone', '-q', '--bare', work, path.join(tempDir, 'mine/app.git')]);
   const allows = (url: string) => isRepositoryAllowed(url, [`${host}/mine/*`]);
   return git.checkout(`${host}/mine/app.git`, branch, null, dir, { allows });
 }
@@ -70,9 +70,9 @@ describe("a submodule outside the tenant's repositories", () => {
     ["another user's repository through a relative URL", () => '../../bank/library.git'],
     ['another user\'s repository through ".." in the URL', () => `${host}/mine/../bank/library.git`],
     ["an SSH URL, which would use the node's key", () => 'ssh://git@git.example.com/bank/library.git'],
-    ['a directory on the node', () => path.join(folder, 'bank/library.git')],
-    ['a directory on the node through a file URL', () => `file://${folder}/bank/library.git`],
-    ['an ext:: URL, which would run a program', () => `ext::touch ${folder}/owned`],
+    ['a directory on the node', () => path.join(tempDir, 'bank/library.git')],
+    ['a directory on the node through a file URL', () => `file://${tempDir}/bank/library.git`],
+    ['an ext:: URL, which would run a program', () => `ext::touch ${tempDir}/owned`],
   ])('is rejected with file and line, and leaves no checkout: %s', async (_, urlOf) => {
     await expect(checkout(urlOf())).rejects.toMatchObject({
       code: 'denied',
@@ -80,7 +80,7 @@ describe("a submodule outside the tenant's repositories", () => {
       hint: expect.stringContaining('to an allowed repository'),
     });
     expect(await readdir(path.dirname(dir))).toEqual([]);
-    expect(await readdir(folder)).not.toContain('owned');
+    expect(await readdir(tempDir)).not.toContain('owned');
   });
 });
 

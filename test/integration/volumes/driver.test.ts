@@ -29,7 +29,7 @@ beforeAll(async () => {
     mayCreate: async () => undefined,
     log,
   });
-  driver = await serveVolumeDriver('anybox/buttervolume:latest', listener, { folder: directory });
+  driver = await serveVolumeDriver('anybox/buttervolume:latest', listener, { directory });
 }, 120_000);
 afterAll(async () => {
   await driver.close();

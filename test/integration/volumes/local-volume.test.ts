@@ -34,13 +34,13 @@ async function appWith(...volumeOptions: string[]) {
   onTestFinished(() => engine.removeVolume(volume));
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-local-'));
   onTestFinished(() => rm(deployRoot, { recursive: true }));
-  const folder = (
+  const directory = (
     await runCommand('docker', ['volume', 'inspect', '--format', '{{.Mountpoint}}', volume])
   ).stdout.trim();
   const deps = { engine, store, registration: { registered: async () => [] }, deployRoot };
   return {
     volume,
-    folder,
+    mountpoint: directory,
     leave: async ({ copies = true } = {}) => {
       const all = { kind: 'clear', name: 'shop', project, folder: '', everything: true } as const;
       const result = await clearStep.run(
@@ -58,10 +58,10 @@ async function appWith(...volumeOptions: string[]) {
 }
 
 it('saves a local volume that does not move with the app as a snapshot, preserving file owners', async () => {
-  const { volume, folder, leave } = await appWith();
-  await mkdir(path.join(folder, '.base'), { mode: 0o700 });
-  await writeFile(path.join(folder, '.base', 'row'), 'the only copy');
-  await chown(path.join(folder, '.base'), 999, 999);
+  const { volume, mountpoint, leave } = await appWith();
+  await mkdir(path.join(mountpoint, '.base'), { mode: 0o700 });
+  await writeFile(path.join(mountpoint, '.base', 'row'), 'the only copy');
+  await chown(path.join(mountpoint, '.base'), 999, 999);
   const { warnings, stays, kept } = await leave();
   expect({ stays, kept }).toEqual({ stays: false, kept: [expect.stringMatching(/@\+removed$/)] });
   expect(warnings).toEqual([
@@ -79,18 +79,18 @@ it.each<[string, string[], boolean, boolean]>([
   ['it is a bind mount', ['--opt', 'type=none', '--opt', 'o=bind', '--opt', 'device=/srv'], true, true],
   ['the app is destroyed', [], true, false],
 ])('removes a local volume without a snapshot if %s', async (_, volumeOptions, isWritten, copies) => {
-  const { folder, leave } = await appWith(...volumeOptions);
-  if (isWritten) await writeFile(path.join(folder, 'row'), 'text');
+  const { mountpoint, leave } = await appWith(...volumeOptions);
+  if (isWritten) await writeFile(path.join(mountpoint, 'row'), 'text');
   expect(await leave({ copies })).toEqual({ warnings: [], stays: false, kept: [] });
 });
 
 it('does not remove a local volume whose copy would use more than half of the free space', async () => {
-  const { folder, leave } = await appWith();
+  const { mountpoint, leave } = await appWith();
   const { bavail, bsize } = await statfs(store.root);
   await runCommand('fallocate', [
     '--length',
     `${Math.ceil(0.6 * bavail * bsize)}`,
-    path.join(folder, 'large'),
+    path.join(mountpoint, 'large'),
   ]);
   expect(await leave()).toEqual({
     warnings: [

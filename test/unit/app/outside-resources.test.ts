@@ -10,7 +10,7 @@ const config = (volume: object, more: object = {}) =>
 
 it('warns about a service that can write to its release directory', () => {
   expect(
-    writableReleaseWarnings(config(mount(`${releaseDir}/data/db`)), { folder: releaseDir, files: new Set() }),
+    writableReleaseWarnings(config(mount(`${releaseDir}/data/db`)), { releaseDir, files: new Set() }),
   ).toEqual([
     aWarning('release-directory-writable', {
       subject: 'web:/data',
@@ -29,14 +29,12 @@ it.each<[string, object, object?, (string | null)?]>([
   ['has 0 replicas', mount(`${releaseDir}/data`), { deploy: { replicas: 0 } }],
   ['is checked without a release directory', mount(`${releaseDir}/data`), {}, null],
 ])('does not warn about a service that %s', (_, volume, more = {}, directory = releaseDir) => {
-  const options = { folder: directory ?? undefined, files: new Set([`${releaseDir}/settings.yml`]) };
+  const options = { releaseDir: directory ?? undefined, files: new Set([`${releaseDir}/settings.yml`]) };
   expect(writableReleaseWarnings(config(volume, more), options)).toEqual([]);
 });
 
 it('suggests a volume at a subdirectory if the whole repository is mounted', () => {
-  expect(
-    writableReleaseWarnings(config(mount(releaseDir)), { folder: releaseDir, files: new Set() }),
-  ).toEqual([
+  expect(writableReleaseWarnings(config(mount(releaseDir)), { releaseDir, files: new Set() })).toEqual([
     aWarning('release-directory-writable', {
       message: expect.stringContaining('the whole repository'),
       fix: expect.stringContaining('at the subdirectory'),

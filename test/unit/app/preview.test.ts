@@ -25,12 +25,12 @@ describe('a preview', () => {
     });
   });
 
-  const trial = { of: 'shop_master', label: 'cart', hosts: {}, until: 0 };
+  const preview = { of: 'shop_master', label: 'cart', hosts: {}, until: 0 };
   const balanced = { nodes: [], services: ['db'], hosts: [], quorum: ['db'] };
   it.each<[string, Parameters<typeof describePreview>, string]>([
     [
       'another preview',
-      [{ ...shop, record: recordWith({ trial }) }, target, { label: '', until: 0 }, now],
+      [{ ...shop, record: recordWith({ trial: preview }) }, target, { label: '', until: 0 }, now],
       'is itself a preview',
     ],
     [
@@ -85,7 +85,7 @@ describe('a preview', () => {
   });
 
   it('retains its hosts when it is deployed again', () => {
-    const again = { ...target, record: recordWith({ trial }) };
+    const again = { ...target, record: recordWith({ trial: preview }) };
     expect(describePreview(shop, again, { label: '', until: 5_000 }, now)).toMatchObject({
       until: 5_000,
       hosts: { 'shop.example.com': 'cart.shop.example.com' },

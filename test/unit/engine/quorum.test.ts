@@ -46,7 +46,7 @@ function plan(roles: [Role, ...Role[]], more: Partial<DeployInput> = {}) {
   const additionalSurveys = roles.slice(1).map((role, at) => [`n${at + 2}`, survey(role)]);
   return planDeploy({
     coordinator: 'n1',
-    folder: '/deploy/db-new',
+    releaseDir: '/deploy/db-new',
     root: '/deploy',
     record: record('new'),
     identity: { name: 'db', project: 'db', repoUrl: 'u', branch: 'b' },

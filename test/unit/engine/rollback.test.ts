@@ -57,7 +57,7 @@ function input(each: Case = {}): DeployInput & { existing: ExistingRecord } {
   return {
     coordinator: 'n4',
     identity,
-    folder: '/deploy/shop-next',
+    releaseDir: '/deploy/shop-next',
     root: '/deploy',
     existing: { name: 'shop', record: record('new', present, slave), index: 5 },
     record: record('next', target, slave),

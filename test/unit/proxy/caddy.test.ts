@@ -70,7 +70,7 @@ async function setUp(unknown?: string) {
     loaded,
     /** The listen addresses of the running servers, by server name. */
     listening,
-    folder: directory,
+    directory,
     /** Opens the socket of the new configuration. */
     listen: async () => {
       const sites = createSocket((client) => client.destroy());
@@ -134,7 +134,7 @@ it.each([
   ['first', [['unix//run/http.17.sock|0600']]],
   ['after the server for ACME challenges', [['127.0.0.1:443'], ['unix//run/http.17.sock|0600']]],
 ])('removes all sockets except the running slot if its server comes %s', async (_, servers) => {
-  const { caddy, listening, folder: directory } = await setUp();
+  const { caddy, listening, directory } = await setUp();
   for (const [index, listen] of servers.entries()) listening.set(`srv${index}`, listen);
   for (const slot of [16, 17]) await writeFile(join(directory, `http.${slot}.sock`), '');
   await caddy.load('good', forever);

@@ -29,7 +29,7 @@ beforeEach(async () => {
   mayMount = async () => undefined;
   mayCreate = async () => undefined;
   agent = new Agent({ keepAlive: true });
-  served = await serveVolumeDriver(NAME, createVolumeDriver(deps()), { folder: directory });
+  served = await serveVolumeDriver(NAME, createVolumeDriver(deps()), { directory });
 });
 afterEach(async () => {
   agent.destroy();
@@ -203,7 +203,7 @@ describe('driver socket', () => {
   });
 
   it('is not taken over from a running server, which keeps serving', async () => {
-    await expect(serveVolumeDriver(NAME, () => undefined, { folder: directory })).rejects.toMatchObject({
+    await expect(serveVolumeDriver(NAME, () => undefined, { directory })).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('Another process already serves the volume driver'),
       hint: expect.stringContaining('Buttervolume'),
@@ -214,14 +214,14 @@ describe('driver socket', () => {
   it('replaces the socket of a crashed server', async () => {
     const stale = path.join(directory, 'gone.sock');
     await leaveSocket(stale);
-    const replaced = await serveVolumeDriver('gone', createVolumeDriver(deps()), { folder: directory });
+    const replaced = await serveVolumeDriver('gone', createVolumeDriver(deps()), { directory });
     await replaced.close();
     await expect(stat(stale)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   it('does not replace a regular file', async () => {
     await writeFile(path.join(directory, 'file.sock'), 'x');
-    await expect(serveVolumeDriver('file', () => undefined, { folder: directory })).rejects.toMatchObject({
+    await expect(serveVolumeDriver('file', () => undefined, { directory })).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('file.sock exists and is not a socket'),
     });

@@ -18,7 +18,8 @@ export const valueFileSchema = z.object({
 export type ValueFile = z.output<typeof valueFileSchema>;
 
 /** The directory of a project's value files, below the directory of all secrets. */
-export const valueDirectoryOf = (folder: string, project: string): string => `${folder}/${project}/values`;
+export const valueDirectoryOf = (releaseDir: string, project: string): string =>
+  `${releaseDir}/${project}/values`;
 
 /** A release's variables. `version` is undefined if it has none. */
 export interface VariableHolder {

@@ -55,8 +55,8 @@ export async function prepareKeptData(
   for (const container of kept)
     if (!(await persistConfirmedWrites(deps.engine, container, signal))) buffering.push(container);
   // A reachable service may write through any other one, such as a database.
-  const spared = writableVolumesOf(reachable.length > 0 ? kept : buffering);
-  return { spared, buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
+  const retained = writableVolumesOf(reachable.length > 0 ? kept : buffering);
+  return { spared: retained, buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
 }
 
 /** Adds the calls of other apps to the limits of an undo, which must not have stopped `kept` yet. */

@@ -70,8 +70,8 @@ export const detachStep = defineNodeStep({
   undo: null, // The step runs after the commit.
 });
 
-async function proxyNetworkOfRelease(folder: string): Promise<string> {
-  const model = await readPinnedModel(folder);
+async function proxyNetworkOfRelease(releaseDir: string): Promise<string> {
+  const model = await readPinnedModel(releaseDir);
   const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
   return owner === undefined ? CLUSTER_NETWORK : tenantNetworkOf(owner);
 }

@@ -31,7 +31,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     slave: spec.slave,
     declinesSlave: spec.declinesSlave,
     goal: spec.goal,
-    trial: spec.trial,
+    preview: spec.preview,
     stopped: spec.stopped,
     importing: spec.importing,
     settings: deploy.settings,
@@ -86,11 +86,13 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
   const swarm = await loadSwarmClaims(kv, signal);
   assertNoSwarmConflicts(proxyClaimsOf(app), existing && tryProxyClaimsOf(existing), swarm);
 
-  const ofBoth = jointlyWrittenVolumes({ old, record }, others, foreign);
+  const jointlyWritten = jointlyWrittenVolumes({ old, record }, others, foreign);
   // Snapshots replace neither undeclared volumes nor those that another app also writes to.
   const choices =
     spec.data.from === 'snapshots'
-      ? spec.data.choices.filter(({ volume }) => record.volumes.includes(volume) && !ofBoth.includes(volume))
+      ? spec.data.choices.filter(
+          ({ volume }) => record.volumes.includes(volume) && !jointlyWritten.includes(volume),
+        )
       : [];
   if (existing && course.isTakeover) {
     const retainedVolumes = existing.record.volumes.filter((volume) => record.volumes.includes(volume));
@@ -100,5 +102,5 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
     assertNoVolumeLost(existing, used, (oldSurvey ?? survey).volumes);
   }
   const data = spec.data.from === 'snapshots' ? { ...spec.data, choices } : spec.data;
-  return { ...deploy, claimWarnings, ofBoth, data };
+  return { ...deploy, claimWarnings, jointlyWritten, data };
 }

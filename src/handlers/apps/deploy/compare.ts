@@ -39,7 +39,7 @@ export async function compareWithRunning(
   };
   const result = await operation.prepare(record.master, 'find the changed services', {
     kind: 'compare',
-    folder: input.folder,
+    folder: input.releaseDir,
     project,
     before: deployDirectory(deps.deployRoot, name, old),
     containers: record.ct,

@@ -164,7 +164,7 @@ export async function resolveDeployRequest(
       ...source,
       commit: spec.commit || uploaded,
       from: '',
-      hosts: (spec.trial ?? existing?.record.trial)?.hosts,
+      hosts: (spec.preview ?? existing?.record.trial)?.hosts,
       ...(releaseSettings && {
         settings: { ...releaseSettings, ...(spec.acceptDefaults && { acceptDefaults: true }) },
       }),

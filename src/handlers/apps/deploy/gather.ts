@@ -160,7 +160,7 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
     first,
     survey,
     oldSurvey,
-    spared: protectedVolumes([old, record], others),
+    protectedVolumes: protectedVolumes([old, record], others),
     // Another user of a volume that has the app's prefix is not a clash. The plan warns about it.
     foreign: survey.others?.filter(({ kind, value }) => kind !== 'volume' || names.volumes.includes(value)),
   };

@@ -22,7 +22,7 @@ import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
-import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
+import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
@@ -124,7 +124,7 @@ function assertCreatable({ name, repoUrl }: Identity): void {
  */
 async function resolvePreview(
   deps: DeployDeps,
-  requested: TrialRequest,
+  requested: PreviewRequest,
   options: {
     records: AppRecords;
     identity: Identity;
@@ -132,7 +132,7 @@ async function resolvePreview(
     operation: AppOperation;
     by: string;
   },
-): Promise<Pick<ReleaseSpec, 'trial' | 'settings' | 'protection'>> {
+): Promise<Pick<ReleaseSpec, 'preview' | 'settings' | 'protection'>> {
   const { records, identity, existing, operation, by } = options;
   const { tenant } = operation;
   const source = findApp(records, requested.of);
@@ -140,7 +140,7 @@ async function resolvePreview(
   const labels = records.readable.flatMap(({ record: { trial } }) =>
     trial?.of === source.name ? [trial.label] : [],
   );
-  const trial = describePreview(
+  const preview = describePreview(
     { ...source, labels },
     { ...identity, record: existing?.record },
     requested,
@@ -148,10 +148,10 @@ async function resolvePreview(
   );
   const protection = await previewProtection(operation, requested, { original: source, existing });
   // An existing preview keeps its settings, because they name its own variables and data paths.
-  if (existing) return { trial, protection };
+  if (existing) return { preview, protection };
   const { branch } = identity;
   const settings = await inheritedSettings(deps, operation, { original: source, branch, by });
-  return { trial, protection, settings };
+  return { preview, protection, settings };
 }
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */

@@ -25,7 +25,7 @@ export function nextRecord(input: {
   /** The tenant who owns the app. */
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
-  trial?: AppRecord['trial'];
+  preview?: AppRecord['trial'];
   /** If absent, these three keep their current values. */
   goal?: AppRecord['protection_goal'];
   stopped?: AppRecord['stopped'];
@@ -35,7 +35,7 @@ export function nextRecord(input: {
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean | undefined;
 }): AppRecord {
-  const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, trial } = input;
+  const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, preview } = input;
   const old = existing?.record;
   const wasLost = Boolean(old?.slave_lost || (input.isTakeover && old?.slave));
   const stopped = input.stopped === undefined ? old?.stopped : input.stopped;
@@ -62,7 +62,7 @@ export function nextRecord(input: {
     ...((release.cron || existing?.record.cron) && { cron: release.cron ?? null }),
     ...automationFields(release, existing?.record),
     ...(deployedBy && { deployed_by: deployedBy }),
-    ...(trial && { trial }),
+    ...(preview && { trial: preview }),
     ...(stopped !== undefined && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
     ...(input.importing && { importing: input.importing }),
     ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),

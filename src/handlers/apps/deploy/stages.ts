@@ -54,7 +54,7 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   /** Replaces all services, including those that are unchanged. */
   forceRecreate?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
-  trial?: PreviewSettings | undefined;
+  preview?: PreviewSettings | undefined;
   /** The sites that are not public. If absent, the app keeps its current protection. */
   protection?: AppRecord['protection'];
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
@@ -118,7 +118,9 @@ export interface AdmittedDeploy extends InspectedDeploy {
   architectureWarnings: readonly Problem[];
 }
 
-export interface SurveyedDeploy extends AdmittedDeploy, Pick<DeployInput, 'survey' | 'oldSurvey' | 'spared'> {
+export interface SurveyedDeploy
+  extends AdmittedDeploy,
+    Pick<DeployInput, 'survey' | 'oldSurvey' | 'protectedVolumes'> {
   /** The full names of the release's volumes. */
   volumes: readonly string[];
   /** Set for a new app. */
@@ -127,6 +129,6 @@ export interface SurveyedDeploy extends AdmittedDeploy, Pick<DeployInput, 'surve
   foreign: NodeSurvey['others'];
 }
 
-export interface PlacedDeploy extends SurveyedDeploy, Pick<DeployInput, 'ofBoth' | 'data'> {
+export interface PlacedDeploy extends SurveyedDeploy, Pick<DeployInput, 'jointlyWritten' | 'data'> {
   claimWarnings: readonly Problem[];
 }

@@ -75,8 +75,8 @@ export async function guardReleaseWrites(
   const copied = input ? newDataVolumes(input).flatMap(({ path, copy }) => (copy ? [path.path] : [])) : [];
   const except = [...copied, ...(input?.release.summary?.disposablePaths ?? [])].filter(isSourcePath);
   const kept = plan.services?.flatMap(({ service, change }) => (change === 'kept' ? [service] : []));
-  const folder = deployDirectory(deps.deployRoot, name, record);
-  const action = { kind: 'writes', folder, except, ...(kept && { kept }) } as const;
+  const releaseDir = deployDirectory(deps.deployRoot, name, record);
+  const action = { kind: 'writes', folder: releaseDir, except, ...(kept && { kept }) } as const;
   const { writes } = writesResult.parse(await operation.prepare(record.master, TITLE, action));
   if (writes === undefined) return plan;
   // An older peer could not recover a journal that has this step.

@@ -17,19 +17,19 @@ export function createReleaseNeedsReader(
   compose: Pick<Compose, 'config'>,
   view: () => ClusterView | undefined,
 ): ReadReleaseNeeds {
-  const cache = new Map<string, { folder: string; needs: HostNeeds }>();
+  const cache = new Map<string, { releaseDir: string; needs: HostNeeds }>();
   return async ({ name, record }, signal) => {
-    const folder = deployDirectory(deployRoot, name, record);
+    const releaseDir = deployDirectory(deployRoot, name, record);
     const cached = cache.get(name);
-    if (cached?.folder === folder) return cached.needs;
-    if (!(await isPinnedRelease(folder))) return undefined;
+    if (cached?.releaseDir === releaseDir) return cached.needs;
+    if (!(await isPinnedRelease(releaseDir))) return undefined;
     const project = projectOf(name);
-    const config = composeSchema.parse(await compose.config(folder, project, { signal }));
-    const paths = neededPathsOf(config, { project, folder });
+    const config = composeSchema.parse(await compose.config(releaseDir, project, { signal }));
+    const paths = neededPathsOf(config, { project, releaseDir });
     const needs = { ...hostNeedsOf(config, project, CLUSTER_NETWORK), paths };
     const existing = new Set(view()?.apps.map((app) => app.name));
     for (const app of cache.keys()) if (!existing.has(app)) cache.delete(app);
-    cache.set(name, { folder, needs });
+    cache.set(name, { releaseDir, needs });
     return needs;
   };
 }

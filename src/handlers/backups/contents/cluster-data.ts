@@ -154,7 +154,7 @@ export function createClusterBackups(deps: {
       const warnings = await writeSecrets(directory, sealed, signal);
       const at = Date.now();
       const source = {
-        folder: directory,
+        directory,
         paths: ['cluster.json', 'secrets'],
         host: node,
         at,

@@ -279,7 +279,7 @@ export function createBackupContents(deps: {
           const root = join(await realpath(directory), 'volumes');
           const exclude = excludedBackupPaths(record).map((path) => join(root, path));
           const { limit } = settings;
-          const input = { folder: directory, paths, exclude, host: node, tags, at, parent, limit };
+          const input = { directory, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
           report(100, `${(sent / MEGABYTE).toFixed(1)} MB of new data`);
           const consequence =

@@ -130,7 +130,7 @@ export function createBackupImages(deps: {
         report(-1, `reading image ${hexOf(id).slice(0, 12)}`);
         await writeLayer(join(directory, 'layers', hexOf(layer.diffId)), layer, signal);
       }
-      const input = { folder: directory, paths: ['image.json', 'layers'], host: node, at: Date.now() };
+      const input = { directory, paths: ['image.json', 'layers'], host: node, at: Date.now() };
       const tags = [imageTag(id), allImagesTag(settings)];
       await restic.save(repository, { ...input, tags, limit: settings.limit }, options);
     });

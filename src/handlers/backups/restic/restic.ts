@@ -54,14 +54,14 @@ export interface Restic {
   /** Returns the snapshots that have `tag`, or all snapshots, oldest first. */
   list(repository: ResticRepository, signal: AbortSignal, tag?: string): Promise<ResticSnapshot[]>;
   /**
-   * Uploads the `paths` in the directory `folder`. Data from an earlier attempt is not uploaded
+   * Uploads the `paths` in `directory`. Data from an earlier attempt is not uploaded
    * again. Waits up to two hours for a prune, unless `lockWaitMs` is set.
    * Errors: also `failed` if a file could not be read. The snapshot is then discarded.
    */
   save(
     repository: ResticRepository,
     input: {
-      folder: string;
+      directory: string;
       paths: readonly string[];
       host: string;
       tags: readonly string[];
@@ -317,7 +317,7 @@ export function createRestic({
 
     save: async (repository, input, options) => {
       const { signal, report, lockWaitMs = BACKUP_LOCK_WAIT_MS } = options;
-      const { folder: directory, paths, exclude = [], host, tags, at, parent, limit } = input;
+      const { directory, paths, exclude = [], host, tags, at, parent, limit } = input;
       // Restic would skip a missing path instead of failing.
       for (const each of paths) await access(path.join(directory, each));
       let done: z.output<typeof summarySchema> | undefined;

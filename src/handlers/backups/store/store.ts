@@ -157,7 +157,7 @@ export function createBackupStore(deps: {
     const directory = await mkdtemp(join(workDir, 'try-'));
     try {
       await writeFile(join(directory, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
-      const source = { folder: directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
+      const source = { directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
       const options = { signal, lockWaitMs: 0, isProbe: true };
       await restic.save(repository, { ...source, tags: [`${CLUSTER_TAG_PREFIX}${cluster}`] }, options);
     } finally {

@@ -111,7 +111,7 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
     const project = projectOf(app);
     const filter = await commandOutputFilter(
       compose,
-      { folder: releasesWithVariables.get(app), project },
+      { releaseDir: releasesWithVariables.get(app), project },
       signal,
     );
     const invocation = { project, name, service, command };

@@ -54,7 +54,7 @@ interface CopyRunnerDeps extends PrepareCopyDeps, CopyLimitDeps {
   compose: Compose;
   regainImage: RegainImage;
   health: HealthTimes;
-  secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
+  secrets: Pick<NodeSecretFiles, 'directory' | 'withTempDirectory'>;
 }
 
 export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {

@@ -21,7 +21,7 @@ import { readCopyVariables, writeCopyWithValues } from './copy-values.ts';
 export interface PrepareCopyDeps {
   deployRoot: string;
   engine: Engine;
-  secrets: Pick<NodeSecretFiles, 'folder'>;
+  secrets: Pick<NodeSecretFiles, 'directory'>;
 }
 
 interface PreparedCopy {
@@ -62,7 +62,7 @@ export async function prepareCopy(
   const locations = {
     leaving: await findEscapingPaths(releaseDir, paths),
     project: projectOf(name),
-    secrets: secrets.folder,
+    secrets: secrets.directory,
     emptyFile,
     release: { original: originalDir, copy: releaseDir },
     volumes: new Map(volumes.map((volume) => [volume, volumePath(volume)])),
@@ -83,7 +83,7 @@ export async function prepareCopy(
         hint: hints.secret(file.name),
       });
   }
-  const directories = { release: releaseDir, secrets: secrets.folder };
+  const directories = { release: releaseDir, secrets: secrets.directory };
   if (revealed) await writeCopyWithValues(copy.config, revealed.files, directories, put);
   else await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
   return {

@@ -146,7 +146,7 @@ export function checkBlockedVolumes(leftovers: readonly VolumeLeftover[]): Findi
  * inodes, or 0 if there is no limit.
  */
 export interface HostDisk {
-  folder: string;
+  directory: string;
   size: number;
   free: number;
   files: number;
@@ -168,7 +168,7 @@ export function hostDiskChecks(disks: () => Promise<readonly HostDisk[]>): Check
   });
 }
 
-export function checkHostDisk({ folder: directory, size, free, files, freeFiles }: HostDisk): Finding {
+export function checkHostDisk({ directory, size, free, files, freeFiles }: HostDisk): Finding {
   const share = size === 0 ? 0 : free / size;
   const filesShare = files === 0 ? 1 : freeFiles / files;
   const percent = (part: number) => `${Math.floor(part * 100)} %`;

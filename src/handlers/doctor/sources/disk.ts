@@ -79,7 +79,7 @@ export async function listHostDisks({
     if (found === undefined || disks.has(found.dev)) continue;
     const { bsize, blocks, bavail, files, ffree } = await statfs(directory);
     disks.set(found.dev, {
-      folder: directory,
+      directory,
       size: bsize * blocks,
       free: bsize * bavail,
       files,

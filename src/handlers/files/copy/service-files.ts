@@ -213,7 +213,7 @@ async function findVolumeDirectories(
       directories.set(mount, store.volumePath(volume));
     } else {
       const local = await docker.localVolume(volume, { signal });
-      if (local && (await isDirectory(local.folder))) directories.set(mount, local.folder);
+      if (local && (await isDirectory(local.mountpoint))) directories.set(mount, local.mountpoint);
     }
   }
   return directories;

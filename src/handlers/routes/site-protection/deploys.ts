@@ -5,7 +5,7 @@ import type { PeerReports } from '../../../cluster/node-support.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
-import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
+import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
 import {
@@ -23,7 +23,7 @@ import { protectionWarnings } from './warnings.ts';
  */
 export async function previewProtection(
   { app, emit }: Pick<AppOperation, 'app' | 'emit'>,
-  requested: Pick<TrialRequest, 'access' | 'password'>,
+  requested: Pick<PreviewRequest, 'access' | 'password'>,
   { original, existing }: { original: NamedRecord; existing: NamedRecord | undefined },
 ): Promise<ProtectionRule[] | undefined> {
   const { settings, protection } = original.record;

@@ -143,7 +143,7 @@ describe('a release script', () => {
       'echo "$COMPOSE_PROJECT_NAME $*" > said\ndocker compose config --images >> said\n',
     );
     await runReleaseScript({
-      folder: dir,
+      releaseDir: dir,
       script: 'update.sh',
       args: ['-r', 'https://x/y', '-b', 'master; rm -rf x'],
       project,
@@ -157,13 +157,13 @@ describe('a release script', () => {
   it('fails with its exit status and stderr, and is rejected if its name is invalid', async () => {
     await write('update.sh', 'echo no database >&2; exit 3\n');
     await expect(
-      runReleaseScript({ folder: dir, script: 'update.sh', args: [], project }),
+      runReleaseScript({ releaseDir: dir, script: 'update.sh', args: [], project }),
     ).rejects.toMatchObject({
       code: 'failed',
       message: 'update.sh exited with 3.\n    no database',
     });
     for (const script of ['../update.sh', '-c', '', '.hidden', '/bin/true']) {
-      await expect(runReleaseScript({ folder: dir, script, args: [], project })).rejects.toMatchObject({
+      await expect(runReleaseScript({ releaseDir: dir, script, args: [], project })).rejects.toMatchObject({
         code: 'invalid',
       });
     }

@@ -18,20 +18,20 @@ const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
 const options = { signal, report: () => undefined, mandate: { app: 'foo', fence: 1, operation: 'o' } };
 let compose: Compose;
-let folder: string;
+let directory: string;
 let project: string;
 
 beforeAll(async () => {
   compose = createCompose(await dockerTools());
 }, 300_000);
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-create-'));
+  directory = await mkdtemp(path.join(tmpdir(), 'covey-create-'));
   project = `coveytest${randomBytes(3).toString('hex')}`;
 });
 afterEach(async () => {
-  await compose.down(folder, project, { removeVolumes: true });
+  await compose.down(directory, project, { removeVolumes: true });
   await runCommand('docker', ['image', 'rm', '--force', `${project}-web`]);
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 }, 120_000);
 
 /**
@@ -56,11 +56,11 @@ async function buildRelease(): Promise<void> {
 volumes:
 ${volume('data')}${volume('empty')}  cache:
 `;
-  await writeFile(path.join(folder, 'compose.yml'), file);
-  await writeFile(path.join(folder, 'seed'), 'of the image');
+  await writeFile(path.join(directory, 'compose.yml'), file);
+  await writeFile(path.join(directory, 'seed'), 'of the image');
   const copies = ['data', 'empty', 'cache'].map((name) => `COPY seed /${name}/seed\n`).join('');
-  await writeFile(path.join(folder, 'Dockerfile'), `FROM ${TINY_IMAGE}\n${copies}`);
-  await compose.build(folder, project, { signal });
+  await writeFile(path.join(directory, 'Dockerfile'), `FROM ${TINY_IMAGE}\n${copies}`);
+  await compose.build(directory, project, { signal });
 }
 
 /**
@@ -97,7 +97,7 @@ async function prepareMove() {
     mounts,
     dockerConfig: '',
   } as unknown as StepFakes);
-  const location = { folder, project };
+  const location = { folder: directory, project };
   const newVolumes = [`${project}_cache`];
   const snapshots = { snapshots: first, from: '' };
   const create: Action = { kind: 'create', ...location, volumes, ...snapshots, newVolumes, scripted: false };

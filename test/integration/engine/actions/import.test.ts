@@ -23,7 +23,7 @@ let directory: string;
 beforeEach(async () => {
   volume = `${project}_data`;
   await runCommand('docker', ['create', ...label(), '--volume', `${volume}:/data`, TINY_IMAGE, 'sh']);
-  directory = (await engine.localVolume(volume))?.folder ?? '';
+  directory = (await engine.localVolume(volume))?.mountpoint ?? '';
   await writeFile(join(directory, 'rows'), 'barley');
 });
 afterEach(async () => {

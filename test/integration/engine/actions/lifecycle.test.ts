@@ -20,7 +20,7 @@ const stored = new Map([['password', 'old']]);
 let compose: ReturnType<typeof createCompose>;
 let deps: StepFakes;
 let root: string;
-let folder: string;
+let directory: string;
 
 const service = (restart: string) => `image: ${TINY_IMAGE}
     command: ['sh', '-c', 'trap "exit 143" TERM; while :; do sleep 0.05; done']
@@ -42,9 +42,9 @@ secrets: { password: { external: true } }
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'covey-lifecycle-'));
-  folder = join(root, 'release');
+  directory = join(root, 'release');
   const secrets: SecretFiles = {
-    folder: join(root, 'secrets'),
+    directory: join(root, 'secrets'),
     findStored: async (_release, names) => names.filter((name) => stored.has(name)),
     withFiles: async ({ files }, work) => {
       for (const { path, name, isVariable } of files) {
@@ -65,13 +65,13 @@ beforeAll(async () => {
     savedSecrets: new Map(),
     cutover,
   } as unknown as StepFakes;
-  await mkdir(folder);
-  await writeFile(join(folder, 'compose.yml'), COMPOSE_FILE);
-  await compose.pin(folder, project, { images: {}, logLimits: undefined }, { signal });
+  await mkdir(directory);
+  await writeFile(join(directory, 'compose.yml'), COMPOSE_FILE);
+  await compose.pin(directory, project, { images: {}, logLimits: undefined }, { signal });
 }, 300_000);
 
 afterAll(async () => {
-  await compose.down(folder, project, { removeVolumes: true });
+  await compose.down(directory, project, { removeVolumes: true });
   await rm(root, { recursive: true });
 }, 120_000);
 
@@ -97,14 +97,18 @@ async function secretsInWeb(): Promise<string> {
 }
 
 it('a deploy creates the container and the volume of a stopped dependency, and does not start it', async () => {
-  await startStep.run(deps, { kind: 'start', folder, project, newVolumes: [], only: ['web'] }, options);
+  await startStep.run(
+    deps,
+    { kind: 'start', folder: directory, project, newVolumes: [], only: ['web'] },
+    options,
+  );
   expect(await states()).toEqual(['db created on-failure:3', 'web running always:0']);
   expect(await engine.volumes({ project, signal })).toEqual([`${project}_data`]);
 }, 120_000);
 
 it('a restart passes changed and new secrets, and its undo brings the previous ones back', async () => {
   stored.set('password', 'new').set('TOKEN', 'added');
-  const restart = { kind: 'restart' as const, folder, project, only: ['web'] };
+  const restart = { kind: 'restart' as const, folder: directory, project, only: ['web'] };
   await restartStep.run(deps, restart, options);
   expect(await secretsInWeb()).toBe('new added');
   expect(await restartStep.undo?.(deps, restart, undefined, options)).toEqual([
@@ -117,8 +121,8 @@ it('a restart passes changed and new secrets, and its undo brings the previous o
 it('a stop disables the policies with which Docker starts a container, and a start restores them', async () => {
   await haltStep.run(deps, { kind: 'halt', project }, options);
   expect(await states()).toEqual(['db created no:0', 'web exited unless-stopped:0']);
-  await resumeStep.run(deps, { kind: 'resume', folder, project, only: ['db'] }, options);
+  await resumeStep.run(deps, { kind: 'resume', folder: directory, project, only: ['db'] }, options);
   expect(await states()).toEqual(['db running on-failure:3', 'web exited unless-stopped:0']);
-  await resumeStep.run(deps, { kind: 'resume', folder, project, only: ['web'] }, options);
+  await resumeStep.run(deps, { kind: 'resume', folder: directory, project, only: ['web'] }, options);
   expect(await states()).toEqual(['db running on-failure:3', 'web running always:0']);
 }, 120_000);

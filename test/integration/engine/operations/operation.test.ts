@@ -76,7 +76,7 @@ function cluster(crash: () => void = () => undefined) {
       body,
     );
   return {
-    folders: directories,
+    releaseDirs: directories,
     operation,
     obtained: async (operation: AppOperation) =>
       void (await obtainRelease({
@@ -100,44 +100,44 @@ function cluster(crash: () => void = () => undefined) {
 describe('a fetch before the plan exists', () => {
   it('is recorded in the journal, which is deleted when the operation finishes', async () => {
     let journalText = '';
-    const { folders, operation, obtained } = cluster();
+    const { releaseDirs, operation, obtained } = cluster();
     await operation('deploy', async (given) => {
       await obtained(given);
       journalText = (await journal())?.value ?? '';
-      expect([...folders]).toEqual(['n1']);
+      expect([...releaseDirs]).toEqual(['n1']);
       await given.forget('n1', 'fetch', fetch);
     });
     expect(journalText).toContain('prepare-fetch@n1');
     expect(await journal()).toBeUndefined();
-    expect([...folders]).toEqual([]);
+    expect([...releaseDirs]).toEqual([]);
   });
 
   it('is undone on both fetching nodes by the next lock holder if the coordinator dies', async () => {
-    const { folders, operation, obtained, die, live } = cluster(() => {
+    const { releaseDirs, operation, obtained, die, live } = cluster(() => {
       die();
       throw new CoveyError('failed', 'the coordinator has died');
     });
     await expect(operation('deploy', obtained)).rejects.toThrow('has died');
-    expect([...folders].sort()).toEqual(['n1', 'n2']);
+    expect([...releaseDirs].sort()).toEqual(['n1', 'n2']);
     expect(await journal()).toBeDefined();
     live();
     await operation('recover', async () => undefined);
-    expect([...folders]).toEqual([]);
+    expect([...releaseDirs]).toEqual([]);
     expect(await journal()).toBeUndefined();
   });
 
   it('stays in the journal for a retry if its undo fails', async () => {
-    const { folders, operation, obtained, unreachable } = cluster();
+    const { releaseDirs, operation, obtained, unreachable } = cluster();
     await operation('deploy', async (given) => {
       await obtained(given);
       unreachable('n1', true);
       await given.forget('n1', 'fetch', fetch);
     });
-    expect([...folders]).toEqual(['n1']);
+    expect([...releaseDirs]).toEqual(['n1']);
     expect((await journal())?.value).toContain('prepare-fetch@n1');
     unreachable('n1', false);
     await operation('recover', async () => undefined);
-    expect([...folders]).toEqual([]);
+    expect([...releaseDirs]).toEqual([]);
     expect(await journal()).toBeUndefined();
   });
 });

@@ -24,7 +24,7 @@ export const SITE = 'https://covey.example.com';
 const groups = { zoe: ['devs', 'admins'], ben: ['interns'], anna: ['devs'] };
 
 export let company: TestIdentityProvider;
-export let folder: string;
+export let tempDir: string;
 
 /** Starts an identity provider and Consul for a test file. */
 export function useIdentityProvider(): void {
@@ -32,12 +32,12 @@ export function useIdentityProvider(): void {
   useConsul();
   beforeAll(async () => {
     company = await startIdentityProvider(node1, { redirects: [`${SITE}/signed-in`], groups });
-    folder = await mkdtemp(join(tmpdir(), 'covey-sign-in-'));
-    await writeFile(join(folder, 'secret'), 'a secret: +/\n');
-    await writeFile(join(folder, 'ca.pem'), node1.ca);
+    tempDir = await mkdtemp(join(tmpdir(), 'covey-sign-in-'));
+    await writeFile(join(tempDir, 'secret'), 'a secret: +/\n');
+    await writeFile(join(tempDir, 'ca.pem'), node1.ca);
     return async () => {
       company.close();
-      await rm(folder, { recursive: true });
+      await rm(tempDir, { recursive: true });
     };
   });
   afterEach(async () => {
@@ -57,8 +57,8 @@ export async function startNode(
       COVEY_LOGIN_ISSUER: company.issuer,
       COVEY_LOGIN_CLIENT: 'covey',
       COVEY_LOGIN_SITES: SITE,
-      COVEY_LOGIN_SECRET_FILE: join(folder, 'secret'),
-      COVEY_LOGIN_CA: join(folder, 'ca.pem'),
+      COVEY_LOGIN_SECRET_FILE: join(tempDir, 'secret'),
+      COVEY_LOGIN_CA: join(tempDir, 'ca.pem'),
 
       COVEY_LOGIN_SCOPES: 'openid profile groups',
       COVEY_LOGIN_ROLES: '{"admins": "admin", "devs": "viewer"}',

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { readToken } from '../../../../src/access/token.ts';
 import { kv } from '../../../support/consul-fixture.ts';
 import { node1 } from '../../peer/server-clients.ts';
-import { company, folder, SITE, startNode, useIdentityProvider } from './login-node.ts';
+import { company, SITE, startNode, tempDir, useIdentityProvider } from './login-node.ts';
 import { startIdentityProvider } from './login-provider.ts';
 
 useIdentityProvider();
@@ -153,8 +153,8 @@ test('reports an unreachable or invalid provider, an unreadable secret file and 
   expect(await messageOf({ COVEY_LOGIN_SECRET_FILE: '/nowhere' })).toContain(
     'Cannot read a file of the `login` settings',
   );
-  await writeFile(join(folder, 'wrong'), 'wrong');
-  expect(await messageOf({ COVEY_LOGIN_SECRET_FILE: join(folder, 'wrong') }, 'zoe')).toContain(
+  await writeFile(join(tempDir, 'wrong'), 'wrong');
+  expect(await messageOf({ COVEY_LOGIN_SECRET_FILE: join(tempDir, 'wrong') }, 'zoe')).toContain(
     'rejected the credentials of client covey.',
   );
 });

@@ -65,7 +65,7 @@ export async function openMachine(
   const root = path.join(home, 'deploy');
   await mkdir(root, { recursive: true });
   const store = await openVolumeStore(home);
-  let folder = '';
+  let directory = '';
 
   const assertOn = () => {
     if (machine.isOff) throw new CoveyError('unavailable', `${node} is off`);
@@ -75,7 +75,7 @@ export async function openMachine(
     if (state === '') return [];
     const source = store.volumePath(volume);
     const mounts = [{ name: volume, source, target: '/data', writable: true, volume: true }];
-    const base = { id: 'c', name: 'web', project, service: 'web', workingDir: folder, state, mounts };
+    const base = { id: 'c', name: 'web', project, service: 'web', workingDir: directory, state, mounts };
     const image = { image: 'shop-web', imageId: 'sha256:a', health: 'none', startedAt: new Date(0) };
     const unconnected = { dependsOn: [], aliases: {}, networks: {}, links: [] };
     return [{ ...base, ...image, ...unconnected } as unknown as Container];
@@ -120,7 +120,7 @@ export async function openMachine(
       await store.create(volume);
     }
     assertOn();
-    folder = release;
+    directory = release;
   };
   const compose = {
     config: async () => ({ services: { web: {} }, volumes: { data: { driver: 'ours' } } }),

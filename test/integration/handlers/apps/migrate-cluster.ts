@@ -48,8 +48,8 @@ export const after = { ...before, qualif: ['prod', 'qualif'] };
  * Creates the volume stores of n1 (master of prod), n2 (master of qualif) and n4 (slave of qualif).
  * Each volume contains the name of its app. `scriptOutput` returns the arguments that the scripts received.
  */
-export async function stage(kv: Kv, disk: string, folder: string) {
-  const root = path.join(disk, folder);
+export async function stage(kv: Kv, disk: string, directory: string) {
+  const root = path.join(disk, directory);
   const stores = new Map<string, VolumeStore>();
   for (const node of ['n1', 'n2', 'n4']) {
     await mkdir(path.join(root, node), { recursive: true });

@@ -81,8 +81,8 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
     return value === undefined ? undefined : parseRecord(name, value);
   };
   const journal = () => kv.entries.get(`${JOURNAL_PREFIX}${name}`);
-  const rowsIn = async (folder: string) =>
-    ((await readIfExists(path.join(folder, 'rows'))) ?? '').split('\n').filter(Boolean);
+  const rowsIn = async (directory: string) =>
+    ((await readIfExists(path.join(directory, 'rows'))) ?? '').split('\n').filter(Boolean);
 
   /** Writes a row on the record's master, unless the app is stopped or requests are held. */
   async function writeRow(): Promise<void> {
@@ -284,9 +284,9 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
       const snapshotRows = new Set<string>();
       if (missing.length > 0)
         for (const node of NODES) {
-          const folder = path.join(disk, node, 'snapshots');
-          for (const each of await readdir(folder))
-            for (const row of await rowsIn(path.join(folder, each))) snapshotRows.add(row);
+          const directory = path.join(disk, node, 'snapshots');
+          for (const each of await readdir(directory))
+            for (const row of await rowsIn(path.join(directory, each))) snapshotRows.add(row);
         }
       acknowledged = acknowledged.filter((row) => liveRows.has(row));
       const wrong = NODES.filter((node) => (of(node).state === 'running') !== (node === master));

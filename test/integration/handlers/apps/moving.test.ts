@@ -14,12 +14,12 @@ useDisk();
 it('an app loses no row and never runs twice under random faults during moves, restores and failovers', {
   timeout: ROUNDS * 60_000,
 }, async () => {
-  const folder = path.join(disk.path, 'world');
-  await mkdir(folder);
+  const directory = path.join(disk.path, 'world');
+  await mkdir(directory);
   let random = seededRandom(SEED);
   let trace: string[] = [];
   const world = await simulateMoves(
-    folder,
+    directory,
     () => random(),
     (line) => void trace.push(line),
   );

@@ -76,7 +76,7 @@ export function cluster() {
         image: 'shop-web',
         imageId: `sha256:${world.running}`,
         service: 'web',
-        workingDir: folder,
+        workingDir: releaseDir,
         dependsOn: [] as string[],
         mounts: [] as Container['mounts'],
         aliases: {},
@@ -109,7 +109,7 @@ export function cluster() {
    */
   const pinnedImageOf = (dir: string) => readIfExists(path.join(dir, PINNED_FILE));
   /** The directory of the running release. */
-  let folder = '';
+  let releaseDir = '';
   let builds = 0;
   let inspected = '';
   const actions = actionsWith({
@@ -129,7 +129,7 @@ export function cluster() {
       up: async (dir: string) => {
         const image = world.images.get((await pinnedImageOf(dir)) ?? '');
         if (image === undefined) throw new CoveyError('failed', `${dir} has no image to start`);
-        folder = dir;
+        releaseDir = dir;
         world.running = image.replace('sha256:', '');
         for (const { full: volume } of releaseOf(world.running.slice(0, 1)).volumes)
           await store.create(volume);

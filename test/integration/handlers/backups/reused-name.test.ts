@@ -127,7 +127,7 @@ it("refuses a failover to a destroyed app's replica, until the new app has its o
 });
 
 describe('a destroyed preview', () => {
-  const trial = { of: 'other', label: 'x', hosts: {}, until: 0 };
+  const preview = { of: 'other', label: 'x', hosts: {}, until: 0 };
 
   it('leaves no snapshot on any node', async () => {
     const { write, set, backup, destroy, changeRecord, of } = await setUp();
@@ -135,7 +135,7 @@ describe('a destroyed preview', () => {
     await write('preview');
     await backup();
     await of('n1').store.snapshot(VOLUME, { label: 'undone' });
-    changeRecord({ trial });
+    changeRecord({ trial: preview });
     await destroy();
     expect([...(await of('n1').store.snapshots()), ...(await of('n2').store.snapshots())]).toEqual([]);
   });
@@ -146,7 +146,7 @@ describe('a destroyed preview', () => {
     await destroy();
     await deploy();
     await write('preview');
-    changeRecord({ trial });
+    changeRecord({ trial: preview });
     await destroy();
     expect(await dataAfterPurge()).toEqual(['production']);
   });

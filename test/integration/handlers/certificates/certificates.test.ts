@@ -27,7 +27,7 @@ let operator: TlsMaterial;
 let ca: SiteCa;
 beforeAll(async () => {
   tls = await createCertificates();
-  [sourceTls, targetTls] = [await tls.of('giver'), await tls.of('taker')];
+  [sourceTls, targetTls] = [await tls.of('source'), await tls.of('taker')];
   operator = await tls.of('alice', 'operator');
   ca = await createSiteCa();
 });
@@ -72,13 +72,13 @@ async function startSourceNode({
   cleanup.add(() => server.stop(0));
   const channels = createPeerChannels({ tls: encrypted ? clientTls : undefined });
   cleanup.add(() => channels.close());
-  const address = async (node: string) => (node === 'giver' ? '127.0.0.1' : undefined);
+  const address = async (node: string) => (node === 'source' ? '127.0.0.1' : undefined);
   const sources = createCertificateClient({ channels, port: server.port, address });
   const fetchCertificates = createCertificateFetcher({ storage: targetStorage, client: sources });
   return {
     port: server.port,
-    givers: sources,
-    take: (node = 'giver') => fetchCertificates(node, HOSTS, signal),
+    sources: sources,
+    take: (node = 'source') => fetchCertificates(node, HOSTS, signal),
     logLines,
   };
 }
@@ -134,20 +134,20 @@ describe('fetching certificates from another node', () => {
 describe('fetching the internal root CA', () => {
   it('returns the root with the requested fingerprint, and not-found for any other', async () => {
     await sourceStorage.installRoot(ca.root);
-    const { givers: sources, logLines } = await startSourceNode();
-    expect(await sources.root('giver', ca.root.fingerprint, signal)).toEqual(ca.root);
+    const { sources, logLines } = await startSourceNode();
+    expect(await sources.root('source', ca.root.fingerprint, signal)).toEqual(ca.root);
     const other = (await createSiteCa()).root.fingerprint;
-    await expect(sources.root('giver', other, signal)).rejects.toMatchObject({ code: 'not-found' });
+    await expect(sources.root('source', other, signal)).rejects.toMatchObject({ code: 'not-found' });
     expect(logLines.join('')).not.toMatch(/PRIVATE|redacted/);
   });
 
   it('rejects a root with another fingerprint or a mismatched key', async () => {
     const { root } = await createSiteCa();
-    const { givers: sources } = await startSourceNode({
+    const { sources } = await startSourceNode({
       more: { InternalRoot: async () => ({ ...ca.root, key: root.key }) },
     });
     for (const fingerprint of [ca.root.fingerprint, root.fingerprint]) {
-      await expect(sources.root('giver', fingerprint, signal)).rejects.toMatchObject({
+      await expect(sources.root('source', fingerprint, signal)).rejects.toMatchObject({
         code: 'invalid',
         message: `The received certificate and key are not those of the root CA with the fingerprint ${fingerprint}.`,
       });
@@ -160,7 +160,7 @@ describe('private keys', () => {
     await sourceStorage.store(await ca.certificate('a.example.com'));
     await sourceStorage.installRoot(ca.root);
     const { port } = await startSourceNode();
-    const connection = connectToPeer({ host: '127.0.0.1', port, name: 'giver' }, { tls: operator });
+    const connection = connectToPeer({ host: '127.0.0.1', port, name: 'source' }, { tls: operator });
     cleanup.add(() => connection.close());
     const { fingerprint } = ca.root;
     await expect(connection.call(peerMethods.InternalRoot, { fingerprint })).rejects.toMatchObject({
@@ -173,9 +173,9 @@ describe('private keys', () => {
   it('are not sent without TLS', async () => {
     await sourceStorage.store(await ca.certificate('a.example.com'));
     await sourceStorage.installRoot(ca.root);
-    const { givers: sources, take: fetchCertificates } = await startSourceNode({ material: 'plaintext' });
+    const { sources, take: fetchCertificates } = await startSourceNode({ material: 'plaintext' });
     await expect(fetchCertificates()).rejects.toMatchObject({ code: 'refused' });
-    await expect(sources.root('giver', ca.root.fingerprint, signal)).rejects.toMatchObject({
+    await expect(sources.root('source', ca.root.fingerprint, signal)).rejects.toMatchObject({
       code: 'refused',
     });
     await expectNothingStored();

@@ -164,7 +164,7 @@ describe('the doctor on one node', () => {
         mayMount: async () => undefined,
         mayCreate: async () => undefined,
       }),
-      { folder: directory },
+      { directory },
     );
     cleanup.add(() => driver.close());
     const port = await startPeer('node1', 0);

@@ -68,7 +68,7 @@ beforeEach(async () => {
   const caddyfile = `http://shop.lab {\n reverse_proxy web:${node.port}\n}\n`;
   changeRecord({ ct: { web: 'web' }, caddyfile, urls: 'http://shop.lab' });
   release = deployDirectory(deployRoot, APP, recordSchema.parse(cluster.record()));
-  const path = `${node.folder}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
+  const path = `${node.directory}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
   const files = [{ path, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false }];
   const model = {
     services: { web: { image: 'web', volumes: [{ type: 'volume', source: 'data', target: '/data' }] } },
@@ -79,7 +79,7 @@ beforeEach(async () => {
   await writeFile(join(release, PINNED_FILE), JSON.stringify(model));
   await replicate('replicated');
 });
-afterEach(() => rm(node.folder, { recursive: true, force: true }));
+afterEach(() => rm(node.directory, { recursive: true, force: true }));
 
 const runTest = (until = signal) =>
   Array.fromAsync(testFailoverHandler(cluster.deps)({ app: APP }, { signal: until, caller }));
@@ -91,7 +91,7 @@ const state = () =>
 async function expectNothingLeft(): Promise<void> {
   expect(node.docker.containers).toEqual([]);
   expect(await readdir(`${cluster.of('n2').store.root}/backups`)).not.toContain('proof');
-  expect(await readdir(node.folder)).toEqual([]);
+  expect(await readdir(node.directory)).toEqual([]);
 }
 
 it('starts the newest complete set, and changes neither the app nor its replica', async () => {

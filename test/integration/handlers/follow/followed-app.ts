@@ -43,15 +43,15 @@ export async function followedApp() {
   for (const key of ['app/', 'covey/', MAINTENANCE_PREFIX])
     for (const { key: each } of await kv.list(key)) await kv.remove(each);
   const app = cluster();
-  const folder = pathOutsideStore('followed');
-  await mkdir(folder);
+  const directory = pathOutsideStore('followed');
+  await mkdir(directory);
   const git = async (...args: string[]) => {
     const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-    return (await runCommand('git', [...identity, ...args], { cwd: folder })).stdout.trim();
+    return (await runCommand('git', [...identity, ...args], { cwd: directory })).stdout.trim();
   };
   await git('init', '-q', '-b', 'master');
-  const config = `${folder}.gitconfig`;
-  await writeFile(config, `[url "file://${folder}"]\n\tinsteadOf = ${REPO}\n`);
+  const config = `${directory}.gitconfig`;
+  await writeFile(config, `[url "file://${directory}"]\n\tinsteadOf = ${REPO}\n`);
 
   const users: Record<string, string> = { anna: JSON.stringify(tenant) };
   const bindings = new Map<string, Binding>();
@@ -119,7 +119,7 @@ export async function followedApp() {
     follows,
     /** Creates a commit, which nodes get from then on when they fetch the branch. */
     push: async (text: string) => {
-      await appendFile(path.join(folder, 'file'), `${text}\n`);
+      await appendFile(path.join(directory, 'file'), `${text}\n`);
       await git('add', '--all');
       await git('commit', '-qm', text);
       app.world.head = await git('rev-parse', 'HEAD');

@@ -6,11 +6,11 @@ import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import {
   fetchStep,
-  folder,
   given,
   RELEASE_NAME,
   startReleaseCluster,
   taken,
+  tempDir,
   useRelease,
 } from './release-nodes.ts';
 
@@ -98,9 +98,9 @@ describe('a failed release transfer leaves no files on the target', () => {
   });
 
   it('if the archive contains a path outside the release directory', async () => {
-    const evil = join(folder, 'evil.tar');
+    const evil = join(tempDir, 'evil.tar');
     await runCommand('tar', ['-cPf', evil, '--transform=s,^,../,', 'docker-compose.yml'], {
-      cwd: join(folder, 'work'),
+      cwd: join(tempDir, 'work'),
     });
     const { take: fetchRelease } = await startReleaseCluster({
       async *pack() {
@@ -112,6 +112,6 @@ describe('a failed release transfer leaves no files on the target', () => {
       message: expect.stringContaining("contains '..'"),
     });
     await expectEmptyTarget();
-    expect((await readdir(folder)).sort()).toEqual(['evil.tar', 'given', 'state', 'taken', 'work']);
+    expect((await readdir(tempDir)).sort()).toEqual(['evil.tar', 'given', 'state', 'taken', 'work']);
   });
 });

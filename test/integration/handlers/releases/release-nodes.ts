@@ -35,7 +35,7 @@ export let operator: TlsMaterial;
 
 export const cleanup = createCleanup();
 
-export let folder: string;
+export let tempDir: string;
 export let commit: string;
 /** The deploy roots of the source node ("giver") and the target node ("taker"). */
 export let given: string;
@@ -43,7 +43,7 @@ export let taken: string;
 
 export const gitInWorkTree = async (...args: string[]) => {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  return (await runCommand('git', [...identity, ...args], { cwd: join(folder, 'work') })).stdout.trim();
+  return (await runCommand('git', [...identity, ...args], { cwd: join(tempDir, 'work') })).stdout.trim();
 };
 
 export const fetchStep = (overrides: Partial<Extract<Action, { kind: 'fetch' }>> = {}): Step => ({
@@ -95,11 +95,11 @@ export async function startReleaseCluster(
     deployRoot: taken,
     copyReleaseFromNode: startReleaseTransfers({ ...transferDeps, port: sourceServer.port, tls: taker }).take,
   } as unknown as StepFakes);
-  const fences = await openFences(join(folder, 'state'));
+  const fences = await openFences(join(tempDir, 'state'));
   const steps = {
     actions,
     fences,
-    faults: faultsIn(join(folder, 'state')),
+    faults: faultsIn(join(tempDir, 'state')),
     turns: createStepTurns(),
     watch: () => undefined,
   };
@@ -134,12 +134,12 @@ export function useRelease(): void {
   afterAll(() => certificates.remove());
   afterEach(() => cleanup.run());
   beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'covey-releases-'));
-    cleanup.add(() => rm(folder, { recursive: true }));
-    given = join(folder, 'given');
-    taken = join(folder, 'taken');
+    tempDir = await mkdtemp(join(tmpdir(), 'covey-releases-'));
+    cleanup.add(() => rm(tempDir, { recursive: true }));
+    given = join(tempDir, 'given');
+    taken = join(tempDir, 'taken');
     await mkdir(taken);
-    const work = join(folder, 'work');
+    const work = join(tempDir, 'work');
     await runCommand('git', ['init', '-q', '-b', 'master', work]);
     await mkdir(join(work, 'bin'));
     await writeFile(join(work, 'bin', 'run.sh'), 'echo hello\n');

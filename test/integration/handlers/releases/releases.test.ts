@@ -16,7 +16,6 @@ import {
   cleanup,
   commit,
   fetchStep,
-  folder,
   git,
   gitInWorkTree,
   given,
@@ -25,6 +24,7 @@ import {
   startReleaseCluster,
   taken,
   taker,
+  tempDir,
   useRelease,
 } from './release-nodes.ts';
 
@@ -59,11 +59,11 @@ describe('fetching a release from another node', () => {
   it('transfers a 40 MB file intact', async () => {
     const big = Buffer.alloc(40_000_000);
     for (let i = 0; i < big.length; i += 4096) big.writeUInt32LE(i, i);
-    await writeFile(join(folder, 'work', 'big'), big);
+    await writeFile(join(tempDir, 'work', 'big'), big);
     await gitInWorkTree('add', 'big');
     await gitInWorkTree('commit', '-q', '-m', 'big');
     const bigCommit = await git.checkout(
-      `file://${join(folder, 'work')}`,
+      `file://${join(tempDir, 'work')}`,
       'master',
       null,
       join(given, RELEASE_NAME),
@@ -75,7 +75,7 @@ describe('fetching a release from another node', () => {
 
   it('replaces an existing copy of another commit', async () => {
     await gitInWorkTree('commit', '-q', '--allow-empty', '-m', 'two');
-    await git.checkout(`file://${join(folder, 'work')}`, 'master', null, join(taken, RELEASE_NAME));
+    await git.checkout(`file://${join(tempDir, 'work')}`, 'master', null, join(taken, RELEASE_NAME));
     const { take: fetchRelease } = await startReleaseCluster();
     await fetchRelease();
     expect(await git.commitOf(join(taken, RELEASE_NAME))).toBe(commit);

@@ -173,7 +173,7 @@ it('variables reach containers unchanged by every route, and appear in no file, 
     });
   expect((await manual()).exitCode).toBe(0);
   expect((await manual('--file', 'covey.compose.yml')).stderr).toContain('COVEY_VALUE_');
-  await rm(join(node.files.folder, app), { recursive: true });
+  await rm(join(node.files.directory, app), { recursive: true });
   expect((await manual()).stderr).toContain('covey.values.yml');
   isConsulDown = true;
   await compose.up(dir, app);

@@ -73,7 +73,7 @@ it('a container reads its secrets, and their values appear in no state file, log
   expect(await node.files.missing(project, ['db-password'], signal)).toEqual([]);
   await nodeCompose.up(dir, project);
   await expect.poll(logs).toEqual(twice(FIRST));
-  const secretsDirectory = join(node.files.folder, project);
+  const secretsDirectory = join(node.files.directory, project);
   const modes = async (owner: string) => {
     const { mode, uid } = await stat(join(secretsDirectory, owner, 'db-password'));
     return [(mode & 0o777).toString(8), uid];
@@ -171,7 +171,7 @@ it('refuses to write decrypted secrets to a directory on disk', async () => {
       'On node2, run `docker compose up -d` with the docker-compose.yml of this version.',
     ),
   });
-  await expect(access(files.folder)).rejects.toThrow('ENOENT');
+  await expect(access(files.directory)).rejects.toThrow('ENOENT');
   expect(await node.files.check.run(signal)).toMatchObject({ state: 'ok' });
   await expect(files.missing('shop', ['a'], signal)).rejects.toMatchObject({ code: 'refused', message });
 });

@@ -65,7 +65,7 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
   // Start the service as an additional node of the app would, which has none of the secret files
   // yet.
   await compose.down(dir, project);
-  await rm(join(node.files.folder, project), { recursive: true });
+  await rm(join(node.files.directory, project), { recursive: true });
   await compose.up(dir, project, { services: ['web'] });
   expect((await inspect()).env).toEqual(expect.arrayContaining(expected));
 

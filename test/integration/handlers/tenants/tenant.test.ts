@@ -65,18 +65,18 @@ afterAll(() => stack.disposeAsync());
  * Creates a git repository for the URL `REPO`, which contains the tiny image's file system as
  * `root.tar`.
  */
-async function openRepository(folder: string) {
-  await mkdir(folder);
+async function openRepository(directory: string) {
+  await mkdir(directory);
   const git = (...args: string[]) =>
-    runCommand('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: folder });
+    runCommand('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: directory });
   await git('init', '-q', '-b', 'master');
-  await runCommand('docker', ['export', '--output', path.join(folder, 'root.tar'), caddy]);
-  const config = `${folder}.gitconfig`;
-  await writeFile(config, `[url "file://${folder}"]\n\tinsteadOf = ${REPO}\n`);
+  await runCommand('docker', ['export', '--output', path.join(directory, 'root.tar'), caddy]);
+  const config = `${directory}.gitconfig`;
+  await writeFile(config, `[url "file://${directory}"]\n\tinsteadOf = ${REPO}\n`);
   return {
     config,
     commit: async (files: Readonly<Record<string, string>>) => {
-      for (const [file, text] of Object.entries(files)) await writeFile(path.join(folder, file), text);
+      for (const [file, text] of Object.entries(files)) await writeFile(path.join(directory, file), text);
       await git('add', '--all');
       await git('commit', '-qm', 'a');
       return (await git('rev-parse', 'HEAD')).stdout;

@@ -3,7 +3,7 @@ import { validateRelease } from '../../../../src/app/definition/describe.ts';
 import { unprotectedPathsOf, unreplicatedLocations } from '../../../../src/app/outside-resources.ts';
 import { publish, routeApp, VOLUME_DRIVER } from '../../../support/routed-app.ts';
 
-const folder = '/tmp/corpus/notes';
+const directory = '/tmp/corpus/notes';
 const networks = {
   default: { name: 'notes_default' },
   cluster_default: { name: 'cluster_default', external: true },
@@ -17,7 +17,7 @@ function check(services: object, top: object = {}) {
     config,
     project: 'notes',
     commit: '',
-    folder,
+    releaseDir: directory,
     driver: VOLUME_DRIVER,
     hasUpdateScript: false,
   };
@@ -76,7 +76,7 @@ it('lists all data that an app without settings would lose', () => {
     mount('volume', 'plain', '/a'),
     mount('volume', 'safe', '/b'),
     mount('volume', undefined, '/c'),
-    mount('bind', `${folder}/rows`, '/d'),
+    mount('bind', `${directory}/rows`, '/d'),
     mount('bind', '/tmp/corpus/files', '/e'),
     mount('bind', '/run/docker.sock', '/f'),
     { ...mount('bind', '/srv/static', '/g'), read_only: true },
@@ -88,7 +88,7 @@ it('lists all data that an app without settings would lose', () => {
   expect(unprotectedPathsOf(config, release).map(({ path, protection }) => [path, protection])).toEqual([
     ['plain', 'host'],
     ['db:/c', 'host'],
-    [`${folder}/rows`, 'release'],
+    [`${directory}/rows`, 'release'],
     ['/tmp/corpus/files', 'host'],
     ['db:/var/lib/mysql', 'host'],
   ]);

@@ -13,13 +13,13 @@ const START_FIRST = { labels: { 'covey.beside': 'true' } };
  * Returns the start-first swap for these services. `before` lists the running services, and the
  * options contain the networks and volumes that both releases have.
  */
-function swap(services: object, before?: object, { folder = RELEASE_DIR, ...rest }: Rest = {}) {
+function swap(services: object, before?: object, { releaseDir = RELEASE_DIR, ...rest }: Rest = {}) {
   const now = { services, ...rest };
-  const context = { folder, now, before: before && { services: before, ...rest } };
+  const context = { releaseDir, now, before: before && { services: before, ...rest } };
   return findStartFirstSwap(composeSchema.parse(now), context);
 }
 interface Rest extends Record<string, unknown> {
-  folder?: string;
+  releaseDir?: string;
 }
 
 const canStartFirst = (service: object) => {
@@ -79,7 +79,9 @@ describe('start-first for a single service', () => {
   it('treats a bind mount as shared if the release directory is not given', () => {
     const api = { volumes: [{ type: 'bind', source: `${RELEASE_DIR}/a` }] };
     const config = composeSchema.parse({ services: { api } });
-    expect(findStartFirstSwap(config, { folder: undefined, now: config, before: undefined }).swap).toBeNull();
+    expect(
+      findStartFirstSwap(config, { releaseDir: undefined, now: config, before: undefined }).swap,
+    ).toBeNull();
   });
 });
 
@@ -209,8 +211,11 @@ it('a service cannot start first if compose would recreate one of its networks',
   const services = { api: { networks: { back: null } } };
   const now = { services, networks: { back: { internal: true } } };
   const changedSince = (networks: object) =>
-    findStartFirstSwap(composeSchema.parse(now), { folder: RELEASE_DIR, now, before: { services, networks } })
-      .swap?.changed;
+    findStartFirstSwap(composeSchema.parse(now), {
+      releaseDir: RELEASE_DIR,
+      now,
+      before: { services, networks },
+    }).swap?.changed;
   expect(changedSince({ back: {} })).toEqual(['api']);
   expect(changedSince(now.networks)).toEqual([]);
   expect(changedSince({})).toEqual([]);

@@ -7,7 +7,7 @@ import { parseYamlNodes } from '../../../../src/app/tenant/yaml-nodes.ts';
 const scope = {
   limits: limitsSchema.parse({}),
   project: 'own',
-  folder: '/deploy/own',
+  releaseDir: '/deploy/own',
   driver: 'ours',
   leaving: new Set<string>(),
   taken: [],

@@ -6,7 +6,7 @@ const project = 'shopmaster11111';
 const scope = {
   limits: limitsSchema.parse({ domains: ['shop.example.com'] }),
   project,
-  folder: '/deploy/shop',
+  releaseDir: '/deploy/shop',
   driver: 'ours',
   leaving: new Set<string>(),
   taken: [],

@@ -125,7 +125,7 @@ it('has its own secret files in memory', () => {
     services: { web: { secrets: [{ source: 'key' }] } },
     secrets: { key: { external: true } },
   };
-  const pinned = withSecretFiles(model, { folder: '/run/covey-secrets', project: 'shopmaster' });
+  const pinned = withSecretFiles(model, { directory: '/run/covey-secrets', project: 'shopmaster' });
   const copy = createIsolatedCopy(pinned, paths, '26.1.5');
   const path = '/run/covey-secrets/covey-proof/0-0-444/key';
   expect(copy.secrets).toMatchObject([{ path, name: 'key' }]);

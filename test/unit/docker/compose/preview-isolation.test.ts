@@ -37,7 +37,7 @@ function preview(web: object, db: object = {}, rest: object = {}) {
 
 function check(config: unknown): Promise<string[]> {
   const release = describeRelease({ config, project, commit: 'c', driver: 'ours', hasUpdateScript: false });
-  return checkPreview({ folder: dir, config: async () => config, release, nodes: ['192.0.2.11'] }).then(
+  return checkPreview({ releaseDir: dir, config: async () => config, release, nodes: ['192.0.2.11'] }).then(
     warningTexts,
   );
 }

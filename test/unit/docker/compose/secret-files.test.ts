@@ -5,7 +5,7 @@ import {
   withSecretFiles,
 } from '../../../../src/docker/compose/secret-files.ts';
 
-const location = { folder: '/run/covey-secrets', project: 'shop' };
+const location = { directory: '/run/covey-secrets', project: 'shop' };
 const path = (name: string, owner = '0-0-444') => `/run/covey-secrets/shop/${owner}/${name}`;
 const external = { external: true };
 

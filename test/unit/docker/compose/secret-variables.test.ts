@@ -13,7 +13,7 @@ const config = {
     other: { image: 'x' },
   },
 };
-const options = { folder: '/run/covey-secrets', project: 'shop', names: ['KEY', 'LATER', 'MODE'] };
+const options = { directory: '/run/covey-secrets', project: 'shop', names: ['KEY', 'LATER', 'MODE'] };
 const path = (name: string) => `/run/covey-secrets/shop/variables/${name}`;
 
 it('reads stored secrets for valueless variables from env files, and restores the declared model', () => {

@@ -60,8 +60,8 @@ async function volumesAfter(
 }
 
 it('spares a volume that another app also uses, even if Compose created it for this app', async () => {
-  const spared = ['street-data'];
-  expect(await volumesAfter(['street-data', 'shop_cache'], [], { spared })).toEqual(spared);
+  const retained = ['street-data'];
+  expect(await volumesAfter(['street-data', 'shop_cache'], [], { spared: retained })).toEqual(retained);
 });
 
 it('removes anonymous volumes only if the app is destroyed, and never those that other apps use', async () => {

@@ -18,14 +18,14 @@ const regainImage = () => Promise.reject(new Error('nothing is lost'));
  * that sets `workingDir` belongs to another release.
  */
 async function release(containers: Partial<Container>[], isPinned = false) {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-bring-up-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  if (isPinned) await writeFile(join(folder, PINNED_FILE), '{}');
+  const directory = await mkdtemp(join(tmpdir(), 'covey-bring-up-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  if (isPinned) await writeFile(join(directory, PINNED_FILE), '{}');
   const all = containers.map((each) => ({
     id: `${each.service}`,
     name: `shop-${each.service}-1`,
     number: 1,
-    workingDir: folder,
+    workingDir: directory,
     oneOff: false,
     ...each,
   }));
@@ -52,7 +52,7 @@ async function release(containers: Partial<Container>[], isPinned = false) {
     renameContainer: async (id: string, name: string) => void calls.push(`${id} is ${name}`),
     removeContainer: async (id: string) => void calls.push(`remove ${id}`),
   } as unknown as StepFakes['engine'];
-  return { folder, did: calls, asked: queries, compose, engine };
+  return { folder: directory, did: calls, asked: queries, compose, engine };
 }
 
 const web = { service: 'web' };

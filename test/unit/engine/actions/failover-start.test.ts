@@ -17,11 +17,11 @@ const service = (name: string, more: Partial<Container> = {}) =>
 describe('startUnblockedContainers', () => {
   /** Returns a release in which `web` depends on `db`. `db` gets the state `started` when it starts. */
   async function release(dependency: object, started: Partial<Container>, web: object = {}) {
-    const folder = await mkdtemp(join(tmpdir(), 'covey-failover-start-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
+    const directory = await mkdtemp(join(tmpdir(), 'covey-failover-start-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
     const services = { db: {}, web: { depends_on: { db: dependency }, ...web } };
     await writePinnedModel(
-      folder,
+      directory,
       'shop',
       pinModel({ name: 'shop', services }, { images: {}, logLimits: undefined }),
     );
@@ -35,7 +35,7 @@ describe('startUnblockedContainers', () => {
       },
     };
     const compose = {
-      withSecrets: (_folder: string, _project: string, work: () => Promise<void>) => work(),
+      withSecrets: (_dir: string, _project: string, work: () => Promise<void>) => work(),
       up: async () => {
         await engine.startContainer('web');
         throw new CoveyError('failed', 'The hook exited with status 1.');
@@ -44,7 +44,7 @@ describe('startUnblockedContainers', () => {
     const start = () =>
       startUnblockedContainers(
         { engine, compose } as never,
-        { folder, project: 'shop' },
+        { folder: directory, project: 'shop' },
         { signal, waitMs: 0, isWaiting: ({ state }) => state === 'created' },
       );
     return { start, calls, containers, engine };

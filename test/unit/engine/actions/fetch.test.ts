@@ -16,20 +16,25 @@ beforeEach(async () => {
 afterEach(() => rm(root, { recursive: true }));
 
 /** Fetches a commit that contains these files. */
-async function fetchInto(folder: string, files: Readonly<Record<string, string>>) {
+async function fetchInto(directory: string, files: Readonly<Record<string, string>>) {
   const git = {
     commitOf: async (dir: string) => {
       if (await pathExists(dir)) return 'c';
       throw new CoveyError('not-found', `${dir} is not a git checkout`);
     },
     checkout: async () => {
-      if (await pathExists(folder)) return;
-      await mkdir(folder);
-      for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
+      if (await pathExists(directory)) return;
+      await mkdir(directory);
+      for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
     },
   };
   const actions = actionsWith({ git } as unknown as StepFakes);
-  const source = { folder, project: 'shop', repo: 'https://git.example.com/shop', branch: 'master' };
+  const source = {
+    folder: directory,
+    project: 'shop',
+    repo: 'https://git.example.com/shop',
+    branch: 'master',
+  };
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
   const { signal } = new AbortController();
   const fetch = { kind: 'fetch', ...source, commit: 'c', from: '' } as const;
@@ -37,19 +42,19 @@ async function fetchInto(folder: string, files: Readonly<Record<string, string>>
 }
 
 it('removes a pinned file and generated .env lines that come from the repository', async () => {
-  const folder = join(root, 'new');
+  const directory = join(root, 'new');
   const env = 'A=1\n# Below: what docker compose by hand needs. Written by covey.\nB=2\nC=3\n';
-  await fetchInto(folder, { [PINNED_FILE]: '{"services": {}}', '.env': env });
-  expect(await readdir(folder)).toEqual(['.env']);
-  expect(await readFile(join(folder, '.env'), 'utf8')).toBe('A=1\n');
+  await fetchInto(directory, { [PINNED_FILE]: '{"services": {}}', '.env': env });
+  expect(await readdir(directory)).toEqual(['.env']);
+  expect(await readFile(join(directory, '.env'), 'utf8')).toBe('A=1\n');
 });
 
 it('leaves an existing pinned release unchanged, because it may be running', async () => {
-  const folder = join(root, 'there');
-  await mkdir(folder);
-  await writePinnedModel(folder, 'shop', { services: {} });
-  const before = await readFile(join(folder, '.env'), 'utf8');
-  await fetchInto(folder, {});
-  expect((await readdir(folder)).toSorted()).toEqual(['.env', PINNED_FILE]);
-  expect(await readFile(join(folder, '.env'), 'utf8')).toBe(before);
+  const directory = join(root, 'there');
+  await mkdir(directory);
+  await writePinnedModel(directory, 'shop', { services: {} });
+  const before = await readFile(join(directory, '.env'), 'utf8');
+  await fetchInto(directory, {});
+  expect((await readdir(directory)).toSorted()).toEqual(['.env', PINNED_FILE]);
+  expect(await readFile(join(directory, '.env'), 'utf8')).toBe(before);
 });

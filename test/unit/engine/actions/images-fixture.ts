@@ -60,16 +60,16 @@ export const OTHER_APP_IMAGE = 'sha256:of-another-app';
 export async function createFakeNode(setup: FakeNodeOptions = {}) {
   const { declared = {}, registry = {}, built = {}, driver = 'json-file' } = setup;
   const containers = (setup.containers ?? []).map((each) => ({ workingDir: '', ...each }));
-  const folder = await mkdtemp(join(tmpdir(), 'covey-images-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  await writeFile(join(folder, '.env'), '');
+  const directory = await mkdtemp(join(tmpdir(), 'covey-images-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, '.env'), '');
   const names = new Map(Object.entries(setup.names ?? {}));
   const here = new Set([...names.values(), ...(setup.nameless ?? [])]);
   const reported: string[] = [];
   /** The pulls, builds and transfers that have happened. */
   const did: string[] = [];
   const pins: PinOptions[] = [];
-  const file = join(folder, PINNED_FILE);
+  const file = join(directory, PINNED_FILE);
   const isUsed = (id: string) => containers.some(({ imageId }) => imageId === id);
   const tag = (name: string, id: string) => {
     const before = names.get(name);
@@ -215,14 +215,14 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
   type Build = Extract<Action, { kind: 'build' }>;
   const action = (more: Partial<Build>): Build => ({
     kind: 'build',
-    folder,
+    folder: directory,
     project: 'shop',
     images: {},
     reuse: {},
     ...more,
   });
   return {
-    folder,
+    folder: directory,
     names,
     here,
     reported,

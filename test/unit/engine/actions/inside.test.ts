@@ -9,15 +9,15 @@ import { actionsWith } from '../../../support/steps.ts';
 
 /** Runs update.sh in a tenant's release that has these containers. */
 async function runUpdateScript(write: (file: string) => Promise<void>, containers: readonly object[] = []) {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-inside-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  await write(join(folder, 'update.sh'));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-inside-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await write(join(directory, 'update.sh'));
   const model = { name: 'shop', services: { web: { image: 'x' } } };
   const pinOptions = { images: {}, logLimits: undefined, tenant: { name: 'alice' } };
-  await writePinnedModel(folder, 'shop', pinModel(model, pinOptions));
+  await writePinnedModel(directory, 'shop', pinModel(model, pinOptions));
   const engine = { containers: async () => containers };
   const { run } = actionsWith({ engine } as unknown as StepFakes);
-  const action = { kind: 'inside', folder, project: 'shop', script: 'update.sh' } as const;
+  const action = { kind: 'inside', folder: directory, project: 'shop', script: 'update.sh' } as const;
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
   return run(
     { ...action, args: [] },

@@ -7,11 +7,11 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-inspect-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-inspect-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 const options = {
   signal: new AbortController().signal,
@@ -24,9 +24,12 @@ const inspected = async (fill: () => Promise<unknown>, more: { isOld?: boolean }
   await fill();
   const compose = { config: async () => ({ services: { web: {} } }) };
   const actions = actionsWith({ compose, driver: 'ours' } as unknown as StepFakes);
-  return actions.run({ kind: 'inspect', folder, project: 'foo', commit: '0123abc', ...more }, options);
+  return actions.run(
+    { kind: 'inspect', folder: directory, project: 'foo', commit: '0123abc', ...more },
+    options,
+  );
 };
-const serviceJson = () => join(folder, 'service.json');
+const serviceJson = () => join(directory, 'service.json');
 
 it.each<[string, () => Promise<unknown>, string]>([
   ['exists', () => writeFile(serviceJson(), '{"name": "foo"}'), '{"name": "foo"}'],
@@ -59,10 +62,16 @@ describe('comparing a release with the running one', () => {
     };
     const deps = { compose: { config }, engine: { loggingDriver: async () => 'local' }, driver: 'ours' };
     const actions = actionsWith(deps as unknown as StepFakes);
-    const inspect = { kind: 'inspect', folder, project: 'foo', commit: '0123abc', before } as const;
+    const inspect = {
+      kind: 'inspect',
+      folder: directory,
+      project: 'foo',
+      commit: '0123abc',
+      before,
+    } as const;
     return { release: await actions.run(inspect, { ...options, signal }), asked: readDirs };
   }
-  const current = () => ({ [folder]: { web: startFirst, db: data } });
+  const current = () => ({ [directory]: { web: startFirst, db: data } });
 
   it('lists the services that stay unchanged during a start-first deploy', async () => {
     const { release } = await read({ ...current(), '/old': { web: {}, db: data } }, '/old');
@@ -82,9 +91,9 @@ describe('comparing a release with the running one', () => {
     const logged = { ...data, logging: { driver: 'json-file' } };
     const services = { web: { image: 'web:2' }, db: data, api: { build: {} } };
     const old = { web: { image: 'web:1' }, db: logged, api: { build: {} } };
-    const { release, asked: readDirs } = await read({ [folder]: services, '/old': old }, '/old');
+    const { release, asked: readDirs } = await read({ [directory]: services, '/old': old }, '/old');
     expect(release).toMatchObject({ built: ['api'], unchanged: ['db'] });
-    expect(readDirs).toEqual([folder, '/old']);
+    expect(readDirs).toEqual([directory, '/old']);
   });
 
   it.each<[string, Record<string, object>, string | undefined]>([
@@ -92,13 +101,13 @@ describe('comparing a release with the running one', () => {
     ['no longer exists', {}, '/old'],
     ['cannot be read', { '/old': new CoveyError('timeout', 'docker compose took too long') }, '/old'],
   ])('reports no service as unchanged if the previous release %s', async (_, old, before) => {
-    const { release } = await read({ [folder]: { web: {}, db: data }, ...old }, before);
+    const { release } = await read({ [directory]: { web: {}, db: data }, ...old }, before);
     expect(release).toMatchObject({ unchanged: [] });
   });
 
   it('is aborted with its operation', async () => {
     const aborted = AbortSignal.abort(new Error('the lock is lost'));
-    await expect(read({ [folder]: { web: {} } }, '/old', aborted)).rejects.toThrow('the lock is lost');
+    await expect(read({ [directory]: { web: {} } }, '/old', aborted)).rejects.toThrow('the lock is lost');
   });
 });
 
@@ -131,6 +140,6 @@ it.each([['post_migrate.sh'], ['update.sh']])('reports whether the release has %
     return name === 'update.sh' ? hasUpdateScript : hasPostMigrateScript;
   };
   expect(await has()).toBe(false);
-  await writeFile(join(folder, name), '');
+  await writeFile(join(directory, name), '');
   expect(await has()).toBe(true);
 });

@@ -21,8 +21,8 @@ it.each([
     () => Promise.reject(new CoveyError('unavailable', 'Caddy did not respond.')),
     ['shop_messages'],
   ],
-])('the undo of a partial deploy %s', async (_, caddyRequests, spared) => {
+])('the undo of a partial deploy %s', async (_, caddyRequests, retained) => {
   const deps = { engine: { containers: async () => [chat] }, caddyRequests } as unknown as KeptDataDeps;
   const kept = { project: 'shop', services: ['chat'], isHeld: true };
-  expect((await prepareKeptData(deps, kept, new AbortController().signal)).spared).toEqual(spared);
+  expect((await prepareKeptData(deps, kept, new AbortController().signal)).spared).toEqual(retained);
 });

@@ -13,12 +13,12 @@ const options = { signal, report: () => undefined, mandate: { app: 'shop', fence
 
 /** Simulates the project `shop`, with one stopped container for each service and its policy. */
 async function stoppedProject(declared: Record<string, string>, pinned = declared) {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-policies-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(path.join(tmpdir(), 'covey-policies-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const modelOf = (all: Record<string, string>) => ({
     services: Object.fromEntries(Object.entries(all).map(([service, restart]) => [service, { restart }])),
   });
-  await writeFile(path.join(folder, PINNED_FILE), JSON.stringify(modelOf(pinned)));
+  await writeFile(path.join(directory, PINNED_FILE), JSON.stringify(modelOf(pinned)));
   const policies = { ...declared };
   const containerOf = ([service, policy]: [string, string]) => ({
     id: service,
@@ -40,7 +40,7 @@ async function stoppedProject(declared: Record<string, string>, pinned = declare
   };
   const compose = { config: async () => modelOf(declared) };
   const store = { list: async () => [], snapshots: async () => [] };
-  return { folder, policies, deps: { engine, compose, store } as unknown as StepFakes };
+  return { folder: directory, policies, deps: { engine, compose, store } as unknown as StepFakes };
 }
 
 it.each([

@@ -8,15 +8,15 @@ import { startCreatedContainers } from '../../../../src/engine/actions/start-cre
 
 /** Starts a release in which `web` depends on `db`. */
 async function start({ web = {}, container = {}, failing = '' } = {}) {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-start-created-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-start-created-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const services = { db: {}, web: { depends_on: { db: { condition: 'service_started' } }, ...web } };
   await writePinnedModel(
-    folder,
+    directory,
     'shop',
     pinModel({ name: 'shop', services }, { images: {}, logLimits: undefined }),
   );
-  const created = { state: 'created', workingDir: folder };
+  const created = { state: 'created', workingDir: directory };
   const calls = [];
   const engine = {
     containers: async () => [
@@ -28,14 +28,14 @@ async function start({ web = {}, container = {}, failing = '' } = {}) {
       if (id === failing) throw new Error('port is already allocated');
     },
   };
-  const withSecrets = (_folder, _project, work) => {
+  const withSecrets = (_dir, _project, work) => {
     calls.push('secrets');
     return work();
   };
   const options = { signal: new AbortController().signal, report: () => undefined };
   const isStarted = await startCreatedContainers(
     { engine, compose: { withSecrets } },
-    { folder, project: 'shop' },
+    { folder: directory, project: 'shop' },
     options,
   );
   return { isStarted, calls };

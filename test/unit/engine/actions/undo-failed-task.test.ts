@@ -16,15 +16,15 @@ const SERVICES = ['task', 'web'];
 
 /** Returns a stopped release in which `web` waits for `task`, which always fails. */
 async function stoppedRelease() {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-undo-failed-task-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-undo-failed-task-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const services = {
     task: {},
     web: { depends_on: { task: { condition: 'service_completed_successfully' } } },
   };
   const model = pinModel({ name: 'shop', services }, { images: {}, logLimits: undefined });
-  await writePinnedModel(folder, 'shop', model);
-  const state = { workingDir: folder, state: 'exited', startedAt: new Date(0) } as const;
+  await writePinnedModel(directory, 'shop', model);
+  const state = { workingDir: directory, state: 'exited', startedAt: new Date(0) } as const;
   const stopped = (id: string) => container(`shop-${id}-1`, 'shop', { id, service: id, ...state });
   const containers = { task: stopped('task'), web: stopped('web') };
   const engine = {
@@ -38,15 +38,15 @@ async function stoppedRelease() {
   };
   const compose = {
     images: async () => ({}),
-    withSecrets: (_folder: string, _project: string, work: () => Promise<void>) => work(),
-    up: async (_folder: string, _project: string, { noStart }: { noStart?: boolean }) => {
+    withSecrets: (_dir: string, _project: string, work: () => Promise<void>) => work(),
+    up: async (_dir: string, _project: string, { noStart }: { noStart?: boolean }) => {
       if (noStart) return;
       await engine.startContainer('task');
       throw new CoveyError('failed', 'Compose exited with status 1.');
     },
   };
   const deps = { engine, compose, savedSecrets: new Map() } as unknown as StepFakes;
-  return { deps, release: { folder, project: 'shop' }, web: containers.web };
+  return { deps, release: { folder: directory, project: 'shop' }, web: containers.web };
 }
 
 it.each([

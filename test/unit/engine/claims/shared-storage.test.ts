@@ -24,7 +24,7 @@ function appWith(name: string, volume: object, options: AppOptions = {}): NamedR
     volumes: { media: { name: full, ...volume } },
   });
   const volumes = 'external' in volume ? [] : [{ full, replicated: false }];
-  const found = { volumes, shared, folder: '/deploy/a', files: new Set<string>(), common: '' };
+  const found = { volumes, shared, releaseDir: '/deploy/a', files: new Set<string>(), common: '' };
   const { outside } = findOutsideResources(config, found);
   const ct = { [service]: `${name}-${service}-1` };
   const fields = { repo_url: `covey://apps/${name}`, branch: 'covey-up', master, ct, outside, settings };

@@ -60,7 +60,7 @@ function plan(before: Placement | undefined, after: Placement, more: Partial<Dep
   return planDeploy({
     coordinator: 'n4',
     identity: { name: 'shop', project: 'shop', repoUrl: 'u', branch: 'b' },
-    folder: '/deploy/shop-new',
+    releaseDir: '/deploy/shop-new',
     root: '/deploy',
     existing: old && { name: 'shop', record: old, index: 5 },
     record: record('new', after),

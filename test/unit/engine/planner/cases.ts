@@ -129,7 +129,7 @@ export const input = ({
 }: Case): DeployInput => ({
   coordinator: coordinator ?? 'n4',
   identity,
-  folder: `/deploy/${identity.name}-new`,
+  releaseDir: `/deploy/${identity.name}-new`,
   root: '/deploy',
   existing: before && { name: identity.name, record: record(before, 'old'), index: 5 },
   record: record(after, 'new'),

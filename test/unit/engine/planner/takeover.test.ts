@@ -140,7 +140,7 @@ describe('a destroy', () => {
       project: identity.project,
       live: ['n1', 'n2'],
       existing: { name: identity.name, record: { ...record(app, 'old'), outside, balanced }, index: 5 },
-      spared: ['shared'],
+      protectedVolumes: ['shared'],
       survey: {
         ...surveyOf(app),
         unnamed: ['db:/data'],

@@ -6,7 +6,7 @@ import { loneNode, storedReleases } from './lone-node.ts';
 it.each([
   ['the slave retains the release and the git data of earlier ones', 'n2', '/deploy/shop-id', ['shop-a']],
   ['any other node retains nothing', 'n3', '', []],
-])("when an app's leftovers are removed, %s", async (_who, slave, folder, past) => {
+])("when an app's leftovers are removed, %s", async (_who, slave, directory, past) => {
   const { deps, done } = loneNode({ slave }, { releases: storedReleases({ a: 'c1', id: 'c' }) });
   await removeLeftovers(deps, 'shop', new AbortController().signal);
   expect(done.at(-1)).toMatchObject({
@@ -14,7 +14,7 @@ it.each([
     everything: true,
     leftTo: 'n1',
     copies: true,
-    folder,
+    folder: directory,
     past,
   });
 });
@@ -64,14 +64,14 @@ it('does not remove a volume that another app on the node also owns', async () =
 it.each([
   ['is retained while that app runs on the node', 'n2', ['shop_db'], ['data']],
   ['is cleared with its owner if that app has left the node too', 'n1', ['shop_db', 'data'], undefined],
-])('a volume that another app only writes to %s', async (_what, master, volumes, spared) => {
+])('a volume that another app only writes to %s', async (_what, master, volumes, retained) => {
   const external = [{ name: 'data', use: 'shared' }];
   const others = { blog: { master, volumes: [], outside: { external } } };
   const { deps, done } = loneNode({ volumes: ['shop_db', 'data'] }, { others });
   await removeLeftovers(deps, 'shop', new AbortController().signal);
   const clear = done.find(({ kind }) => kind === 'clear');
   expect(clear).toMatchObject({ volumes, leftTo: 'n1' });
-  expect(clear?.kind === 'clear' && clear.spared).toEqual(spared);
+  expect(clear?.kind === 'clear' && clear.spared).toEqual(retained);
 });
 
 it.each([

@@ -87,7 +87,7 @@ function cluster() {
       await end();
       await rm(directory, { recursive: true });
     });
-    return { folder: directory, storage, logLines, end, reissued, reloads: () => reloads };
+    return { directory, storage, logLines, end, reissued, reloads: () => reloads };
   }
   return { kv, lost, asked, live, start };
 }
@@ -167,7 +167,7 @@ it('an intermediate certificate that another root has signed is removed', async 
   const world = cluster();
   const node = await world.start('node1', { own: first });
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
-  const intermediate = join(node.folder, 'pki/authorities/local/intermediate.crt');
+  const intermediate = join(node.directory, 'pki/authorities/local/intermediate.crt');
   await writeFile(intermediate, (await second.certificate('x')).certificate);
   await expect.poll(() => node.reloads(), { interval: 5 }).toBe(1);
   expect([world.asked, existsSync(intermediate)]).toEqual([[], false]);

@@ -71,8 +71,8 @@ test("a merge request is read from the app's git source, and previewed under the
 });
 
 test("a preview's branch is looked up in its git source", async () => {
-  const trial = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
-  const preview = recordWith({ ...git, branch: 'cart' }, { branch: 'cart', trial });
+  const previewSettings = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
+  const preview = recordWith({ ...git, branch: 'cart' }, { branch: 'cart', trial: previewSettings });
   expect(await runJobs(previewRemovalJobs, preview)).toEqual([`resolve ${REPO} cart`]);
 });
 

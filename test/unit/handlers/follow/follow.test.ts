@@ -127,8 +127,8 @@ it('stores the lifetime of merge request previews, and rejects previews of a pre
   expect(kept().trials).toBe('7d');
   expect(await ask({ trials: 'none' })).toMatchObject({ trials: '' });
   expect(kept().trials).toBeUndefined();
-  const trial = { of: 'web', label: 'cart', hosts: {}, until: 0 };
-  kv.write('app/shop', JSON.stringify({ ...JSON.parse(record), trial }));
+  const preview = { of: 'web', label: 'cart', hosts: {}, until: 0 };
+  kv.write('app/shop', JSON.stringify({ ...JSON.parse(record), trial: preview }));
   await expect(ask({ trials: '7d' })).rejects.toThrow(
     'shop is a preview, so it cannot have previews of its own.',
   );

@@ -158,14 +158,14 @@ it('leaves later pushes to an existing preview, and recreates a missing one', as
 });
 
 it('resumes a preview that was interrupted before the data copy, and never overwrites copied data', async () => {
-  const trial = { of: 'shop', label: 'cart', hosts: {}, until: Date.now() + day };
-  const resumed = start({ until: trial.until }, { there: { trial } });
+  const preview = { of: 'shop', label: 'cart', hosts: {}, until: Date.now() + day };
+  const resumed = start({ until: preview.until }, { there: { trial: preview } });
   await vi.waitFor(() => expect(resumed.request()?.seen).toBe('a'));
   expect(resumed.calls).toEqual(expectedCalls);
-  expect(resumed.request()?.until).toBe(trial.until);
-  for (const there of [{ trial }, { trial: { ...trial, until: 0 } }]) {
+  expect(resumed.request()?.until).toBe(preview.until);
+  for (const there of [{ trial: preview }, { trial: { ...preview, until: 0 } }]) {
     const migrated = { id: 'r', source: 'shop', date: '' };
-    const own = start({ until: trial.until }, { there: { ...there, migrated } });
+    const own = start({ until: preview.until }, { there: { ...there, migrated } });
     await vi.waitFor(() => expect(own.request()?.seen).toBe('a'));
     expect(own.calls).toEqual([]);
   }

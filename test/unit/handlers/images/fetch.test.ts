@@ -51,7 +51,7 @@ async function fetchImage(
   const sending = sender(link).catch(() => undefined); // The tests assert on the receiver's error.
   const { signal } = new AbortController();
   try {
-    return await fetcher.take('giver', [name], { signal, report: () => undefined });
+    return await fetcher.take('source', [name], { signal, report: () => undefined });
   } finally {
     await sending;
   }

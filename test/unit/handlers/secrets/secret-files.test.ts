@@ -42,7 +42,7 @@ async function node() {
     hasContainers: async () => false,
     logger: createLogger({ level: 'trace' }, { write: () => undefined }),
   });
-  const path = join(files.folder, project, 'key');
+  const path = join(files.directory, project, 'key');
   const file = { path, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false };
   const read = () => readFile(path, 'utf8');
   const startWith = (options: { owner?: string; optional?: boolean } = {}) => {

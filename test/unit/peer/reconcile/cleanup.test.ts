@@ -35,7 +35,7 @@ async function runCleanup(
   node: {
     projects?: string[];
     live?: string[];
-    folders?: string[];
+    releaseDirs?: string[];
     workingDir?: string;
     service?: string;
     state?: string;
@@ -43,7 +43,7 @@ async function runCleanup(
     failing?: string[];
   },
 ) {
-  const { projects = [], live = [], folders = [], locked = [], failing = [] } = node;
+  const { projects = [], live = [], releaseDirs = [], locked = [], failing = [] } = node;
   const left: string[] = [];
   const warnings: string[] = [];
   await runPasses([clusterView], {
@@ -59,7 +59,7 @@ async function runCleanup(
     },
     store: { list: async () => live },
     deployments: async () => (app: string) =>
-      folders.filter((directory) => directory.startsWith(`/deploy/${app}-`)),
+      releaseDirs.filter((directory) => directory.startsWith(`/deploy/${app}-`)),
     locks: { holder: async (key: string) => (locked.includes(key) ? { node: 'n2' } : undefined) },
     leave: async (app: string) => {
       if (failing.includes(app)) throw new CoveyError('unavailable', `cannot leave ${app}`);
@@ -98,7 +98,7 @@ describe.concurrent('the cleanup of leftovers on a node', () => {
     [
       'keeps the release that a future slave is receiving',
       view({ name: 'a_m.1', master: 'n2' }),
-      { folders: ['/deploy/a_m.1-now'], locked: ['lock/replica-copy/n1/a_m.1'] },
+      { releaseDirs: ['/deploy/a_m.1-now'], locked: ['lock/replica-copy/n1/a_m.1'] },
       [],
     ],
     [
@@ -110,25 +110,25 @@ describe.concurrent('the cleanup of leftovers on a node', () => {
     [
       "removes the directories of another master's app",
       view({ name: 'a_m.1', master: 'n2' }),
-      { folders: ['/deploy/a_m.1-old'] },
+      { releaseDirs: ['/deploy/a_m.1-old'] },
       ['a_m.1'],
     ],
     [
       "keeps a slave's only directory, of any release",
       view({ name: 'a_m.1', master: 'n2', slave: 'n1' }, { name: 'b_m.1', master: 'n2', slave: 'n1' }),
-      { folders: ['/deploy/a_m.1-now', '/deploy/b_m.1-old'] },
+      { releaseDirs: ['/deploy/a_m.1-now', '/deploy/b_m.1-old'] },
       [],
     ],
     [
       "removes a slave's old directories if it has the current one",
       view({ name: 'a_m.1', master: 'n2', slave: 'n1' }),
-      { folders: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
+      { releaseDirs: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
       ['a_m.1'],
     ],
     [
       'keeps balanced services and their directories, of any release',
       view({ name: 'a_m.1', master: 'n2', balanced }),
-      { projects: ['am1'], folders: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
+      { projects: ['am1'], releaseDirs: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
       [],
     ],
     [

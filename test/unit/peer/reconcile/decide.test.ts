@@ -23,7 +23,7 @@ const base: ReconcileSituation = {
   bootedAt: BOOT.getTime(),
   containers: [],
   volumes: [],
-  folders: [],
+  releaseDirs: [],
   isOut: false,
   hasRelease: true,
   isForbidden: false,
@@ -36,7 +36,7 @@ const locked: ReconcilePreconditions = { isLocked: true, isToBeUndone: false };
 const web = (more = {}) => container('web', 'shop', more);
 const recordedDir = '/deploy/shop-id';
 const old = { workingDir: '/deploy/shop-old' };
-const withOldDir = { ...own, isDue: false, folders: [recordedDir, old.workingDir] };
+const withOldDir = { ...own, isDue: false, releaseDirs: [recordedDir, old.workingDir] };
 const shared = { nodes: ['n2', 'n1'], services: ['web'], hosts: [] };
 const balanced = { app: app('shop', 'n2', { commit: 'c', balanced: shared }) };
 const slave = { app: app('shop', 'n2', { commit: 'c', slave: 'n1' }) };
@@ -128,7 +128,7 @@ describe('an app whose master is this node', () => {
     ],
     [
       'keeps its data and its only directory',
-      { ...own, isDue: false, containers: [web()], volumes: ['shop_db'], folders: [recordedDir] },
+      { ...own, isDue: false, containers: [web()], volumes: ['shop_db'], releaseDirs: [recordedDir] },
       'settled',
     ],
     ['has the directories of other releases removed', { ...withOldDir, containers: [web()] }, 'clear'],
@@ -155,7 +155,7 @@ describe('an app whose master is this node', () => {
     ['keeps old directories if no container shows which is in use', withOldDir, 'settled'],
     [
       'keeps old directories if the recorded one is missing',
-      { ...withOldDir, containers: [web()], folders: [old.workingDir, '/deploy/shop-older'] },
+      { ...withOldDir, containers: [web()], releaseDirs: [old.workingDir, '/deploy/shop-older'] },
       'settled',
     ],
     [
@@ -182,7 +182,7 @@ describe('an app of another master', () => {
     ],
     ['is cleaned up if a container is left', { containers: [web(old)] }, 'clear'],
     ['is cleaned up if only a volume is left', { volumes: ['shop_db'] }, 'clear'],
-    ['is cleaned up if only a directory is left', { folders: ['/deploy/shop-old'] }, 'clear'],
+    ['is cleaned up if only a directory is left', { releaseDirs: ['/deploy/shop-old'] }, 'clear'],
     ['is not cleaned up during an operation', { volumes: ['shop_db'], preconditions: locked }, 'wait'],
     ['is not cleaned up until the records are current', { isCurrent: false, volumes: ['shop_db'] }, 'wait'],
     [
@@ -243,12 +243,12 @@ describe('a balanced app on an additional node', () => {
 
 describe('an app whose slave is this node', () => {
   testVerdicts([
-    ['is settled if its release is here', { ...slave, folders: ['/deploy/shop-id'] }, 'settled'],
+    ['is settled if its release is here', { ...slave, releaseDirs: ['/deploy/shop-id'] }, 'settled'],
     ['is fetched if its release is missing', { ...slave, hasRelease: false }, 'fetch'],
-    ['keeps its only directory', { ...slave, folders: ['/deploy/shop-old'] }, 'settled'],
+    ['keeps its only directory', { ...slave, releaseDirs: ['/deploy/shop-old'] }, 'settled'],
     [
       'has older directories removed',
-      { ...slave, folders: ['/deploy/shop-id', '/deploy/shop-old'] },
+      { ...slave, releaseDirs: ['/deploy/shop-id', '/deploy/shop-old'] },
       'clear',
     ],
     ['is stopped when the node boots', { ...slave, isBoot: true, containers: [web()] }, 'stop'],

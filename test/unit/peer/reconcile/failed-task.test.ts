@@ -39,8 +39,8 @@ async function restart(taskState: Partial<Container>, isPortFree = true) {
   };
   const compose = {
     images: async () => ({}),
-    withSecrets: (_folder: string, _project: string, work: () => Promise<void>) => work(),
-    up: async (_folder: string, _project: string, options: { signal: AbortSignal }) => {
+    withSecrets: (_dir: string, _project: string, work: () => Promise<void>) => work(),
+    up: async (_dir: string, _project: string, options: { signal: AbortSignal }) => {
       Object.assign(containers.task, taskState);
       // Compose keeps waiting for a task that Docker restarts.
       if (taskState.restarts) await once(options.signal, 'abort');

@@ -23,7 +23,7 @@ const base: ReconcileSituation = {
   bootedAt: 0,
   containers: [],
   volumes: [],
-  folders: [],
+  releaseDirs: [],
   isOut: false,
   hasRelease: true,
   isForbidden: false,

@@ -5,18 +5,18 @@ import { previewWildcardsOf } from '../../../../src/proxy/certificates/preview-w
 import { fakeMemory } from '../../../support/memory.ts';
 import { recordOnFirstNode } from '../../../support/records.ts';
 
-const trial = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
+const preview = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
 const record = (host: string, fields: object) =>
   JSON.stringify({ ...recordOnFirstNode('app'), slave: null, domains: [host], ...fields });
 
 const view = fakeMemory({
   records: {
     shop: record('*.shop.example.com', { owner: 'agency' }),
-    cart: record('cart.shop.example.com', { owner: 'agency', trial, master: 'n2' }),
-    deep: record('cart.www.shop.example.com', { owner: 'agency', trial, master: 'n3' }),
+    cart: record('cart.shop.example.com', { owner: 'agency', trial: preview, master: 'n2' }),
+    deep: record('cart.www.shop.example.com', { owner: 'agency', trial: preview, master: 'n3' }),
     plain: record('plain.shop.example.com', { owner: 'agency', master: 'n3' }),
-    tenant: record('tenant.shop.example.com', { owner: 'other', trial, master: 'n3' }),
-    staff: record('staff.shop.example.com', { trial, master: 'n3' }),
+    tenant: record('tenant.shop.example.com', { owner: 'other', trial: preview, master: 'n3' }),
+    staff: record('staff.shop.example.com', { trial: preview, master: 'n3' }),
   },
 }).view();
 

@@ -111,7 +111,7 @@ it('restores a sparse file without allocating its holes', async () => {
   const { root, restic, source } = await resticFixture();
   const repository = repositoryAt(join(root, 'repository'));
   await restic.create(repository, signal);
-  await runCommand('truncate', ['-s', '32M', join(source.folder, 'data/disk.img')]);
+  await runCommand('truncate', ['-s', '32M', join(source.directory, 'data/disk.img')]);
   const { id } = await restic.save(repository, source, { signal });
   await restic.load(repository, { id, include: ['/data'], into: join(root, 'back') }, { signal });
   const { size, blocks } = await stat(join(root, 'back/data/disk.img'));

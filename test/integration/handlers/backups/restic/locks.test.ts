@@ -108,7 +108,7 @@ it('finishes a restore without a lock although a prune repacks its data meanwhil
   const { root, restic, repository, source, backup, backUp, expectRestore, operator, directory } =
     await start();
   // Two files share a pack, and only one of them stays in use.
-  await runCommand('dd', ['if=/dev/urandom', `of=${source.folder}/data/other`, 'bs=100k', 'count=1']);
+  await runCommand('dd', ['if=/dev/urandom', `of=${source.directory}/data/other`, 'bs=100k', 'count=1']);
   const old = await backUp(repository);
   await runCommand('rm', [join(root, 'source/data/other')]);
   const { id } = await restic.save(repository, source, { signal });

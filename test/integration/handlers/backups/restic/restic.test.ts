@@ -39,7 +39,7 @@ const repositoryAt = (url: string, more: Partial<Repository> = {}): Repository =
   ...more,
 });
 const saveInput = () => ({
-  folder: join(directory, 'data'),
+  directory: join(directory, 'data'),
   paths: ['volumes/shop_db'],
   host: 'n1',
   tags: ['shop.ddb14'],
@@ -212,7 +212,7 @@ it('discards the backup if a file could not be read', async () => {
   await symlink('/proc/self', join(broken, 'volumes'));
   const saved = restic().save(
     repository,
-    { ...saveInput(), folder: broken, paths: ['volumes/mem'] },
+    { ...saveInput(), directory: broken, paths: ['volumes/mem'] },
     { signal },
   );
   await expect(saved).rejects.toThrow('Some files could not be read, so the backup was discarded.');

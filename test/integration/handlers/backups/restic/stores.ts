@@ -54,7 +54,14 @@ export async function resticFixture(options: Partial<Parameters<typeof createRes
   const restic = createRestic({ workDir: join(root, 'own'), ssh: async () => 'ssh', ...options });
   const sourceDir = join(root, 'source');
   await mkdir(join(sourceDir, 'data'), { recursive: true });
-  const source = { folder: sourceDir, paths: ['data'], host: 'n1', tags: ['shop'], at: Date.now(), limit: 0 };
+  const source = {
+    directory: sourceDir,
+    paths: ['data'],
+    host: 'n1',
+    tags: ['shop'],
+    at: Date.now(),
+    limit: 0,
+  };
   return {
     root,
     restic,

@@ -52,20 +52,20 @@ beforeEach(async () => {
     urls: 'http://shop.lab',
   };
   kv.write(`app/${APP}`, JSON.stringify(record));
-  const folder = deployDirectory(of('n2').root, APP, record as Parameters<typeof deployDirectory>[2]);
-  const file = `${node.folder}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
+  const directory = deployDirectory(of('n2').root, APP, record as Parameters<typeof deployDirectory>[2]);
+  const file = `${node.directory}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
   const secret = { path: file, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false };
   const pinnedModel = {
     services: { web: { image: 'web', volumes: [{ type: 'volume', source: 'data', target: '/data' }] } },
     volumes: { data: { name: VOLUME, driver: 'ours' } },
     'x-covey-secrets': { files: [secret], secrets: {}, services: {} },
   };
-  await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, PINNED_FILE), JSON.stringify(pinnedModel));
-  await writeFile(join(folder, 'compose.yaml'), 'services: {}');
+  await mkdir(directory, { recursive: true });
+  await writeFile(join(directory, PINNED_FILE), JSON.stringify(pinnedModel));
+  await writeFile(join(directory, 'compose.yaml'), 'services: {}');
   await cluster.set({ keep: '1m:2m' });
 });
-afterEach(() => rm(node.folder, { recursive: true, force: true }));
+afterEach(() => rm(node.directory, { recursive: true, force: true }));
 
 const verify = (): Promise<Progress[]> =>
   Array.fromAsync(proveBackupHandler(cluster.deps)({ app: APP, wait: false }, call));
@@ -75,7 +75,7 @@ const verificationState = () => parseBackupState([...cluster.kv.entries.values()
 async function expectNothingLeft() {
   expect(node.docker.containers).toEqual([]);
   expect(await readdir(`${cluster.of('n2').store.root}/backups`)).not.toContain('proof');
-  expect(await readdir(node.folder)).toEqual([]);
+  expect(await readdir(node.directory)).toEqual([]);
 }
 
 describe('a backup verification', () => {
@@ -106,20 +106,20 @@ describe('a backup verification', () => {
       settings: { variables: { version: 'v1', names: [] } },
     });
     kv.write(`app/${APP}`, JSON.stringify(record));
-    const folder = deployDirectory(of('n2').root, APP, record);
-    const model = Object(await readPinnedModel(folder));
+    const directory = deployDirectory(of('n2').root, APP, record);
+    const model = Object(await readPinnedModel(directory));
     model.services.web.environment = { PASSWORD: 'horse' };
     const files = [{ path: '/memory/values/token', content: 'staple', uid: 0, gid: 0, mode: 0o444 }];
     await writeFile(
-      join(folder, PINNED_FILE),
+      join(directory, PINNED_FILE),
       JSON.stringify(concealValues({ model, files, declared: {} }, set, new Set())),
     );
     await cluster.backup();
     await vault.remove(stored, signal);
-    const copyFile = join(of('n2').store.root, 'backups/proof/release', basename(folder), PINNED_FILE);
+    const copyFile = join(of('n2').store.root, 'backups/proof/release', basename(directory), PINNED_FILE);
     const seen: string[] = [];
     node.docker.meanwhile = () => {
-      const token = join(node.folder, 'covey-proof/values/token');
+      const token = join(node.directory, 'covey-proof/values/token');
       seen.push(realpathSync(copyFile), readFileSync(copyFile, 'utf8'), readFileSync(token, 'utf8'));
     };
     await verify();

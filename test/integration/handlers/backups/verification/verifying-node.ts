@@ -74,10 +74,10 @@ export async function verifyingNode(
     imageId: async () => undefined,
     logs: async () => docker.fault,
   } as unknown as Engine;
-  const up = async (folder: string) => {
-    const read = (await readPinnedModel(folder)) as PinnedFile;
+  const up = async (directory: string) => {
+    const read = (await readPinnedModel(directory)) as PinnedFile;
     const { device } = read.volumes.data.driver_opts;
-    docker.secret = await readFile(`${secrets.folder}/${COPY_PROJECT}/0-0-444/key`, 'utf8');
+    docker.secret = await readFile(`${secrets.directory}/${COPY_PROJECT}/0-0-444/key`, 'utf8');
     if (docker.fault === '')
       copy.text = async () => `<title>${await readFile(join(device, 'row'), 'utf8')}</title>`;
     const status = docker.fault === '' ? { state: 'running', exitCode: 0 } : { state: 'exited', exitCode: 1 };
@@ -122,5 +122,5 @@ export async function verifyingNode(
   const edge = { address: '127.0.0.1', http: live.port, https: live.port };
   const verify: VerifyBackupCopy = (backup, options) =>
     runner.run(backupSource({ node, store, restic, backupStore: where, edge }, backup), options);
-  return { ...runner, verify, docker, port, live, folder: secrets.folder };
+  return { ...runner, verify, docker, port, live, directory: secrets.directory };
 }

@@ -48,7 +48,7 @@ const slowKv = (): Kv => ({
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 const keys = new Map<string, TlsMaterial>();
 const cleanup = createCleanup();
-export let folder: string;
+export let tempDir: string;
 
 /** Sets up Consul and certificates for a test file, and a new directory for each test. */
 export function usePushing(): void {
@@ -60,12 +60,12 @@ export function usePushing(): void {
     for (const name of NODES) keys.set(name, await certificates.of(name, 'peer', [addresses[name] ?? '']));
   });
   beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'covey-push-'));
+    tempDir = await mkdtemp(join(tmpdir(), 'covey-push-'));
   });
   afterEach(async () => {
     await cleanup.run();
     for (const { key } of await kv.list('')) await kv.remove(key);
-    await rm(folder, { recursive: true });
+    await rm(tempDir, { recursive: true });
   });
   afterAll(() => certificates.remove());
 }
@@ -73,14 +73,14 @@ export function usePushing(): void {
 /** Runs git in the directory `shop`, which it creates if necessary. */
 export async function git(...args: string[]): Promise<string> {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com', '-c', 'init.defaultBranch=master'];
-  await mkdir(join(folder, 'shop'), { recursive: true });
-  return (await runCommand('git', [...identity, ...args], { cwd: join(folder, 'shop') })).stdout.trim();
+  await mkdir(join(tempDir, 'shop'), { recursive: true });
+  return (await runCommand('git', [...identity, ...args], { cwd: join(tempDir, 'shop') })).stdout.trim();
 }
 
 /** Commits a file in `shop` and returns the commit hash. */
 export async function commit(text: string, name = 'file'): Promise<string> {
   await git('init', '--quiet');
-  await writeFile(join(folder, 'shop', name), text);
+  await writeFile(join(tempDir, 'shop', name), text);
   await git('add', name);
   await git('commit', '--quiet', '--message', 'next');
   return git('rev-parse', 'HEAD');
@@ -119,7 +119,7 @@ export async function startPushCluster() {
   for (const name of NODES) {
     const tls = keys.get(name);
     const channels = createPeerChannels({ tls });
-    const root = join(folder, name);
+    const root = join(tempDir, name);
     const copies = createPushedRepositories(root);
     const address = async (node: string) => addresses[node];
     const peerAccess = {
@@ -200,8 +200,8 @@ export async function startPushCluster() {
     /** Runs `covey push` against `node` in the directory `shop`. */
     push: (node: NodeName, ...args: string[]) =>
       execa(process.execPath, [cliPath, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
-        cwd: join(folder, 'shop'),
-        env: { PATH: '/usr/bin:/bin', HOME: folder, COVEY_TLS_DIR: certificates.dir('alice') },
+        cwd: join(tempDir, 'shop'),
+        env: { PATH: '/usr/bin:/bin', HOME: tempDir, COVEY_TLS_DIR: certificates.dir('alice') },
         extendEnv: false,
         reject: false,
         stdin: 'ignore',

@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { kv } from '../../../../support/consul-fixture.ts';
-import { commit, folder, git, startPushCluster, usePushing } from './push-nodes.ts';
+import { commit, git, startPushCluster, tempDir, usePushing } from './push-nodes.ts';
 
 usePushing();
 
@@ -12,7 +12,7 @@ describe('covey push', () => {
   it('copies the commits to the master and the slave and deploys them, and a second push needs no options', async () => {
     const { push, on, record, kept: readPushed, deployed, app } = await startPushCluster();
     const first = await commit('services: {}\n', 'docker-compose.yml');
-    await writeFile(join(folder, 'shop', 'notes'), 'mine');
+    await writeFile(join(tempDir, 'shop', 'notes'), 'mine');
     const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--slave', 'n2');
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(
@@ -71,7 +71,7 @@ describe('pushed commits', () => {
     await eventually(async () => expect((await readPushed())?.nodes.toSorted()).toEqual(['n1', 'n2', 'n3']));
     await updatePushed({ at: Date.now() - 2 * 24 * 3_600_000 });
     await eventually(async () => expect((await readPushed())?.nodes).toEqual(['n2']));
-    await eventually(async () => expect(await readdir(join(folder, 'n3', '.pushed'))).toEqual([]));
+    await eventually(async () => expect(await readdir(join(tempDir, 'n3', '.pushed'))).toEqual([]));
     await on('n1').stop();
     await on('n3').stop();
     expect((await on('n2').checkout()).commit).toBe(tip);

@@ -15,7 +15,7 @@ import type { PeerConnection } from '../../../../../src/rpc/connection.ts';
 import { kv } from '../../../../support/consul-fixture.ts';
 import { writeSourceTree } from '../../../../support/source-tree.ts';
 import { actionsWith } from '../../../../support/steps.ts';
-import { commit as commitFile, folder, startPushCluster, usePushing } from './push-nodes.ts';
+import { commit as commitFile, startPushCluster, tempDir, usePushing } from './push-nodes.ts';
 
 usePushing();
 
@@ -23,8 +23,8 @@ const { signal } = new AbortController();
 const { repo, branch } = namedAppSource('shop');
 
 async function prepare(files: Parameters<typeof writeSourceTree>[1], directory = 'source') {
-  await writeSourceTree(join(folder, directory), files);
-  return await prepareUpload(join(folder, directory), { omit: [], data: [], required: [] }, signal);
+  await writeSourceTree(join(tempDir, directory), files);
+  return await prepareUpload(join(tempDir, directory), { omit: [], data: [], required: [] }, signal);
 }
 
 const send = (prepared: Awaited<ReturnType<typeof prepare>>, connection: PeerConnection, app = 'shop') =>
@@ -39,7 +39,7 @@ const nodesWithUpload = (expected: string[], name = 'shop') =>
 
 it('delivers the exact bytes, names and modes, also in a copy, and the cleanup removes them', async () => {
   const { connect, on } = await startPushCluster();
-  const source = join(folder, 'source');
+  const source = join(tempDir, 'source');
   await writeSourceTree(source, {
     '.gitattributes':
       '* text eol=crlf ident export-ignore\n*.bin filter=lfs\n*.u working-tree-encoding=UTF-16\n',
@@ -69,8 +69,8 @@ it('delivers the exact bytes, names and modes, also in a copy, and the cleanup r
   const { git, root } = on('n1');
   const [first, second] = [join(root, 'shop-1'), join(root, 'shop-2')];
   await git.checkout(repo, branch, commit, first);
-  await cp(join(first, '.git'), join(folder, 'saved'), { recursive: true });
-  await git.restore(join(folder, 'saved'), { branch: 'master', commit }, second);
+  await cp(join(first, '.git'), join(tempDir, 'saved'), { recursive: true });
+  await git.restore(join(tempDir, 'saved'), { branch: 'master', commit }, second);
   for (const release of [first, second]) {
     const compare = ['-r', '--no-dereference', '-x', '.git', source, release];
     expect((await runCommand('diff', compare, { accept: [0, 1] })).stdout).toBe('');
@@ -128,7 +128,7 @@ it('stores nothing if a file changes during the upload, and rejects the slower o
   const { connect, on } = await startPushCluster();
   const connection = connect('n1');
   const broken = await prepare({ a: randomBytes(600_000), z: 'before' });
-  await writeFile(join(folder, 'source', 'z'), 'afterwards');
+  await writeFile(join(tempDir, 'source', 'z'), 'afterwards');
   await expect(send(broken, connection)).rejects.toThrow('z changed while covey was reading');
   expect(await loadPushed(kv, 'shop', signal)).toBeUndefined();
 
@@ -205,7 +205,7 @@ it('keeps the pushed branch of an adopted app, fetches its upload, and then reje
 it('never passes the address of an upload to git', async () => {
   const git = createGit();
   await expect(git.resolve(repo, branch)).rejects.toThrow('is not a git repository');
-  await expect(git.checkout(repo, branch, 'a'.repeat(40), join(folder, 'release'))).rejects.toThrow(
+  await expect(git.checkout(repo, branch, 'a'.repeat(40), join(tempDir, 'release'))).rejects.toThrow(
     'is not a git repository',
   );
 });

@@ -350,7 +350,7 @@ describe("a tenant's app with settings", () => {
     const context = {
       limits,
       project: options.project ?? 'shop',
-      folder: APP_ROOT,
+      releaseDir: APP_ROOT,
       driver: VOLUME_DRIVER,
       taken: ['mysql'],
     };

@@ -28,7 +28,7 @@ const fetch: ObtainReleaseInput['fetch'] = {
 function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] } = {}) {
   const did: string[] = [];
   const warnings: string[] = [];
-  const folders = new Set<string>();
+  const directories = new Set<string>();
   const answer = async (others: string[], ran?: ObtainReleaseInput['fetch']['ran']) =>
     obtainRelease({
       allowLocalCopy: ran !== undefined,
@@ -53,29 +53,29 @@ function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] }
           if (action.release !== undefined) {
             expect(action).toMatchObject({ ...fetch, commit: COMMIT, from: 'n1', release: 'foo-0' });
           } else if (action.from !== '') {
-            expect(folders).toContain(action.from);
+            expect(directories).toContain(action.from);
             expect(action).toEqual({ ...fetch, commit: COMMIT, from: action.from });
           }
-          folders.add(node);
+          directories.add(node);
           return { commit: COMMIT };
         },
-        forget: async (node) => void folders.delete(node),
+        forget: async (node) => void directories.delete(node),
       },
     });
-  return { did, warnings, folders, answer };
+  return { did, warnings, releaseDirs: directories, answer };
 }
 
 describe('fetching a release', () => {
   it('uses git on the master and no other node if the master can reach the repository', async () => {
-    const { did, warnings, folders, answer } = cluster({});
+    const { did, warnings, releaseDirs, answer } = cluster({});
     expect(await answer(['n2', 'n3'])).toEqual({ commit: COMMIT });
     expect(did).toEqual(['fetch branch master on n1']);
-    expect([...folders]).toEqual(['n1']);
+    expect([...releaseDirs]).toEqual(['n1']);
     expect(warnings).toEqual([]);
   });
 
   it('falls back to the first node that can reach the repository, and deletes its copy', async () => {
-    const { did, warnings, folders, answer } = cluster({ n1: 'unavailable', n2: 'unavailable' });
+    const { did, warnings, releaseDirs, answer } = cluster({ n1: 'unavailable', n2: 'unavailable' });
     expect(await answer(['n2', 'n1', 'n2', 'n3', 'n4'])).toEqual({ commit: COMMIT });
     expect(did).toEqual([
       'fetch branch master on n1',
@@ -83,7 +83,7 @@ describe('fetching a release', () => {
       'fetch branch master on n3',
       'fetch commit 0123456789 from n3 on n1',
     ]);
-    expect([...folders]).toEqual(['n1']);
+    expect([...releaseDirs]).toEqual(['n1']);
     expect(warnings).toEqual([
       expect.stringMatching(/^n1 cannot reach the repository, so it gets the release from n3\. \S/),
     ]);
@@ -98,12 +98,12 @@ describe('fetching a release', () => {
       const later = cluster({ n1: 'unavailable', n2: code });
       await expect(later.answer(['n2', 'n3'])).rejects.toMatchObject({ code });
       expect(later.did).toHaveLength(2);
-      expect([...later.folders]).toEqual([]);
+      expect([...later.releaseDirs]).toEqual([]);
     },
   );
 
   it('fails with one error for all nodes and leaves no directory if none can reach the repository', async () => {
-    const { folders, warnings, answer } = cluster({
+    const { releaseDirs, warnings, answer } = cluster({
       n1: 'unavailable',
       n2: 'unavailable',
       n3: 'unavailable',
@@ -113,7 +113,7 @@ describe('fetching a release', () => {
       message: 'No live node can reach the repository. n1, n2, n3: git says unavailable',
       hint: 'mend it',
     });
-    expect([...folders]).toEqual([]);
+    expect([...releaseDirs]).toEqual([]);
     expect(warnings).toEqual([]);
   });
 
@@ -137,9 +137,9 @@ describe('fetching a release', () => {
   });
 
   it('deletes the copy on the other node if the transfer to the master fails', async () => {
-    const { folders, answer } = cluster({ n1: 'unavailable', 'n1 from n2': 'failed' });
+    const { releaseDirs, answer } = cluster({ n1: 'unavailable', 'n1 from n2': 'failed' });
     await expect(answer(['n2', 'n3'])).rejects.toMatchObject({ code: 'failed' });
-    expect([...folders]).toEqual([]);
+    expect([...releaseDirs]).toEqual([]);
   });
 });
 

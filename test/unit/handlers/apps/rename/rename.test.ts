@@ -124,9 +124,9 @@ describe('a rename', () => {
   });
 
   it('points the previews at the new name', async () => {
-    const trial = { of: 'shop', label: 'next', hosts: {}, until: 0 };
+    const preview = { of: 'shop', label: 'next', hosts: {}, until: 0 };
     const cluster = await renameCluster({
-      keys: { 'app/shop_next.12345': otherApp({ repo_url: shopRecord.repo_url, trial }) },
+      keys: { 'app/shop_next.12345': otherApp({ repo_url: shopRecord.repo_url, trial: preview }) },
     });
     await cluster.rename();
     expect(cluster.recordOf('shop_next.12345')).toMatchObject({

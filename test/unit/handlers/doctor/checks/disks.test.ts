@@ -77,7 +77,7 @@ describe('the volume store checks', () => {
   });
 });
 
-const disk = { folder: '/deploy', size: 100 * GIB, free: 50 * GIB, files: 1_000, freeFiles: 500 };
+const disk = { directory: '/deploy', size: 100 * GIB, free: 50 * GIB, files: 1_000, freeFiles: 500 };
 
 it.each([
   [{}, 'ok', '50.0 of 100.0 GiB are free on the disk of /deploy (50 %)'],
@@ -99,7 +99,7 @@ it.each([
 });
 
 it('reports only the full one of several host disks', async () => {
-  const [check] = hostDiskChecks(async () => [disk, { ...disk, folder: '/var/lib/covey', free: 0 }]);
+  const [check] = hostDiskChecks(async () => [disk, { ...disk, directory: '/var/lib/covey', free: 0 }]);
   expect(await check?.run(new AbortController().signal)).toMatchObject({
     state: 'error',
     found: '0.0 of 100.0 GiB are free on the disk of /var/lib/covey (0 %)',

@@ -12,10 +12,10 @@ import { createWatched } from '../../../../../src/lib/watched.ts';
 import { startSchedule } from '../../../../support/schedule.ts';
 
 const app = (name: string, branch: string, until?: number, master = 'node1') => {
-  const trial = until !== undefined && { trial: { of: 'shop', label: branch, hosts: {}, until } };
+  const previewSettings = until !== undefined && { trial: { of: 'shop', label: branch, hosts: {}, until } };
   return readApp(
     name,
-    JSON.stringify({ repo_url: 'r', branch, master, volumes: [`${name}_data`], ...trial }),
+    JSON.stringify({ repo_url: 'r', branch, master, volumes: [`${name}_data`], ...previewSettings }),
     1,
   );
 };

@@ -3,10 +3,10 @@ import { recordSchema } from '../../../../../src/app/record.ts';
 import { unconfinedPreviewProblems } from '../../../../../src/handlers/follow/previews/problems.ts';
 
 const source = { repo_url: 'https://git.example.com/shop', branch: 'main', master: 'n1' };
-const trial = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
+const previewSettings = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
 
 function problemsOf(original: object, preview: object) {
-  const records = { shop: original, cart: { branch: 'fix(cart)', trial, ...preview } };
+  const records = { shop: original, cart: { branch: 'fix(cart)', trial: previewSettings, ...preview } };
   return unconfinedPreviewProblems(
     Object.entries(records).map(([name, fields]) => ({
       name,
