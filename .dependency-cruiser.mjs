@@ -137,6 +137,12 @@ const forbidden = [
       to: { path: dependentsOf(name).map(feature) },
     })),
   {
+    name: 'features-import-only-entry-points',
+    comment: "Export the name from the other feature's index.ts, or move the code to a lower layer.",
+    from: { path: feature('([^/]+)') },
+    to: { path: feature('[^/]+'), pathNot: [feature('$1'), `${feature('[^/]+')}index[.]ts$`] },
+  },
+  {
     name: 'only-the-peer-creates-features',
     comment: 'Take the other feature as an argument, and import only its type.',
     from: { path: '^src/', pathNot: '^src/peer/peer[.]ts$' },

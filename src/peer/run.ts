@@ -2,8 +2,8 @@ import type { AccessFeature } from '../handlers/access/feature.ts';
 import type { Feature } from '../handlers/feature.ts';
 import type { FollowFeature } from '../handlers/follow/feature.ts';
 import type { MetricsFeature } from '../handlers/metrics/feature.ts';
+import { isLoopback } from '../handlers/metrics/server.ts';
 import { rejectExcludedNodes } from '../handlers/nodes/recovery/excluded-nodes.ts';
-import type { WebUiFeature } from '../handlers/web-ui/feature.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sleep.ts';
@@ -13,6 +13,7 @@ import { assembleFeatures } from './assemble.ts';
 import type { PeerCore } from './core.ts';
 import { collectGarbageWhileIdle } from './idle-gc.ts';
 import { runScheduler } from './scheduler.ts';
+import { createWebUiServer } from './web-server.ts';
 
 export interface RunningPeer {
   stop(): Promise<void>;
@@ -23,25 +24,37 @@ export interface PeerFeatures {
   all: readonly Feature[];
   access: AccessFeature;
   follow: FollowFeature;
-  webUi: WebUiFeature;
   metrics: MetricsFeature;
 }
 
 /** Starts the gRPC server, then the background tasks, and then the metrics server. */
 export async function runPeer(
   core: PeerCore,
-  { all: features, access, follow, webUi, metrics }: PeerFeatures,
+  { all: features, access, follow, metrics }: PeerFeatures,
 ): Promise<RunningPeer> {
   const { config, signal, consul, peers, gossip, proxies, watched, guards, cluster } = core;
-  const { kv, logger } = cluster;
+  const { node, kv, logger } = cluster;
   const { handlers, actions, protocols } = assembleFeatures(features, cluster);
+  const webUi = createWebUiServer({
+    node,
+    logger,
+    access: access.admission,
+    handleGitWebhook: follow.handleWebhook,
+    ca: () => peers.tls?.ca ?? '',
+    listens: () => ({ host: config.listen.host ?? '127.0.0.1', port: core.assembled().port }),
+    publicEndpoints: access.signIn,
+    isOwn: (address) =>
+      isLoopback(address) ||
+      (watched.view.get()?.members.some((member) => member.address === address) ?? false),
+    signOut: access.signOut,
+  });
   const server = await serveRpc({
     ...access.admission,
     config,
     tls: peers.tls,
     ...rejectExcludedNodes({ handlers, protocols }, core.recovery.excluded),
     logger,
-    onBrowser: webUi.server.accept,
+    onBrowser: webUi.accept,
     acceptsWebhooks: follow.acceptsWebhooks,
     watchCall: core.watchCall,
   });
@@ -66,7 +79,7 @@ export async function runPeer(
   return {
     stop: async () => {
       server.setServing(false);
-      await webUi.server.close();
+      await webUi.close();
       await server.stop();
       for (const { streams } of features) await streams?.close();
       await guards.lease.close();

@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AccessRules } from '../../src/access/rules.ts';
 
-const files = globSync(join(import.meta.dirname, '../../src/handlers/**/rules.ts'));
+const files = globSync(join(import.meta.dirname, '../../src/handlers/*/rules.ts'));
 const modules: Record<string, AccessRules>[] = await Promise.all(files.map((file) => import(file)));
 
 /** The access rules of all features. test/unit/peer/peer.test.ts checks that a peer uses these. */

@@ -4,14 +4,14 @@ import { findAppByRepo, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
+import { assertMasterAlive, assertMasterLost } from '../../engine/operations/placement.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
+import { surveyNode } from '../../engine/operations/survey.ts';
 import { planDestroy } from '../../engine/planner/destroy.ts';
 import type { DestroyRequest__Output } from '../../generated/covey/v1/DestroyRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import { assertMasterAlive, assertMasterLost } from '../operations/placement.ts';
-import { surveyNode } from '../operations/survey.ts';
 import { createLostMasterCheck } from './lost-master.ts';
 
 /**

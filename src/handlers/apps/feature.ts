@@ -1,40 +1,61 @@
 import { recordOf } from '../../cluster/view.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
+import { createMountAccess } from '../../docker/mount-access.ts';
 import type { HostProbe } from '../../engine/actions/host-ready.ts';
-import { cleanupSteps, registrationSteps, surveySteps } from '../../engine/actions/table.ts';
+import {
+  cleanupSteps,
+  lifecycleSteps,
+  registrationSteps,
+  renameSteps,
+  surveySteps,
+} from '../../engine/actions/table.ts';
+import { createPushedRepositories } from '../../git/pushed-repositories.ts';
 import { poll } from '../../lib/retry.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { createPortSource, listHostListeners } from '../doctor/sources/ports.ts';
+import { createPortSource, listHostListeners } from '../doctor/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { OperationsFeature } from '../operations/feature.ts';
-import type { ReleasesFeature } from '../releases/feature.ts';
-import { isAssignedAddress } from '../routes/bind-addresses.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
-import { failoverSetVolumesIn } from '../volumes/sets/members.ts';
+import type { ImagesFeature } from '../images/index.ts';
+import type { OperationsFeature } from '../operations/index.ts';
+import type { ReleasesFeature } from '../releases/index.ts';
+import { isAssignedAddress } from '../routes/index.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { deployHandler } from './deploy/handler.ts';
 import { destroyHandler } from './destroy.ts';
+import { createNodeEventBridge } from './event-bridge/node-bridge.ts';
+import { unfinishedImportNotices } from './lifecycle/problems.ts';
+import { restartHandler } from './lifecycle/restart.ts';
+import { startHandler } from './lifecycle/start.ts';
+import { stopHandler } from './lifecycle/stop.ts';
 import { migrateHandler } from './migrate.ts';
 import { reconcileRegistrations } from './registrations.ts';
+import { renameHandler } from './rename/rename-handler.ts';
+import { createSecretRenaming } from './rename/secrets.ts';
 import { rollbackHandler } from './rollback.ts';
 import { APP_ACCESS_RULES } from './rules.ts';
+import { changeSourceHandler } from './source/change-source.ts';
 import { createStandbyMonitor, STANDBY_POLL_INTERVAL_MS } from './standby/monitor.ts';
 import { createNodeReadings } from './standby/node-readings.ts';
 import { createReleaseNeedsReader, type ReadReleaseNeeds } from './standby/release-needs.ts';
 
+type PlannedCall = 'Deploy' | 'Destroy' | 'Migrate' | 'Rollback' | 'Stop' | 'Start' | 'Restart';
+
 export interface AppsFeature extends Feature {
-  handlers: { Cluster: Pick<RpcHandlers['Cluster'], 'Deploy' | 'Destroy' | 'Migrate' | 'Rollback'> };
+  handlers: { Cluster: Partial<RpcHandlers['Cluster']> & Pick<RpcHandlers['Cluster'], PlannedCall> };
   readNeeds: ReadReleaseNeeds;
 }
 
-/** The operations that change an app: deploy, move, rollback, migrate and destroy. */
+/** The operations that change an app, from deploy to destroy, and the Consul events that start them. */
 export function appsFeature(
-  { config, consul, docker, store, proxies, watched, gossip, cluster, engine }: Core,
+  core: Core,
   { withProgressLog }: OperationsFeature,
   { vault, files }: SecretsFeature,
   { isShared }: VolumesFeature,
   { compose }: ReleasesFeature,
+  { regainImage }: ImagesFeature,
+  reconciler: { ready: Promise<void> },
 ): AppsFeature {
+  const { config, consul, docker, store, proxies, watched, gossip, cluster, engine } = core;
   const { node, logger, deployRoot } = cluster;
   const { registration, locks } = consul;
   const internalCertificates = config.certificates === 'internal';
@@ -54,6 +75,18 @@ export function appsFeature(
     startReading: createNodeReadings({ engine: docker, host, containers: watched.containers.get }),
     publish: gossip.publish,
   });
+  const lifecycle = lifecycleSteps.bind({
+    engine: docker,
+    compose,
+    regainImage,
+    secrets: files,
+    savedSecrets: new Map(),
+    cutover: config.cutover,
+    caddyContainer: config.caddyContainer,
+    proxiesIdle: proxies.idle,
+    caddyRequests: proxies.requests,
+  });
+  const bridge = createNodeEventBridge(core, reconciler);
   return {
     readNeeds,
     rules: APP_ACCESS_RULES,
@@ -63,6 +96,12 @@ export function appsFeature(
         Destroy: withProgressLog(destroyHandler(engine)),
         Migrate: withProgressLog(migrateHandler(engine)),
         Rollback: withProgressLog(rollbackHandler({ ...engine, vault })),
+        ChangeSource: withProgressLog(changeSourceHandler({ ...engine, vault })),
+        Rename: withProgressLog(renameHandler({ ...engine, vault })),
+        Stop: withProgressLog(stopHandler(engine)),
+        Start: withProgressLog(startHandler(engine)),
+        Restart: withProgressLog(restartHandler({ ...engine, vault })),
+        ...bridge.handlers.Cluster,
       },
     },
     steps: [
@@ -84,8 +123,23 @@ export function appsFeature(
       }),
       registrationSteps.bind({ registration, internalCertificates }),
       cleanupSteps.bind({ engine: docker, store, registration, deployRoot, isShared }),
+      renameSteps.bind({
+        engine: docker,
+        compose,
+        store,
+        registration,
+        deployRoot,
+        isShared,
+        mountAccess: createMountAccess({ socket: config.docker.socket }),
+        pushed: createPushedRepositories(config.deploy),
+        secrets: createSecretRenaming(vault),
+      }),
+      { ...lifecycle, redactorOf: compose.redactor },
     ],
+    problems: ({ apps }) => [unfinishedImportNotices(apps)],
+    close: bridge.close,
     tasks: {
+      ...bridge.tasks,
       'failover readiness': async (signal) => {
         await proxies.waitForView(signal);
         const onError = ({ message }: Error) =>

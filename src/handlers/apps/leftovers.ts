@@ -9,9 +9,9 @@ import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releas
 import type { EngineContext } from '../../engine/context.ts';
 import { isFromOlderBackup, loadLastKnown } from '../../engine/operations/known-record.ts';
 import { type AppOperation, runAutomaticOperation } from '../../engine/operations/operation.ts';
+import { surveyNode } from '../../engine/operations/survey.ts';
 import type { Action } from '../../engine/plan.ts';
 import { problemText } from '../../lib/problem.ts';
-import { surveyNode } from '../operations/survey.ts';
 
 /**
  * Removes what this node still has of an app whose master is now another node. This happens if the

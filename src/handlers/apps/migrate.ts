@@ -12,19 +12,19 @@ import {
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { isInMaintenance } from '../../engine/operations/maintenance.ts';
+import { assertStoppable } from '../../engine/operations/on-master.ts';
 import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
+import { assertMasterAlive } from '../../engine/operations/placement.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
+import { surveyNode } from '../../engine/operations/survey.ts';
 import { planMigrate } from '../../engine/planner/migrate.ts';
 import type { AppRef__Output } from '../../generated/covey/v1/AppRef.ts';
 import type { MigrateRequest__Output } from '../../generated/covey/v1/MigrateRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import { assertStoppable } from '../operations/on-master.ts';
-import { assertMasterAlive } from '../operations/placement.ts';
-import { surveyNode } from '../operations/survey.ts';
-import { assertVolumesNotShared } from '../volumes/app-volumes.ts';
+import { assertVolumesNotShared } from '../volumes/index.ts';
 
 /** Handles `Migrate`, which copies the data of one app to another. */
 export function migrateHandler(deps: EngineContext): StreamHandler<MigrateRequest__Output, Progress> {

@@ -6,7 +6,7 @@ import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreReq
 import { CoveyError } from '../../lib/errors.ts';
 import type { VolumeEntry } from '../../volumes/read-path.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
-import type { DeployDeps } from '../apps/deploy/stages.ts';
+import type { DeployDeps } from '../apps/index.ts';
 import { type AppBackup, savedNameOf } from './backup.ts';
 import type { ClusterBackups } from './contents/cluster-data.ts';
 import type { Restic } from './restic/restic.ts';

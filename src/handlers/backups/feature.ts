@@ -4,12 +4,12 @@ import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { gitSshCommand } from '../../git/call.ts';
 import { createWatched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { CertificatesFeature } from '../certificates/feature.ts';
-import type { IsolatedCopiesFeature } from '../containers/isolated-copies/feature.ts';
+import type { CertificatesFeature } from '../certificates/index.ts';
+import type { ContainersFeature } from '../containers/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { ImagesFeature } from '../images/feature.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
+import type { ImagesFeature } from '../images/index.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
 import type { BackupClockCheck } from './backup.ts';
 import { backupJobs, backupUpkeepJobs, clusterBackupJobs } from './backup-jobs.ts';
 import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from './backup-state.ts';
@@ -53,7 +53,7 @@ export function backupsFeature(
   { config, docker, store, cluster, engine }: Core,
   { vault }: SecretsFeature,
   { checkClock: checkVolumeClock }: VolumesFeature,
-  { runCopy }: IsolatedCopiesFeature,
+  { runCopy }: ContainersFeature,
   { registry }: ImagesFeature,
   { storage }: CertificatesFeature,
   { listSettingParts }: { listSettingParts: ListSettingParts },

@@ -2,7 +2,7 @@ import type { ReportStepProgress } from '../../engine/actions/action.ts';
 import { streamStepEvents } from '../../engine/operations/progress.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { streamCopyEvents } from '../containers/isolated-copies/copy-progress.ts';
+import { streamCopyEvents } from '../containers/index.ts';
 import type { BackupContents } from './contents/contents.ts';
 import type { VerifyBackupCopy } from './verification/verification-state.ts';
 

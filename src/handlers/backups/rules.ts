@@ -7,7 +7,7 @@ import {
   WRITERS,
 } from '../../access/rules.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { cloneRule } from '../volumes/rules.ts';
+import { cloneRule } from '../volumes/index.ts';
 
 /**
  * Tenants may not restore backups, which could contain data of an earlier app with the same name.

@@ -7,10 +7,8 @@ import { createWatched } from '../../lib/watched.ts';
 import { probeArrival } from '../../proxy/arrival-probe.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { DnsFeature } from '../ingress/dns/feature.ts';
-import type { IngressFeature } from '../ingress/feature.ts';
-import type { FloatingIpFeature } from '../ingress/floating-ip/feature.ts';
-import { loadTenantLimits } from '../tenants/node-tenants.ts';
+import type { IngressFeature } from '../ingress/index.ts';
+import { loadTenantLimits } from '../tenants/index.ts';
 import { createSiteCertificates, type SiteCertificates } from './certificates.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
 import { createFirstOrders } from './orders/orders.ts';
@@ -36,9 +34,7 @@ export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'ro
  */
 export function certificatesFeature(
   { config, settings, consul: { members }, peers, gossip, proxies, cluster }: Core,
-  dns: DnsFeature,
-  ingress: IngressFeature,
-  floatingIp: FloatingIpFeature,
+  { dns, publicAddresses, floatingAddresses }: IngressFeature,
 ): CertificatesFeature {
   const { node, kv, logger } = cluster;
   const { tls } = peers;
@@ -64,8 +60,8 @@ export function certificatesFeature(
     arrivalId: proxies.orders.arrivalId,
     clusterAddresses: () =>
       [
-        ...floatingIp.addresses(),
-        ...ingress.publicAddresses().map(({ address }) => address),
+        ...floatingAddresses(),
+        ...publicAddresses().map(({ address }) => address),
         ...(gossip.members() ?? []).map(({ address }) => address),
       ].map(canonicalAddress),
     lookup: (host) => {

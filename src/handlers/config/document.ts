@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CLUSTER_APP_NAME, CLUSTER_SETTINGS_KEY, parseKeyValue } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { SecretId } from '../secrets/vault/cipher.ts';
+import type { SecretId } from '../secrets/index.ts';
 
 const storedSettingSchema = z.looseObject({
   /** The value. For a secret, the part that may be shown. */

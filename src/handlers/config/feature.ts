@@ -1,8 +1,8 @@
 import { defineChecks, errorFinding, okFinding } from '../../lib/check.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
-import type { ListSettingParts } from '../backups/cluster-backup.ts';
+import type { ListSettingParts } from '../backups/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
 import { configHandlers } from './handlers.ts';
 import type { NodeSettings } from './node/apply.ts';
 import { reportNodeSettings } from './node/report.ts';

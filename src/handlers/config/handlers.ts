@@ -1,4 +1,5 @@
 import { ADMINS_ONLY, assertRole } from '../../access/rules.ts';
+import { loadBaseDomain } from '../../cluster/base-domain.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { CLUSTER_SETTING_KEYS, isSecretSetting } from '../../config/cluster-keys.ts';
 import { configSchema } from '../../config/schema.ts';
@@ -8,7 +9,6 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { isUnknownCall } from '../../workflows/calls.ts';
-import { loadBaseDomain } from '../apps/base-domain.ts';
 import { formatConfigValue } from './node/overrides.ts';
 import type { SettingsStore } from './store.ts';
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { CLUSTER_APP_NAME, CLUSTER_SETTINGS_KEY } from '../../app/keys.ts';
 import { splitSettingKey } from '../../config/cluster-keys.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { ListSettingParts, RestorablePart } from '../backups/cluster-backup.ts';
+import type { ListSettingParts, RestorablePart } from '../backups/index.ts';
 import { parseSettingsDocument, type SettingsDocument } from './document.ts';
 import type { SettingsStore } from './store.ts';
 

@@ -5,13 +5,13 @@ import {
   CLUSTER_SETTINGS_KEY,
   SETTING_SECRET_PREFIX,
 } from '../../app/keys.ts';
+import { loadBaseDomain } from '../../cluster/base-domain.ts';
 import { CLUSTER_SETTING_KEYS, isSecretSetting, parseSettingKey } from '../../config/cluster-keys.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { loadBaseDomain } from '../apps/base-domain.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
+import type { Vault } from '../secrets/index.ts';
 import {
   loadSettingsDocument,
   missingSettingSecretError,

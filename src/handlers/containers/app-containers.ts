@@ -5,8 +5,8 @@ import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
+import { assertMasterAlive } from '../../engine/operations/placement.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { assertMasterAlive } from '../operations/placement.ts';
 
 /** Selects containers of an app. An empty `service` or `container` matches all. */
 export interface ContainerSelector {

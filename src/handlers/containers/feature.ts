@@ -1,32 +1,65 @@
+import { CRON_PREFIX } from '../../app/keys.ts';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { containerSteps } from '../../engine/actions/table.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { ImagesFeature } from '../images/feature.ts';
-import type { ReleasesFeature } from '../releases/feature.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
+import type { ImagesFeature } from '../images/index.ts';
+import type { ReleasesFeature } from '../releases/index.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import { cronJobs } from './cron-jobs.ts';
 import { containerExecHandler, execHandler } from './exec.ts';
+import type { RunCopy } from './isolated-copies/copy.ts';
+import { createCopyRunner } from './isolated-copies/copy-runner.ts';
 import { containerLogsHandler, logsHandler } from './logs.ts';
+import { createActiveRuns } from './one-off/active-runs.ts';
+import { containerRunHandler, runHandler } from './one-off/run.ts';
+import { createTemporaryContainers } from './one-off/temporary-containers.ts';
+import {
+  containerConnectHandler,
+  findForwardedContainerHandler,
+  forwardConnectionHandler,
+  portForwardHandler,
+} from './port-forward/forward.ts';
+import { createSidecarConnector } from './port-forward/sidecar-connection.ts';
 import { createNodeSavedLogs } from './previous/node-saved-logs.ts';
 import { previousLogsHandler } from './previous/previous-logs.ts';
 import { CONTAINER_ACCESS_RULES } from './rules.ts';
 
+const PEER_CONTAINER = 'covey-peer';
+
+export interface ContainersFeature extends Feature {
+  runCopy: RunCopy;
+}
+
 /**
- * Starts and stops an app's containers for an operation, and gives access to their logs and shells.
+ * Starts and stops an app's containers for an operation, and gives access to their logs, shells and
+ * ports. Also runs one-off containers, cron jobs and isolated copies of apps.
  */
 export function containersFeature(
   core: Core,
   { files }: SecretsFeature,
   { compose }: ReleasesFeature,
-  { regainImage }: ImagesFeature,
-): Feature {
-  const { config, docker, store, cluster } = core;
-  const { mounts } = core.guards;
+  { regainImage, trackPull, update }: ImagesFeature,
+): ContainersFeature {
+  const { config, docker: engine, store, guards, watched, cluster } = core;
   const { health, cutover } = config;
+  const deps = { ...cluster, engine, compose, regainImage };
+
+  async function relayImage(signal: AbortSignal): Promise<string> {
+    const peer = await engine.container(PEER_CONTAINER, { signal });
+    if (peer) return peer.imageId;
+    throw new CoveyError(
+      'refused',
+      `The port is not reachable from ${cluster.node}, and a relay needs the image of container ${PEER_CONTAINER}, which does not exist.`,
+      { hint: 'Check the port, and make the service listen on 0.0.0.0.' },
+    );
+  }
+
   const steps = containerSteps.bind({
     compose,
-    engine: docker,
+    engine,
     store,
-    mounts,
+    mounts: guards.mounts,
     regainImage,
     dockerConfig: config.docker.config,
     clusterDockerConfig: clusterCredentialDirs(config).docker,
@@ -34,21 +67,52 @@ export function containersFeature(
     cutover,
   });
   const savedLogs = createNodeSavedLogs(core, { compose, variables: files.variables });
+  const temporary = createTemporaryContainers(deps);
+  const runs = createActiveRuns({ ...cluster, temporary });
+  watched.view.subscribe(runs.terminateMoved);
+  const forbids = (app: string) => guards.lease.keeper.forbids(app);
+  const connectThroughSidecar = createSidecarConnector({ engine, temporary, relayImage });
+  const copies = createCopyRunner({ ...deps, store, health, secrets: files });
+  const cron = cronJobs({ ...deps, update });
   return {
-    ...savedLogs.hooks,
+    runCopy: copies.run,
     rules: CONTAINER_ACCESS_RULES,
     handlers: {
       Cluster: {
         Logs: logsHandler(cluster),
         PreviousLogs: previousLogsHandler(cluster),
         Exec: execHandler(cluster),
+        Run: runHandler(cluster),
+        PortForward: portForwardHandler(cluster),
+        ForwardConnection: forwardConnectionHandler(cluster),
       },
       Peer: {
         ...savedLogs.handlers,
-        ContainerLogs: containerLogsHandler({ ...cluster, engine: docker }),
-        ContainerExec: containerExecHandler({ ...cluster, engine: docker }),
+        ContainerLogs: containerLogsHandler(deps),
+        ContainerExec: containerExecHandler(deps),
+        ContainerRun: containerRunHandler({ ...deps, trackPull, runs, forbids }),
+        FindForwardedContainer: findForwardedContainerHandler(deps),
+        ContainerConnect: containerConnectHandler({ ...deps, connectThroughSidecar }),
       },
     },
     steps: [{ ...steps, redactorOf: compose.redactor }],
+    beforeStep: async (app, action, signal) => {
+      await Promise.all([runs.beforeStep(app, action, signal), copies.yieldTo(app, action)]);
+    },
+    aroundStep: savedLogs.saver.aroundStep,
+    beforeContainerRemoval: savedLogs.saver.beforeRemoval,
+    jobs: () => [cron],
+    periodicChecks: cron.checks,
+    appKeyPrefix: CRON_PREFIX,
+    tasks: {
+      'removal of old saved logs': savedLogs.sweepRegularly,
+      'removal of temporary containers': async (signal) => {
+        for await (const containers of watched.containers.changes(signal))
+          if (temporary.mayHaveLeftovers() || containers.some(temporary.isLeftover))
+            await temporary.removeLeftovers();
+      },
+      'isolated copy cleanup': copies.keepSwept,
+    },
+    close: () => savedLogs.saver.flushed().finally(temporary.close),
   };
 }

@@ -7,7 +7,7 @@ import { MINUTE_MS } from '../../lib/durations.ts';
 import { poll } from '../../lib/retry.ts';
 import { logStateLoss, openStateFile } from '../../lib/state-file.ts';
 import { readBtrfsAllocation, readBtrfsErrorCounts } from '../../volumes/filesystem-health.ts';
-import { listHostDisks } from '../doctor/sources/disk.ts';
+import { listHostDisks } from '../doctor/index.ts';
 import type { Core, Feature } from '../feature.ts';
 import { openDiskGrowth } from './growth.ts';
 import { createMeasurement } from './measurement.ts';

@@ -1,7 +1,7 @@
 import type { Check } from '../../lib/check.ts';
-import type { CertificatesFeature } from '../certificates/feature.ts';
+import type { CertificatesFeature } from '../certificates/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { ReleasesFeature } from '../releases/feature.ts';
+import type { ReleasesFeature } from '../releases/index.ts';
 import { doctorHandler, nodeDoctorHandler } from './handlers.ts';
 import { createNodeCheckRunner, periodicNodeChecks } from './node-checks.ts';
 import { DOCTOR_ACCESS_RULES } from './rules.ts';

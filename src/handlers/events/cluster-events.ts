@@ -1,9 +1,8 @@
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { sleep } from '../../lib/sleep.ts';
-import type { ProblemTimes } from '../status/problem-times.ts';
-import { replicationProblems } from '../volumes/problems.ts';
-import { volumeRows } from '../volumes/volumes.ts';
+import type { ProblemTimes } from '../status/index.ts';
+import { replicationProblems, volumeRows } from '../volumes/index.ts';
 import type { ClusterEvent } from './detect/cluster-event.ts';
 import { diffObservations } from './detect/diff.ts';
 import {

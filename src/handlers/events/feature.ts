@@ -1,5 +1,5 @@
 import type { Core, Feature } from '../feature.ts';
-import type { StatusFeature } from '../status/feature.ts';
+import type { StatusFeature } from '../status/index.ts';
 import { EVENT_ACCESS_RULES } from './rules.ts';
 import { testNotificationHandler } from './test-notification.ts';
 import { watchHandler } from './watch.ts';

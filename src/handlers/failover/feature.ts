@@ -4,19 +4,23 @@ import { cachedPeers, nodesWithout } from '../../cluster/node-support.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { defineChecks, okFinding, warningFinding } from '../../lib/check.ts';
 import { sinceBootClock } from '../../lib/clock.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { LEASE_CONFIRMATION_CAPABILITY } from '../../observed/facts.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
-import { failOverAutomatically } from '../apps/deploy/handler.ts';
-import type { IsolatedCopiesFeature } from '../containers/isolated-copies/feature.ts';
+import { type AppsFeature, failOverAutomatically } from '../apps/index.ts';
+import type { ContainersFeature } from '../containers/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
-import { failoverSetVolumesIn } from '../volumes/sets/members.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
+import { leaseConfirmationHandlers } from './lease-handlers.ts';
 import { type NodeFault, watchNodeFault } from './node-fault.ts';
 import { failoverProblemSource } from './readiness.ts';
+import { createClusterWatch } from './replicas/cluster-watch.ts';
+import { replicaRebuildJobs } from './replicas/rebuild-jobs.ts';
+import { failoverSuspensionJobs } from './replicas/suspension-jobs.ts';
 import { FAILOVER_ACCESS_RULES } from './rules.ts';
 import { failoverHandler, setFailoverHandler } from './settings-handlers.ts';
 import { withStopHistory } from './stop-history.ts';
@@ -24,6 +28,8 @@ import { scheduleFailoverTestHandler, testFailover, testFailoverHandler } from '
 import { testReplicaHandler } from './test-replica.ts';
 import { failoverTestJobs, failoverTestProblems } from './test-schedule.ts';
 import { type FailoverTestStates, parseFailoverTests } from './test-state.ts';
+
+const OBSERVE_INTERVAL_MS = 1_000;
 
 const WATCHDOG_HINT =
   'Run `systemctl status covey-watchdog` on the node. If the unit is missing, run node/install.sh there.';
@@ -34,14 +40,15 @@ export interface FailoverFeature extends Feature {
 
 /**
  * Automatic failover: takes over the apps whose slave this node is when their master is lost, and
- * tells the lease which apps of this node it covers. Also hands them over if this node is broken, and
- * runs failover tests.
+ * tells the lease which apps of this node it covers. Also hands them over if this node is broken,
+ * runs failover tests, and rebuilds lost replicas.
  */
 export function failoverFeature(
-  { peers, proxies, watched, guards: { lease }, engine, docker, store, gossip }: Core,
+  { config, peers, proxies, watched, guards: { lease }, engine, docker, store, gossip }: Core,
   { vault }: SecretsFeature,
   reconciler: { startWithLease: RestartApp },
-  { runCopy }: IsolatedCopiesFeature,
+  { runCopy }: ContainersFeature,
+  { readNeeds }: AppsFeature,
   { sendLastState }: Pick<VolumesFeature, 'sendLastState'>,
 ): FailoverFeature {
   const deps: FailoverDeps = {
@@ -77,6 +84,17 @@ export function failoverFeature(
         if (warning) engine.logger.warn({ app }, warning);
       },
     });
+  const { rebuildAfter, concurrency } = config.replicas;
+  const presence = createClusterWatch(engine.memory, rebuildAfter || Number.POSITIVE_INFINITY);
+  const rebuilds = replicaRebuildJobs({ ...engine, readNeeds }, presence, concurrency);
+  const watchdogChecks = defineChecks(WATCHDOG_HINT, {
+    watchdog: async () => {
+      if (lease.watchdog.appliedAt() !== undefined) return okFinding('running');
+      if (!leasedAppsOf(engine.node, watched.view.get())?.length) return okFinding('not needed');
+      const found = 'The watchdog is not working, so no app fails over if the peer or Docker fails.';
+      return warningFinding(found, WATCHDOG_HINT);
+    },
+  });
   return {
     failoverTests: tests.get,
     rules: FAILOVER_ACCESS_RULES,
@@ -87,10 +105,15 @@ export function failoverFeature(
         TestFailover: testFailoverHandler(engine),
         ScheduleFailoverTest: scheduleFailoverTestHandler(engine),
       },
-      Peer: { TestReplica: testReplicaHandler({ ...engine, docker, store, vault, runCopy, setVolumesOf }) },
+      Peer: {
+        TestReplica: testReplicaHandler({ ...engine, docker, store, vault, runCopy, setVolumesOf }),
+        ...leaseConfirmationHandlers(lease.signs),
+      },
     },
     jobs: () => [
       { ...failoverTestJobs({ node: engine.node, states: tests.get, test }), changes: tests.changes },
+      rebuilds,
+      failoverSuspensionJobs(engine, presence),
     ],
     appKeyPrefix: FAILOVER_TEST_PREFIX,
     tasks: {
@@ -117,15 +140,14 @@ export function failoverFeature(
         lease.follow(watched.view.get, withStopHistory(engine, reconciler.startWithLease));
         await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);
       },
-    },
-    periodicChecks: defineChecks(WATCHDOG_HINT, {
-      watchdog: async () => {
-        if (lease.watchdog.appliedAt() !== undefined) return okFinding('running');
-        if (!leasedAppsOf(engine.node, watched.view.get())?.length) return okFinding('not needed');
-        const found = 'The watchdog is not working, so no app fails over if the peer or Docker fails.';
-        return warningFinding(found, WATCHDOG_HINT);
+      'presence of nodes': async (signal) => {
+        while (!signal.aborted) {
+          presence.observe(performance.now());
+          await sleep(OBSERVE_INTERVAL_MS, signal);
+        }
       },
-    }),
+    },
+    periodicChecks: [...watchdogChecks, rebuilds.check],
     problems: (cluster) => [
       ...failoverProblemSource(cluster),
       ...failoverTestProblems(tests.get(), cluster.apps, cluster.now).map((problem) => [problem]),

@@ -14,8 +14,8 @@ import { pathExists } from '../../lib/files.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { deleteSubvolume, snapshotSubvolume } from '../../volumes/btrfs.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
-import type { CopySource } from '../containers/isolated-copies/copy.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
+import type { CopySource } from '../containers/index.ts';
+import type { Vault } from '../secrets/index.ts';
 
 export interface ReplicaSourceDeps {
   node: string;

@@ -9,7 +9,7 @@ import { MINUTE_MS, parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { DATA_FILES_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { readCopyEvents, withCopyProgress } from '../containers/isolated-copies/copy-progress.ts';
+import { readCopyEvents, withCopyProgress } from '../containers/index.ts';
 import { type FailoverTestState, failoverTestRow, updateFailoverTest } from './test-state.ts';
 
 type TestFailoverDeps = Pick<EngineContext, 'kv' | 'members' | 'gossip' | 'peer' | 'logger'>;

@@ -8,9 +8,8 @@ import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { CopyOptions, CopyResult, RunCopy } from '../containers/isolated-copies/copy.ts';
-import { streamCopyEvents } from '../containers/isolated-copies/copy-progress.ts';
-import { loadAppOwner } from '../tenants/ownership.ts';
+import { type CopyOptions, type CopyResult, type RunCopy, streamCopyEvents } from '../containers/index.ts';
+import { loadAppOwner } from '../tenants/index.ts';
 import { type ReplicaSourceDeps, replicaSource } from './replica-source.ts';
 import { type FailoverTestState, updateFailoverTest } from './test-state.ts';
 

@@ -4,7 +4,7 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import { formatDuration, HOUR_MS, MINUTE_MS } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { createCopyScheduler } from '../containers/isolated-copies/copy-schedule.ts';
+import { createCopyScheduler } from '../containers/index.ts';
 import type { JobKind } from '../job.ts';
 import { type FailoverTestStates, failoverTestOf } from './test-state.ts';
 

@@ -3,15 +3,20 @@ import { deployDirectory } from '../../app/record.ts';
 import { appNotFoundError, type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { type ClusterView, liveMemberNames, recordOf } from '../../cluster/view.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
+import { assertMasterAlive } from '../../engine/operations/placement.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { readVolumePath, VolumeEntry } from '../../volumes/read-path.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
-import { type BackupDeps, readBackupFiles } from '../backups/catalog.ts';
-import { assertMasterAlive } from '../operations/placement.ts';
-import { fullSnapshotName, resolveAppVolumes } from '../volumes/app-volumes.ts';
-import { type HolderLookupDeps, holderOf, querySnapshotsElsewhere } from '../volumes/history/holders.ts';
+import { type BackupDeps, readBackupFiles } from '../backups/index.ts';
+import {
+  fullSnapshotName,
+  type HolderLookupDeps,
+  holderOf,
+  querySnapshotsElsewhere,
+  resolveAppVolumes,
+} from '../volumes/index.ts';
 import { findContainerPath } from './container-path.ts';
 import { mountsOfComposeModel } from './copy/mounts.ts';
 

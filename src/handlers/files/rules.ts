@@ -1,4 +1,4 @@
-import { type AccessRules, byName, type TenantCaller, WRITERS } from '../../access/rules.ts';
+import { type AccessRules, byName, ownApp, type TenantCaller, WRITERS } from '../../access/rules.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
@@ -19,11 +19,17 @@ function assertVolumeFiles(
   });
 }
 
+/** Viewers may read logs but not files, because an app's data contains its users' passwords. */
 export const FILE_ACCESS_RULES: AccessRules = {
-  // Viewers may read logs but not files, because an app's data contains its users' passwords.
   Files: {
     does: 'read files from volumes',
     staff: WRITERS,
     tenant: { targetApps: byName, within: assertVolumeFiles },
   },
+  CopyIn: {
+    does: 'copy files into apps',
+    staff: WRITERS,
+    tenant: { targetApps: ({ start }) => (start ? byName(start) : []) },
+  },
+  CopyOut: { does: 'copy files out of apps', staff: WRITERS, tenant: ownApp },
 };

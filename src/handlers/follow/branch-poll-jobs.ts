@@ -16,7 +16,7 @@ import type { Git } from '../../git/git.ts';
 import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller, RpcHandlers } from '../../rpc/handler.ts';
-import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import { type CommitStatusTarget, createCommitStatuses, failedDeployStatus } from './commit-statuses.ts';
 import { changeFollow, loadFollow } from './follow.ts';

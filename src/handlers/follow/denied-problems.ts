@@ -7,7 +7,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
-import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
 
 /**
  * Returns a problem for each app whose automatic deploys or scheduled updates run as a person who

@@ -1,14 +1,17 @@
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
-import type { AccessFeature } from '../access/feature.ts';
+import type { AccessFeature } from '../access/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { PushFeature } from '../releases/push/feature.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
+import type { ReleasesFeature } from '../releases/index.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
 import { branchPollJobs } from './branch-poll-jobs.ts';
 import { declaredFollowJobs } from './declared-follow-jobs.ts';
 import { followHandler } from './follow.ts';
 import { createFollowWatcher, type FollowWatcher } from './follow-watcher.ts';
 import { createGitWebhookHandler, type HandleGitWebhook } from './git-webhooks.ts';
 import { mergeRequestJobs } from './merge-request-jobs.ts';
+import { previewRemovalJobs } from './previews/preview-removal-jobs.ts';
+import { unconfinedPreviewProblems } from './previews/problems.ts';
 import { followProblemSource } from './problems.ts';
 import { FOLLOW_ACCESS_RULES } from './rules.ts';
 import { createCommitStatusSender } from './status-sender.ts';
@@ -20,14 +23,16 @@ export interface FollowFeature extends Feature {
   acceptsWebhooks: () => boolean;
 }
 
-/** Automatic deploys: follows branches, previews merge requests and reports commit statuses. */
+/** Automatic deploys: follows branches, deploys and removes previews, and reports commit statuses. */
 export function followFeature(
-  { signal, consul, docker, peers, watched, cluster: { node, kv, logger }, assembled }: Core,
+  { signal, consul, docker, store, peers, watched, cluster: { node, kv, logger }, assembled }: Core,
   { authenticateDelegator }: AccessFeature,
   { vault }: SecretsFeature,
-  { git }: PushFeature,
+  { git }: ReleasesFeature,
+  { checkClock }: VolumesFeature,
 ): FollowFeature {
   const follows = createFollowWatcher({ kv: consul.kv, changed: watched.memory, logger });
+  const followProblems = followProblemSource(follows.get, authenticateDelegator);
   return {
     follows,
     handleWebhook: createGitWebhookHandler({ kv, vault, follows, view: watched.view.get, logger, signal }),
@@ -42,10 +47,11 @@ export function followFeature(
         declaredFollowJobs(deps),
         branchPollJobs({ ...deps, engine: docker, deploy: calls.Deploy }),
         mergeRequestJobs({ ...deps, cluster: calls }),
+        previewRemovalJobs({ ...deps, destroy: calls.Destroy, store, checkClock }),
       ];
     },
     tasks: { 'automatic deploys': follows.run },
-    problems: followProblemSource(follows.get, authenticateDelegator),
+    problems: (state) => [...followProblems(state), unconfinedPreviewProblems(state.apps)],
     appKeyPrefix: FOLLOW_PREFIX,
   };
 }

@@ -27,7 +27,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
+import type { Vault } from '../secrets/index.ts';
 
 /** The URL path under which each peer receives the webhooks of git servers. */
 export const WEBHOOK_PATH_PREFIX = '/hooks/';

@@ -17,7 +17,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createThrottledWarn } from '../../rpc/listener.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
+import type { Vault } from '../secrets/index.ts';
 import {
   deriveWebhookSecret,
   recordMergeRequests,

@@ -15,7 +15,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { deployPreview, type PreviewCalls } from '../../workflows/preview.ts';
-import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import { MAX_AUTOMATIC_DEPLOY_ATTEMPTS, TRANSIENT_DEPLOY_ERRORS } from './branch-poll-jobs.ts';
 import { createCommitStatuses, failedDeployStatus } from './commit-statuses.ts';

@@ -6,7 +6,7 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import { abbreviateCommit } from '../../engine/planner/release-steps.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Problem } from '../../lib/problem.ts';
-import type { AuthenticateDelegator } from '../access/automatic-caller.ts';
+import type { AuthenticateDelegator } from '../access/index.ts';
 import type { ProblemSource } from '../feature.ts';
 import { deniedAutomationProblems } from './denied-problems.ts';
 

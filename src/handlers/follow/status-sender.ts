@@ -8,7 +8,7 @@ import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
+import type { Vault } from '../secrets/index.ts';
 
 /** The state of a commit's deploy, as shown in the git server's web UI. */
 export type CommitStatusReport = Pick<OpenStatus, 'commit' | 'ref' | 'state' | 'text' | 'url'>;

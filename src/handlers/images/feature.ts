@@ -4,12 +4,12 @@ import { createRegistry, type ImageRegistry } from '../../docker/images/registry
 import type { TrackPull } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
 import { imageSteps } from '../../engine/actions/table.ts';
-import type { AccessFeature } from '../access/feature.ts';
-import type { DisksFeature } from '../disks/feature.ts';
+import type { AccessFeature } from '../access/index.ts';
+import type { DisksFeature } from '../disks/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { ReleasesFeature } from '../releases/feature.ts';
-import type { TenantsFeature } from '../tenants/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
+import type { ReleasesFeature } from '../releases/index.ts';
+import type { TenantsFeature } from '../tenants/index.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
 import { createDigestCache } from './digest-cache.ts';
 import { createMissingImageFetcher, startImageTransfers } from './image-transfers.ts';
 import { createOutdatedCheck } from './outdated.ts';

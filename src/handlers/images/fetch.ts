@@ -10,7 +10,7 @@ import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import { supportsZstd } from '../../volumes/transfer/compression.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from '../../volumes/transfer/link.ts';
 import { createTransferMeter, type TransferMeter } from '../../volumes/transfer/progress.ts';
-import { describeTransferProgress, transferPercent } from '../volumes/transfers/volume-transfers.ts';
+import { describeTransferProgress, transferPercent } from '../volumes/index.ts';
 import { batchLayers, createLayerLoader, type LayerLoader } from './layer-loader.ts';
 import {
   completeImages,

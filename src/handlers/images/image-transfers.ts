@@ -14,7 +14,7 @@ import { acceptStreams, imageProtocol, openPeerStream } from '../../rpc/streams.
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { LinkTimeouts } from '../../volumes/transfer/link.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
-import { createTransferSource, sendAndConfirm } from '../volumes/transfers/transfer-source.ts';
+import { createTransferSource, sendAndConfirm } from '../volumes/index.ts';
 import { createImageFetcher } from './fetch.ts';
 
 /** Sets up sending images to other nodes and fetching images from them. */

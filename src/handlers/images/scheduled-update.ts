@@ -10,9 +10,8 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { type AuthenticateDelegator, automaticCallerFor } from '../access/automatic-caller.ts';
-import { DISRUPTIVE_STEP_ID, TRANSIENT_DEPLOY_ERRORS } from '../follow/branch-poll-jobs.ts';
-import { isStoppedByUser } from '../follow/stopped.ts';
+import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
+import { DISRUPTIVE_STEP_ID, isStoppedByUser, TRANSIENT_DEPLOY_ERRORS } from '../follow/index.ts';
 import type { CheckLocalImages } from './outdated-handlers.ts';
 
 /** The timeout is generous, because no user is waiting for the result. */

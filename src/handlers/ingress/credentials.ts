@@ -4,7 +4,7 @@ import { CLUSTER_APP_NAME } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { REDACTED, redactText } from '../../lib/redact.ts';
-import type { Vault } from '../secrets/vault/vault.ts';
+import type { Vault } from '../secrets/index.ts';
 
 /** The credentials of a provider or a hook, by variable name. */
 export type Credentials = Readonly<Record<string, string>>;

@@ -1,28 +1,36 @@
-import type { AccessFeature } from '../access/feature.ts';
-import type { BackupsFeature } from '../backups/feature.ts';
-import type { DisksFeature } from '../disks/feature.ts';
+import type { AccessFeature } from '../access/index.ts';
+import type { BackupsFeature } from '../backups/index.ts';
+import type { CertificatesFeature } from '../certificates/index.ts';
+import type { DisksFeature } from '../disks/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { SitesFeature } from '../sites/feature.ts';
+import type { SitesFeature } from '../sites/index.ts';
 import { startMetricsExporter } from './exporter.ts';
+import { METRICS_ACCESS_RULES } from './rules.ts';
+import { openUsageHistory } from './usage/usage.ts';
 
 export interface MetricsFeature extends Feature {
   /** Starts the HTTP server. Call it once the gRPC server is serving. */
   serve(server: { isServing(): boolean }): Promise<{ close(): Promise<void> }>;
 }
 
-/** Prometheus metrics, and the health and readiness endpoints. */
-export function metricsFeature(
-  { config, metrics, peers: { tls }, gossip, proxies, cluster: { kv, memory, logger } }: Core,
+/** Prometheus metrics, the health and readiness endpoints, and the usage history. */
+export async function metricsFeature(
+  core: Core,
   { admission: { recognise } }: AccessFeature,
   { backupState }: BackupsFeature,
   { sites }: SitesFeature,
   { diskState }: DisksFeature,
-): MetricsFeature {
+  certificates: CertificatesFeature,
+): Promise<MetricsFeature> {
+  const { config, metrics, peers, gossip, proxies } = core;
+  const { kv, memory, logger } = core.cluster;
   return {
+    ...(await openUsageHistory(core, certificates)),
+    rules: METRICS_ACCESS_RULES,
     serve: (server) =>
       startMetricsExporter({
         config,
-        tls,
+        tls: peers.tls,
         registry: metrics,
         gossip,
         proxies,

@@ -1,8 +1,8 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { LocalServiceState } from '../../cluster/services.ts';
 import type { PublishedFacts } from '../../observed/node-facts.ts';
-import type { NodeDiskState } from '../disks/state.ts';
-import type { MonitoredSite } from '../sites/monitor.ts';
+import type { NodeDiskState } from '../disks/index.ts';
+import type { MonitoredSite } from '../sites/index.ts';
 import type { BackupHealth, MemberHealth } from './protection.ts';
 import type { ReadinessChecks } from './server.ts';
 

@@ -3,8 +3,7 @@ import { runningServicesOf } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { balancedRows } from '../../cluster/services.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { BackupState } from '../backups/backup-state.ts';
-import { backupProblems } from '../backups/problems.ts';
+import { type BackupState, backupProblems } from '../backups/index.ts';
 
 // The state of backups and quorum members for the metrics, by the same rules as `covey status`.
 

@@ -1,11 +1,10 @@
 import { reportedPeers } from '../../cluster/node-support.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { version } from '../../lib/version.ts';
-import type { DoctorFeature } from '../doctor/feature.ts';
-import { leaseConfirmationHandlers } from '../failover/lease-handlers.ts';
+import type { DoctorFeature } from '../doctor/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { TenantsFeature } from '../tenants/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
+import type { TenantsFeature } from '../tenants/index.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
 import { consulClusterDirectory, maintainJoinConfig } from './consul-bootstrap.ts';
 import { gossipHandler } from './gossip-handler.ts';
 import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './leave.ts';
@@ -13,6 +12,7 @@ import { nodesHandler } from './list.ts';
 import { createMembership } from './membership.ts';
 import { createNodeNetwork } from './network/node-network.ts';
 import { createNodeObserver } from './node-observer.ts';
+import { createPlacementInputs } from './placement/placement-inputs.ts';
 import { recoverClusterHandler, recoveryPeerHandlers } from './recovery/handlers.ts';
 import type { NodeRecovery } from './recovery/node-recovery.ts';
 import { NODE_ACCESS_RULES } from './rules.ts';
@@ -22,26 +22,16 @@ import { detectLostServer } from './voters/lost-server.ts';
 import { manageVoters, setConsulRoleHandler, VOTER_STABLE_AFTER_MS } from './voters/manager.ts';
 
 /**
- * Lists and removes nodes, maintains Consul's voters, recovers from a lost majority, and publishes
- * the state of this node through gossip.
+ * Lists, cordons and removes nodes, maintains Consul's voters, recovers from a lost majority, and
+ * publishes the state of this node through gossip.
  */
 export function nodesFeature(
-  {
-    config,
-    consul,
-    docker,
-    store,
-    gossip,
-    proxies,
-    watched,
-    guards,
-    cluster,
-    recovery,
-  }: Core & { recovery: NodeRecovery },
+  core: Core & { recovery: NodeRecovery },
   volumes: VolumesFeature,
   { diskUsage }: TenantsFeature,
   { allPeriodicChecks }: DoctorFeature,
 ): Feature {
+  const { config, consul, docker, store, gossip, proxies, watched, cluster, recovery } = core;
   const { node, memory, logger } = cluster;
   const membership = createMembership({
     members: consul.members,
@@ -72,16 +62,18 @@ export function nodesFeature(
   const agentDeps = { node, members: consul.members, agent: recovery.agent };
   const cachedAddress = () => consul.members.recent()?.find(({ name }) => name === node)?.address;
   const network = createNodeNetwork({ config, gossip, watched, cluster }, recovery);
+  const placement = createPlacementInputs(core);
   return {
     rules: NODE_ACCESS_RULES,
     periodicChecks: [osUpdatesCheck(config.state)],
-    problems: mixedVersionsSource,
+    problems: (state) => [...mixedVersionsSource(state), ...placement.problems(state)],
     handlers: {
       Cluster: {
         Nodes: nodesHandler({ memory }),
         Leave: leaveHandler({ ...cluster, membership }),
         RecoverCluster: recoverClusterHandler(recoveryDeps),
         RemoveNode: removeNodeHandler({ ...cluster, membership }),
+        ...placement.handlers.Cluster,
       },
       Peer: {
         Hello: async () => ({ name: node, version, timeMs: Date.now(), architecture: NODE_ARCHITECTURE }),
@@ -91,7 +83,6 @@ export function nodesFeature(
         Forget: forgetHandler({ ...cluster, membership }),
         SetConsulRole: setConsulRoleHandler({ ...agentDeps, directory: consulClusterDirectory(config) }),
         RelayLease: relayLeaseHandler(consul.kv, cluster.insecure),
-        ...leaseConfirmationHandlers(guards.lease.signs),
         ProbeNode: network.probeNode,
         ...recoveryPeerHandlers(recoveryDeps, network.firewall.onCallFrom),
       },
@@ -116,6 +107,7 @@ export function nodesFeature(
         ),
       "Consul's list of servers": (signal) =>
         maintainJoinConfig({ consul: consul.client, config, cachedAddress, logger }, signal),
+      ...placement.tasks,
     },
   };
 }

@@ -6,7 +6,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
-import { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from '../volumes/history/last-copies.ts';
+import { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from '../volumes/index.ts';
 import {
   assertNodeHasNoApps,
   assertNodeMayLeave,

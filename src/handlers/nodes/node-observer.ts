@@ -19,7 +19,7 @@ import { isOnlyCopy } from '../../volumes/snapshot-name.ts';
 import { type VolumeStore, watchVolumeStore } from '../../volumes/store.ts';
 import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
 import { readVolumeOrigins } from '../../volumes/unchanged.ts';
-import { volumeInventory } from '../volumes/inventory.ts';
+import { volumeInventory } from '../volumes/index.ts';
 import { createLoadMeter } from './load.ts';
 
 /** The minimum time between two scans of the volume store. */

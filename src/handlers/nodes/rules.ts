@@ -11,4 +11,5 @@ export const NODE_ACCESS_RULES: AccessRules = {
   Leave: { does: 'make nodes leave the cluster', staff: WRITERS },
   RecoverCluster: { does: 'recover the cluster', staff: ADMINS_ONLY },
   RemoveNode: { does: 'remove nodes', staff: WRITERS },
+  Cordon: { does: 'cordon nodes', staff: WRITERS },
 };

@@ -4,6 +4,7 @@ import { runAutomaticOperation } from '../../engine/operations/operation.ts';
 import { recoverAbandonedOperations } from '../../engine/operations/recover.ts';
 import type { Action } from '../../engine/plan.ts';
 import type { Core, Feature } from '../feature.ts';
+import { recordProblemSource, recordsHandler, settleRecordsHandler } from './disputes.ts';
 import { historyHandler } from './history.ts';
 import { openProgressFiles } from './progress-files.ts';
 import { createProgressLog, nodeStepsHandler, type ProgressLog, stepsHandler } from './progress-log.ts';
@@ -14,6 +15,7 @@ export type OperationsFeature = Feature & Pick<ProgressLog, 'withProgressLog'> &
 
 /**
  * Runs the steps of operations on this node, reports their progress and history, and recovers them.
+ * Also resolves conflicts between Consul's records and the last known ones.
  */
 export function operationsFeature({ config, consul, guards, engine, assembled }: Core): OperationsFeature {
   const progressLog = createProgressLog(openProgressFiles(config.state, engine.logger));
@@ -47,13 +49,19 @@ export function operationsFeature({ config, consul, guards, engine, assembled }:
     turns: stepDeps.turns,
     rules: OPERATION_ACCESS_RULES,
     handlers: {
-      Cluster: { Steps: stepsHandler(engine), History: historyHandler(engine) },
+      Cluster: {
+        Steps: stepsHandler(engine),
+        History: historyHandler(engine),
+        Records: recordsHandler(engine),
+        SettleRecords: settleRecordsHandler(engine),
+      },
       Peer: {
         RunStep: runStepHandler(stepDeps),
         UndoStep: undoStepHandler(stepDeps),
         Steps: nodeStepsHandler(progressLog),
       },
     },
+    problems: recordProblemSource,
     tasks: {
       'recovery of abandoned operations': (signal) =>
         recoverAbandonedOperations({ ...engine, locks: consul.locks }, recover, signal),

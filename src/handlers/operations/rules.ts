@@ -1,6 +1,6 @@
+import { admitOwnApp } from '../../access/deploy-requests.ts';
 import { filterHistoryForTenant, MAX_LIST_LIMIT } from '../../access/response-filters.ts';
-import { type AccessRules, byNameOrAll, isValidLimit, ownApp, READERS } from '../../access/rules.ts';
-import { admitOwnApp } from '../access/deploy-requests.ts';
+import { type AccessRules, byNameOrAll, isValidLimit, ownApp, READERS, WRITERS } from '../../access/rules.ts';
 
 export const OPERATION_ACCESS_RULES: AccessRules = {
   Steps: { does: 'view the progress of operations', staff: READERS, tenant: ownApp },
@@ -21,4 +21,6 @@ export const OPERATION_ACCESS_RULES: AccessRules = {
       }),
     },
   },
+  Records: { does: 'compare records', staff: READERS },
+  SettleRecords: { does: 'resolve record conflicts', staff: WRITERS },
 };

@@ -1,9 +1,8 @@
-import type { AppsFeature } from '../apps/feature.ts';
-import type { LifecycleFeature } from '../apps/lifecycle/feature.ts';
-import type { BackupsFeature } from '../backups/feature.ts';
+import type { AppsFeature } from '../apps/index.ts';
+import type { BackupsFeature } from '../backups/index.ts';
 import type { Feature } from '../feature.ts';
-import type { UpFeature } from '../up/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
+import type { UpFeature } from '../up/index.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
 import { planHandler } from './plan.ts';
 import { PLAN_ACCESS_RULES } from './rules.ts';
 
@@ -13,14 +12,12 @@ export function plansFeature(
   up: UpFeature,
   volumes: VolumesFeature,
   backups: BackupsFeature,
-  lifecycle: LifecycleFeature,
 ): Feature {
   const operations = {
     ...apps.handlers.Cluster,
     ...up.handlers.Cluster,
     ...volumes.handlers.Cluster,
     ...backups.handlers.Cluster,
-    ...lifecycle.handlers.Cluster,
   };
   return { rules: PLAN_ACCESS_RULES, handlers: { Cluster: { Plan: planHandler(operations) } } };
 }

@@ -7,10 +7,10 @@ import {
   WRITERS,
 } from '../../access/rules.ts';
 import type { PlanRequest__Output as PlanRequest } from '../../generated/covey/v1/PlanRequest.ts';
-import { deployRule, migrateTargets } from '../apps/rules.ts';
-import { restoreRule } from '../backups/rules.ts';
-import { upRule } from '../up/rules.ts';
-import { cloneRule } from '../volumes/rules.ts';
+import { deployRule, migrateTargets } from '../apps/index.ts';
+import { restoreRule } from '../backups/index.ts';
+import { upRule } from '../up/index.ts';
+import { cloneRule } from '../volumes/index.ts';
 
 /**
  * Checks a planned request like the request itself. If several are set, this picks the same one as

@@ -5,32 +5,51 @@ import { type Compose, createCompose } from '../../docker/compose/compose.ts';
 import { listArchivedReleases } from '../../docker/release-cleanup.ts';
 import { composeWithRemovalHook } from '../../docker/removal-hook.ts';
 import { checkoutSteps } from '../../engine/actions/table.ts';
+import { createGit, type Git } from '../../git/git.ts';
+import { createPushedRepositories } from '../../git/pushed-repositories.ts';
 import { listReleaseDirs } from '../../lib/release-dirs.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
-import type { TenantsFeature } from '../tenants/feature.ts';
-import type { VolumesFeature } from '../volumes/feature.ts';
-import type { PushFeature } from './push/feature.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import type { TenantsFeature } from '../tenants/index.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
+import { pushedHandler, pushHandler } from './push/push.ts';
+import { createPushedCommits } from './push/pushed-commits.ts';
 import { commitsHandler, releaseChangesHandler } from './release-changes.ts';
 import { startReleaseTransfers } from './release-transfers.ts';
 import { releasesHandler } from './releases.ts';
 import { RELEASE_ACCESS_RULES } from './rules.ts';
 import { type ReleaseDeps, releaseHandler } from './send-release.ts';
+import { createReleaseWrites } from './writes/release-writes.ts';
 
 export interface ReleasesFeature extends Feature {
   /** Runs `docker compose` for a release, with its secrets and its tenant's network. */
   compose: Compose;
+  /** A git client that also resolves and checks out pushed commits. */
+  git: Git;
 }
 
-/** Fetches releases from git or from other nodes, and lists the releases that an app retains. */
+/**
+ * Fetches releases from git, from a user's push or from other nodes, lists the releases that an app
+ * retains, and reports the data that apps write into them.
+ */
 export function releasesFeature(
-  { config, docker, peers, cluster, assembled }: Core,
+  core: Core,
   { files }: SecretsFeature,
   { tenants }: TenantsFeature,
   { pace }: VolumesFeature,
-  { git }: PushFeature,
 ): ReleasesFeature {
-  const { deployRoot, logger } = cluster;
+  const { config, docker, peers, cluster, assembled } = core;
+  const { node, kv, deployRoot, logger } = cluster;
+  const commits = createPushedCommits({
+    ...peers,
+    node,
+    kv,
+    copies: createPushedRepositories(config.deploy),
+    logger,
+  });
+  const git = commits.wrapGit(
+    createGit({ sshDirectory: config.git.ssh, clusterSshDirectory: clusterCredentialDirs(config).ssh }),
+  );
   const plainCompose = createCompose({
     dockerConfig: config.docker.config,
     clusterDockerConfig: clusterCredentialDirs(config).docker,
@@ -52,11 +71,21 @@ export function releasesFeature(
   };
   const transfers = startReleaseTransfers({ ...peers, releases, pace, logger });
   return {
+    ...createReleaseWrites(core),
     compose,
+    git,
     rules: RELEASE_ACCESS_RULES,
     handlers: {
-      Cluster: { Releases: releasesHandler(cluster), ReleaseChanges: releaseChangesHandler(cluster) },
-      Peer: { Release: releaseHandler(releases), Commits: commitsHandler(releases) },
+      Cluster: {
+        Releases: releasesHandler(cluster),
+        ReleaseChanges: releaseChangesHandler(cluster),
+        Push: pushHandler({ ...cluster, pushed: commits.here }),
+      },
+      Peer: {
+        Release: releaseHandler(releases),
+        Commits: commitsHandler(releases),
+        Pushed: pushedHandler({ pushed: commits.here }),
+      },
     },
     steps: [
       checkoutSteps.bind({
@@ -69,5 +98,6 @@ export function releasesFeature(
       }),
     ],
     streams: transfers,
+    jobs: () => [commits.jobKind],
   };
 }

@@ -15,7 +15,7 @@ import type { TlsMaterial } from '../../rpc/tls.ts';
 import { supportsZstd } from '../../volumes/transfer/compression.ts';
 import { createTransferLink } from '../../volumes/transfer/link.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
-import { createTransferSource, sendAndConfirm } from '../volumes/transfers/transfer-source.ts';
+import { createTransferSource, sendAndConfirm } from '../volumes/index.ts';
 import { findReleaseDirectory, type ReleaseDeps } from './send-release.ts';
 
 /** The dependencies for sending releases to other nodes and fetching releases from them. */

@@ -29,7 +29,7 @@ import {
   missingSnapshotHint,
   querySnapshotsElsewhere,
   withHolders,
-} from '../volumes/history/holders.ts';
+} from '../volumes/index.ts';
 
 export function releasesHandler(deps: ClusterContext): RpcHandlers['Cluster']['Releases'] {
   return async ({ app }, { signal }) => {

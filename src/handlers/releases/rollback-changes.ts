@@ -7,7 +7,7 @@ import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { redactText } from '../../lib/redact.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { AppVariables } from '../secrets/variable-versions.ts';
+import type { AppVariables } from '../secrets/index.ts';
 import { appSettingValuesOf, compareSettingValues, type SettingValues } from './setting-changes.ts';
 
 /** The name of each kind of setting in messages, in the order of the plan. */

@@ -1,28 +1,55 @@
+import { once } from 'node:events';
+import { MAINTENANCE_PREFIX } from '../../app/keys.ts';
 import { proxySteps } from '../../engine/actions/table.ts';
+import { siteAccessSocket } from '../../proxy/caddy/protection.ts';
+import type { AccessFeature } from '../access/index.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { ReleasesFeature } from '../releases/index.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
 import { bindAddressChecks } from './bind-addresses.ts';
 import { reconcileContainerNames } from './container-names.ts';
 import { cleanUpHolds } from './hold-cleanup.ts';
+import { maintenanceHandler, maintenanceProblemSource } from './maintenance.ts';
 import { nodeRenderHandler, renderHandler } from './render.ts';
 import { ROUTE_ACCESS_RULES } from './rules.ts';
+import { createSiteAccessCheck } from './site-protection/access-check.ts';
+import { serveSiteAccess } from './site-protection/access-server.ts';
+import { createExposedSitesCheck } from './site-protection/exposed-sites.ts';
+import { protectHandler } from './site-protection/protect.ts';
+import { createSiteSignerLoader } from './site-protection/signing.ts';
+import { openSiteHandler } from './site-protection/single-sign-on.ts';
 
 /**
- * Lets operations validate and switch routes, shows the proxy configuration, and cleans up holds.
+ * Lets operations validate and switch routes, shows the proxy configuration, and cleans up holds. Also
+ * switches maintenance mode, and checks each request for a protected site or a private preview.
  */
-export function routesFeature({
-  config,
-  consul: { locks },
-  docker,
-  store,
-  proxies,
-  watched,
-  cluster,
-}: Core): Feature {
+export function routesFeature(
+  { config, settings, consul: { locks }, docker, store, proxies, watched, cluster, engine }: Core,
+  { admission, authenticateTokenId }: AccessFeature,
+  { vault }: SecretsFeature,
+  { compose }: ReleasesFeature,
+): Feature {
   const { node, kv, logger } = cluster;
+  const loadSigner = createSiteSignerLoader(vault, logger);
+  const checkAccess = createSiteAccessCheck({
+    view: watched.view.get,
+    loadSigner,
+    authenticateToken: (token) => admission.recognise({ token }),
+    authenticateTokenId,
+    webUi: () => {
+      const { issuer, sites } = settings.login.get();
+      return issuer === undefined ? undefined : sites[0];
+    },
+  });
   return {
     rules: ROUTE_ACCESS_RULES,
     handlers: {
-      Cluster: { Render: renderHandler(cluster) },
+      Cluster: {
+        Render: renderHandler(cluster),
+        Maintenance: maintenanceHandler(cluster),
+        Protect: protectHandler(engine),
+        OpenSite: openSiteHandler(cluster, loadSigner),
+      },
       Peer: {
         Render: nodeRenderHandler({ node, show: proxies.show }),
         AwaitGeneration: async ({ app, generation }, { signal }) => ({
@@ -52,7 +79,14 @@ export function routesFeature({
           { node, engine: docker, locks, view: watched.view.get, containers: watched.containers, logger },
           signal,
         ),
+      'protected sites': async (signal) => {
+        const server = await serveSiteAccess(checkAccess, siteAccessSocket(config.run), logger);
+        if (!signal.aborted) await once(signal, 'abort');
+        await server.close();
+      },
     },
+    problems: maintenanceProblemSource,
+    appKeyPrefix: MAINTENANCE_PREFIX,
     periodicChecks: [
       ...bindAddressChecks(watched.view.get),
       {
@@ -60,6 +94,7 @@ export function routesFeature({
         hint: 'Run `docker logs covey-peer` to find the cause.',
         run: async () => proxies.encryption(),
       },
+      createExposedSitesCheck({ ...engine, compose, view: watched.view.get }),
     ],
   };
 }

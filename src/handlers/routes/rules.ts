@@ -1,5 +1,5 @@
 import { filterRenderForTenant } from '../../access/response-filters.ts';
-import { type AccessRules, byName, WRITERS } from '../../access/rules.ts';
+import { type AccessRules, byName, ownApp, READERS, WRITERS } from '../../access/rules.ts';
 
 export const ROUTE_ACCESS_RULES: AccessRules = {
   // Not for viewers: a CADDYFILE can contain secrets.
@@ -8,4 +8,7 @@ export const ROUTE_ACCESS_RULES: AccessRules = {
     staff: WRITERS,
     tenant: { targetApps: byName, filterResponse: filterRenderForTenant },
   },
+  Maintenance: { does: 'change the maintenance mode of apps', staff: WRITERS, tenant: ownApp },
+  Protect: { does: 'change the protection of sites', staff: WRITERS, tenant: ownApp },
+  OpenSite: { does: 'open protected sites', staff: READERS, tenant: ownApp },
 };

@@ -2,11 +2,15 @@ import type { Action } from '../../engine/plan.ts';
 import { poll } from '../../lib/retry.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { IngressFeature } from '../ingress/index.ts';
+import { createDomainChecks } from './domains/domain-checks.ts';
+import type { HostDnsChecks } from './domains/host-dns.ts';
 import { createSiteMonitor, SITE_ROUNDS_PER_INTERVAL, type SiteMonitor } from './monitor.ts';
 import { createSiteProbe } from './probe.ts';
 import { failingSiteProblems } from './problems.ts';
+import { SITE_ACCESS_RULES } from './rules.ts';
 
-export interface SitesFeature extends Feature, Pick<SiteMonitor, 'sites'> {}
+export interface SitesFeature extends Feature, HostDnsChecks, Pick<SiteMonitor, 'sites'> {}
 
 /** The steps that change an app's containers or sites, after which earlier results are stale. */
 const CHANGING_STEPS: readonly Action['kind'][] = [
@@ -19,16 +23,19 @@ const CHANGING_STEPS: readonly Action['kind'][] = [
   'register',
 ];
 
-/** Requests the sites that this node serves, and reports the failing ones. */
-export function sitesFeature({
-  config,
-  consul: { locks },
-  gossip: { publish },
-  proxies,
-  cluster: { node, memory, logger },
-}: Core): SitesFeature {
+/** Requests the sites that this node serves, reports the failing ones, and checks their domains. */
+export function sitesFeature(core: Core, ingress: IngressFeature): SitesFeature {
+  const { config, consul, gossip, proxies } = core;
+  const { node, memory, logger } = core.cluster;
   const probe = createSiteProbe(proxyPathsOf(config).haproxy);
-  const monitor = createSiteMonitor({ node, memory, locks, probe, publish, logger });
+  const monitor = createSiteMonitor({
+    node,
+    memory,
+    locks: consul.locks,
+    probe,
+    publish: gossip.publish,
+    logger,
+  });
   const intervalMs = config.health.siteInterval / SITE_ROUNDS_PER_INTERVAL;
 
   async function run(signal: AbortSignal): Promise<void> {
@@ -40,7 +47,9 @@ export function sitesFeature({
   }
 
   return {
+    ...createDomainChecks(core, ingress),
     sites: monitor.sites,
+    rules: SITE_ACCESS_RULES,
     tasks: intervalMs === 0 ? {} : { 'site checks': run },
     aroundStep: ({ app, action }, work) =>
       CHANGING_STEPS.includes(action.kind) ? work().finally(() => monitor.reset(app)) : work(),

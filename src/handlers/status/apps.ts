@@ -21,14 +21,13 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { siteCertificateProblems } from '../certificates/problems.ts';
-import { followProblems, toFollowingMessage } from '../follow/problems.ts';
-import { queryAppImages } from '../images/outdated-handlers.ts';
-import { toPastOperationMessage } from '../operations/history.ts';
-import { listAppReleases } from '../releases/releases.ts';
-import { failingSiteProblems } from '../sites/problems.ts';
-import { replicationProblems } from '../volumes/problems.ts';
-import { volumeRows } from '../volumes/volumes.ts';
+import { siteCertificateProblems } from '../certificates/index.ts';
+import { followProblems, toFollowingMessage } from '../follow/index.ts';
+import { queryAppImages } from '../images/index.ts';
+import { toPastOperationMessage } from '../operations/index.ts';
+import { listAppReleases } from '../releases/index.ts';
+import { failingSiteProblems } from '../sites/index.ts';
+import { replicationProblems, volumeRows } from '../volumes/index.ts';
 import {
   appHealthState,
   type ClusterHealth,

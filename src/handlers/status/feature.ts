@@ -1,9 +1,8 @@
-import type { AccessFeature } from '../access/feature.ts';
-import type { BackupsFeature } from '../backups/feature.ts';
-import { verificationRows } from '../backups/list-backups.ts';
-import type { FailoverFeature } from '../failover/feature.ts';
+import type { AccessFeature } from '../access/index.ts';
+import { type BackupsFeature, verificationRows } from '../backups/index.ts';
+import type { FailoverFeature } from '../failover/index.ts';
 import type { Core, Feature } from '../feature.ts';
-import type { FollowFeature } from '../follow/feature.ts';
+import type { FollowFeature } from '../follow/index.ts';
 import { appHandler, appsHandler } from './apps.ts';
 import { publishIdleVolumes } from './idle-volumes.ts';
 import { createProblemTimes, type ProblemTimes } from './problem-times.ts';

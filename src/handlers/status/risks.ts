@@ -14,7 +14,7 @@ import { failoverObstacle } from '../../lease/decision.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { type AppNeeds, MIN_FREE_DISK_BYTES } from '../../placement/candidates.ts';
 import { sharingGroups } from '../../placement/sharing.ts';
-import { CLOCK_TOLERANCE_MS, failoverSituationOf, replicaAgeOf } from '../failover/readiness.ts';
+import { CLOCK_TOLERANCE_MS, failoverSituationOf, replicaAgeOf } from '../failover/index.ts';
 import type { ClusterHealth } from './outages.ts';
 
 /** An app with the outcome of losing its master. */

@@ -1,6 +1,6 @@
+import { admitOwnApp } from '../../access/deploy-requests.ts';
 import { filterAppsForTenant, filterStatusForTenant } from '../../access/response-filters.ts';
 import { type AccessRules, ALL_STAFF, anyRequest, noApps, ownApp, READERS } from '../../access/rules.ts';
-import { admitOwnApp } from '../access/deploy-requests.ts';
 
 export const STATUS_ACCESS_RULES: AccessRules = {
   Apps: {

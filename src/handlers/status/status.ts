@@ -14,7 +14,7 @@ import { formatDuration } from '../../lib/durations.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { type FailoverTestStates, failoverTestRows } from '../failover/test-state.ts';
+import { type FailoverTestStates, failoverTestRows } from '../failover/index.ts';
 import type { ProblemSource } from '../feature.ts';
 import { findingProblems } from './findings.ts';
 import { simulateNodeLoss, type TrafficSource } from './node-loss.ts';

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { assertOnlyFields, assertSameNodes, assertTokenApp } from '../../access/deploy-requests.ts';
 import { deployTokenError } from '../../access/deploy-token.ts';
 import { parseRepositoryUrl } from '../../access/repositories.ts';
 import type { DeployTokenCaller } from '../../access/rules.ts';
@@ -7,7 +8,6 @@ import { isPushedRepo } from '../../app/pushed.ts';
 import { changeSettings } from '../../app/settings/change.ts';
 import { appSettingsSchema } from '../../app/settings/settings.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { assertOnlyFields, assertSameNodes, assertTokenApp } from '../access/deploy-requests.ts';
 
 const ALLOWED_FIELDS: readonly (keyof UpRequest)[] = [
   'app',

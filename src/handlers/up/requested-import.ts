@@ -3,7 +3,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { importedImageName, isImageId } from '../../docker/images/image-name.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { ReleaseSpec } from '../apps/deploy/stages.ts';
+import type { ReleaseSpec } from '../apps/index.ts';
 
 type ImportRequest = Pick<UpRequest, 'app' | 'import' | 'source' | 'adopt' | 'update'>;
 

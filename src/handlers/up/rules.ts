@@ -1,6 +1,8 @@
+import { admitOwnApp } from '../../access/deploy-requests.ts';
 import {
   type AccessRules,
   assertWithinLimits,
+  byName,
   ownApp,
   READERS,
   type TargetApp,
@@ -9,7 +11,6 @@ import {
 } from '../../access/rules.ts';
 import { namedAppSource } from '../../app/identity.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { admitOwnApp } from '../access/deploy-requests.ts';
 import { admitUp } from './deploy-token-rule.ts';
 
 /** An upload needs the permission to push. Without a source, the app's current one is checked. */
@@ -33,4 +34,25 @@ export const UP_ACCESS_RULES: AccessRules = {
     // A comparison would confirm a guessed value.
     deployToken: { admit: (request, caller) => ({ ...admitOwnApp(request, caller), compare: [] }) },
   },
+  ImportImage: {
+    does: 'import apps',
+    staff: WRITERS,
+    tenant: {
+      targetApps: ({ start }) =>
+        start ? [{ name: start.app, ...namedAppSource(start.app), mayBeNew: true }] : [],
+      // A new app has the limits of an upload, and an existing app those of its source.
+      within: ({ start }, caller) => {
+        if (!start) return;
+        const [app] = caller.found;
+        const repo = app ? (app.source ?? app.repo) : namedAppSource(start.app).repo;
+        assertWithinLimits({ repo, master: start.node, slave: '' }, caller);
+      },
+    },
+  },
+  ImportData: {
+    does: 'import apps',
+    staff: WRITERS,
+    tenant: { targetApps: ({ start }) => (start ? byName(start) : []) },
+  },
+  ImportTools: { does: 'import apps', staff: WRITERS, tenant: ownApp },
 };

@@ -7,8 +7,8 @@ import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { Source } from '../../generated/covey/v1/Source.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
-import type { HostDnsChecks } from '../sites/domains/host-dns.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import type { HostDnsChecks } from '../sites/index.ts';
 import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
 
 /**

@@ -7,6 +7,7 @@ import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
+import { defaultHostFor } from '../../cluster/base-domain.ts';
 import { assertSettingsSupported, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
@@ -14,6 +15,7 @@ import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import { recordUpdateOf } from '../../engine/operations/change.ts';
 import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
+import { assertMaster, liveMember } from '../../engine/operations/placement.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
@@ -22,18 +24,18 @@ import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import { defaultHostFor } from '../apps/base-domain.ts';
-import { deployRelease } from '../apps/deploy/deploy-release.ts';
-import { withRecordFields } from '../apps/deploy/record-fields.ts';
-import type { DeployDeps, ReleaseSpec } from '../apps/deploy/stages.ts';
-import { withDataFiles } from '../apps/deploy/writes-guard.ts';
-import { changeReplica } from '../apps/replica/change.ts';
-import { assertMaster, liveMember } from '../operations/placement.ts';
-import { assertServesSites, protectionWithSites } from '../routes/site-protection/deploys.ts';
-import type { SecretsFeature } from '../secrets/feature.ts';
-import type { HostDnsChecks } from '../sites/domains/host-dns.ts';
-import { assertAppNameVacant, reserveAppName } from '../tenants/app-names.ts';
-import { loadAppOwner, resolveAppIdentity } from '../tenants/ownership.ts';
+import {
+  changeReplica,
+  type DeployDeps,
+  deployRelease,
+  type ReleaseSpec,
+  withDataFiles,
+  withRecordFields,
+} from '../apps/index.ts';
+import { assertServesSites, protectionWithSites } from '../routes/index.ts';
+import type { SecretsFeature } from '../secrets/index.ts';
+import type { HostDnsChecks } from '../sites/index.ts';
+import { assertAppNameVacant, loadAppOwner, reserveAppName, resolveAppIdentity } from '../tenants/index.ts';
 import { acceptedWarningsAfter, assertWarningIds } from './accepted-warnings.ts';
 import { changesProtection, requestedGoal } from './requested-goal.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';

@@ -12,6 +12,7 @@ import {
   loadRecords,
 } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
+import { type MasterPlanInput, operateOnMaster } from '../../engine/operations/on-master.ts';
 import type { Plan } from '../../engine/plan.ts';
 import { planRestoreInto } from '../../engine/planner/restore-into.ts';
 import type { MasterSnapshots } from '../../engine/planner/snapshot-choice.ts';
@@ -23,7 +24,6 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import { assertVolumesNotShared, fullSnapshotName } from './app-volumes.ts';
 import { periodicSetVolumesOf } from './sets/members.ts';
 import { querySnapshotsOnNodes } from './snapshots.ts';

@@ -1,6 +1,7 @@
 import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
 import type { EngineContext } from '../../engine/context.ts';
+import { type MasterPlanInput, operateOnMaster } from '../../engine/operations/on-master.ts';
 import type { Plan } from '../../engine/plan.ts';
 import { planRestore, planRestoreToVolume, type RestoreInput } from '../../engine/planner/restore.ts';
 import { planClone, planSnapshot } from '../../engine/planner/snapshot.ts';
@@ -18,7 +19,6 @@ import { createWarning } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { withoutIncompleteSets } from '../../volumes/sets.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { type MasterPlanInput, operateOnMaster } from '../operations/on-master.ts';
 import {
   assertVolumeNameUnused,
   assertVolumesNotShared,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { EventRequest__Output as EventRequest } from '../../../src/generated/covey/v1/EventRequest.ts';
 import type { FiredEvent } from '../../../src/generated/covey/v1/FiredEvent.ts';
-import { eventHandler } from '../../../src/handlers/follow/event-bridge/handlers.ts';
+import { eventHandler } from '../../../src/handlers/apps/event-bridge/handlers.ts';
 import { logger } from '../peer/support.ts';
 import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 

@@ -10,7 +10,7 @@ import { createLocks } from '../../../src/consul/lock.ts';
 import { createConsulMembers } from '../../../src/consul/members.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
 import { restoreKnownRecord } from '../../../src/engine/operations/known-record.ts';
-import { setMaintained } from '../../../src/handlers/routes/maintenance/maintenance.ts';
+import { setMaintained } from '../../../src/handlers/routes/maintenance.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../support/consul-fixture.ts';
 

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { dnsFeature } from '../../../src/handlers/ingress/dns/feature.ts';
+import { createDnsRecords } from '../../../src/handlers/ingress/dns/dns-records.ts';
 import { runZoneWriter } from '../../../src/handlers/ingress/dns/writer.ts';
 import { loadDnsZones } from '../../../src/handlers/ingress/dns/zones.ts';
 import type { IngressNode } from '../../../src/handlers/ingress/serving-nodes.ts';
@@ -75,9 +75,9 @@ function startPeer(node: string) {
     engine: { faults },
     watched: { memory: createWatched(undefined) },
   };
-  const { tasks = {}, handlers, problems } = dnsFeature(core as never, { vault } as never, ingress);
+  const { tasks, handlers, problems } = createDnsRecords(core as never, { vault } as never, ingress);
   running.push(...Object.values(tasks).map((task) => task(stop.signal)));
-  const change = async (request: object) => handlers?.Cluster?.SetDns?.(setDnsRequest(request), call);
+  const change = async (request: object) => handlers.Cluster?.SetDns?.(setDnsRequest(request), call);
   const { server, credentials } = dns;
   return {
     link,
@@ -85,7 +85,7 @@ function startPeer(node: string) {
     set: (request = {}) =>
       change({ provider: 'rfc2136', server, credentials, addNames: [name], ttl: 5, ...request }),
     reasons: () =>
-      problems?.({} as never)
+      problems({} as never)
         .flat()
         .map(({ reason }) => reason),
   };

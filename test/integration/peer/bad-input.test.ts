@@ -13,7 +13,7 @@ import { describe, expect, it } from 'vitest';
 import { WEBHOOK_PATH_PREFIX } from '../../../src/handlers/follow/follow.ts';
 import { createGitWebhookHandler } from '../../../src/handlers/follow/git-webhooks.ts';
 import { evaluateReadiness, serveMonitoring } from '../../../src/handlers/metrics/server.ts';
-import { createWebUiServer } from '../../../src/handlers/web-ui/server.ts';
+import { createWebUiServer } from '../../../src/peer/web-server.ts';
 import { createDiversions } from '../../../src/proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../../src/proxy/cutover/hold-server.ts';
 import { serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';

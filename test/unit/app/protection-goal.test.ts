@@ -7,7 +7,7 @@ import {
 } from '../../../src/app/protection-goal.ts';
 import { recordSchema } from '../../../src/app/record.ts';
 import { failoverLines } from '../../../src/cli/apps/failover-text.ts';
-import { resolvePlacement } from '../../../src/handlers/operations/placement.ts';
+import { resolvePlacement } from '../../../src/engine/operations/placement.ts';
 import { requestedGoal } from '../../../src/handlers/up/requested-goal.ts';
 
 const ON = { replica: true, failover: true };

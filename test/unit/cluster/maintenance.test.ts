@@ -6,7 +6,7 @@ import {
 } from '../../../src/app/maintenance.ts';
 import { createRecordGate, withLastKnownRecords } from '../../../src/cluster/gate.ts';
 import type { ViewSources } from '../../../src/cluster/view.ts';
-import { setMaintained } from '../../../src/handlers/routes/maintenance/maintenance.ts';
+import { setMaintained } from '../../../src/handlers/routes/maintenance.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { fakeKv } from '../../support/fake-kv.ts';
 

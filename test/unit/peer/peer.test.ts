@@ -26,8 +26,8 @@ afterAll(async () => {
 });
 
 test('the peer lists the reconciler and one feature for each directory of src/handlers', async () => {
-  const entries = await readdir(`${root}src/handlers`, { recursive: true });
-  expect(new Set(features).size).toBe(entries.filter((path) => path.endsWith('/feature.ts')).length + 1);
+  const entries = await readdir(`${root}src/handlers`, { withFileTypes: true });
+  expect(new Set(features).size).toBe(entries.filter((entry) => entry.isDirectory()).length + 1);
 });
 
 test('the peer uses the access rules that the access tests check', () => {
@@ -65,7 +65,7 @@ test('the peer does not start if no feature runs a kind of step', () => {
   );
 });
 
-test('the features contribute their jobs, checks, keys and protocols in a fixed order', () => {
+test('the features contribute their keys, and their jobs, checks and protocols in a fixed order', () => {
   expect(features.flatMap(({ jobs }) => jobs?.() ?? []).map(({ failure }) => failure)).toEqual([
     'Cannot replicate the volume',
     'Cannot replicate the volume',
@@ -115,6 +115,7 @@ test('the features contribute their jobs, checks, keys and protocols in a fixed 
     'connections',
     'firewall',
   ]);
-  expect(features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? [])).toEqual(APP_KEY_PREFIXES);
+  const prefixes = features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? []);
+  expect(prefixes.toSorted()).toEqual(APP_KEY_PREFIXES.toSorted());
   expect(Object.keys(protocols)).toEqual([volumeProtocol, filesProtocol, imageProtocol, releaseProtocol]);
 });

@@ -11,10 +11,10 @@ import {
 } from '../../../engine/claims/conflicts.ts';
 import { resolveFileServers } from '../../../engine/claims/file-servers.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
+import { assertReplicas } from '../../../engine/operations/placement.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
-import { assertReplicas } from '../../operations/placement.ts';
-import { withRequestedProtection } from '../../routes/site-protection/deploys.ts';
-import { checkOwnerQuotas } from '../../tenants/ownership.ts';
+import { withRequestedProtection } from '../../routes/index.ts';
+import { checkOwnerQuotas } from '../../tenants/index.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
 import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, SurveyedDeploy } from './stages.ts';

@@ -4,10 +4,10 @@ import { parseServiceMount } from '../../../app/settings/data/mount-paths.ts';
 import { proxiedPortsIn } from '../../../app/settings/routes/ports.ts';
 import { type AppSettings, appSettingsSchema } from '../../../app/settings/settings.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
+import { surveyNode } from '../../../engine/operations/survey.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { surveyNode } from '../../operations/survey.ts';
 import type { AdmittedDeploy, ReleaseSpec } from './stages.ts';
 
 /**

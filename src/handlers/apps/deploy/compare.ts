@@ -5,7 +5,7 @@ import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { volumesToImport } from '../../../engine/planner/driver-change.ts';
 import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
-import { findSecretChanges } from '../../secrets/changed-secrets.ts';
+import { findSecretChanges } from '../../secrets/index.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 import { olderNodes } from './writes-guard.ts';
 

@@ -11,7 +11,7 @@ import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { assertNoPendingRename } from '../../../engine/operations/pending-rename.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { appWithOwnerOf } from '../../tenants/ownership.ts';
+import { appWithOwnerOf } from '../../tenants/index.ts';
 import { withSlaveCheck, withSlaveWarning } from '../standby/slave-check.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';

@@ -12,7 +12,7 @@ import {
   removedSnapshotNameOf,
   type SnapshotName,
 } from '../../../volumes/snapshot-name.ts';
-import { queryNodeSnapshots } from '../../releases/releases.ts';
+import { queryNodeSnapshots } from '../../releases/index.ts';
 import type { DeployDeps } from './stages.ts';
 
 type LastState = SnapshotName & { node: string };

@@ -7,16 +7,16 @@ import { isUnderSameName } from '../../../app/rename.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
 import { takeoverNeedsOf } from '../../../app/takeover-needs.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
+import { liveMember } from '../../../engine/operations/placement.ts';
+import { surveyNode } from '../../../engine/operations/survey.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
-import { liveMember } from '../../operations/placement.ts';
-import { surveyNode } from '../../operations/survey.ts';
-import { withChangedSecrets } from '../../secrets/changed-secrets.ts';
+import { withChangedSecrets } from '../../secrets/index.ts';
 import {
   admittedCommitsOf,
   appWithOwnerOf,
   foreignContainerNames,
   loadAppOwner,
-} from '../../tenants/ownership.ts';
+} from '../../tenants/index.ts';
 import { withArchitecture } from './architectures.ts';
 import { withResourcesAcrossNodes } from './next-record.ts';
 import { findReleaseOfCommit, nodesInFetchOrder, obtainRelease } from './obtain.ts';

@@ -4,8 +4,8 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import { loadHistory } from '../../../engine/operations/log.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
+import { surveyNode } from '../../../engine/operations/survey.ts';
 import type { MoveEstimate } from '../../../engine/plan.ts';
-import { surveyNode } from '../../operations/survey.ts';
 
 /** Estimates the bytes that a move sends and how long it holds requests, for a dry run. */
 export async function estimateMove(

@@ -11,7 +11,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
-import { tenantPolicyUnsupportedError } from '../../tenants/ownership.ts';
+import { tenantPolicyUnsupportedError } from '../../tenants/index.ts';
 
 export interface ObtainReleaseInput {
   operation: Pick<AppOperation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;

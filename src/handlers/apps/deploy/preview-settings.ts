@@ -3,7 +3,7 @@ import type { AppSettings } from '../../../app/settings/settings.ts';
 import { PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
-import { createAppVariables } from '../../secrets/variable-versions.ts';
+import { createAppVariables } from '../../secrets/index.ts';
 import type { DeployDeps } from './stages.ts';
 
 /**

@@ -14,8 +14,8 @@ import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import type { AppNeeds, AppNodes } from '../../../placement/candidates.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
-import type { AppOwner } from '../../tenants/ownership.ts';
+import type { Vault } from '../../secrets/index.ts';
+import type { AppOwner } from '../../tenants/index.ts';
 import type { ObtainReleaseInput } from './obtain.ts';
 
 /**

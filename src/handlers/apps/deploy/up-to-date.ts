@@ -5,7 +5,7 @@ import type { AppImage__Output as AppImage } from '../../../generated/covey/v1/A
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
-import { queryAppImages } from '../../images/outdated-handlers.ts';
+import { queryAppImages } from '../../images/index.ts';
 
 /** Timeout for querying an app's registries. It is long because the update needs them anyway. */
 const REGISTRY_TIMEOUT_MS = 40_000;

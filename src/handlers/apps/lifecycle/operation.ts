@@ -8,8 +8,10 @@ import type { EngineContext } from '../../../engine/context.ts';
 import { loadHistory } from '../../../engine/operations/log.ts';
 import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
 import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
+import { assertMasterAlive } from '../../../engine/operations/placement.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
+import { surveyAdditionalNodes, surveyNode } from '../../../engine/operations/survey.ts';
 import type { LifecycleInput } from '../../../engine/planner/lifecycle.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { StopRequest__Output as LifecycleRequest } from '../../../generated/covey/v1/StopRequest.ts';
@@ -17,8 +19,6 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import type { CallContext } from '../../../rpc/handler.ts';
-import { assertMasterAlive } from '../../operations/placement.ts';
-import { surveyAdditionalNodes, surveyNode } from '../../operations/survey.ts';
 
 type LifecycleKind = 'stop' | 'start' | 'restart';
 

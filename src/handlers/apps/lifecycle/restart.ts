@@ -9,7 +9,7 @@ import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { RestartRequest__Output as RestartRequest } from '../../../generated/covey/v1/RestartRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
+import type { Vault } from '../../secrets/index.ts';
 import { runLifecycleOperation, servicesAreText } from './operation.ts';
 
 interface RestartDeps extends EngineContext {

@@ -2,12 +2,12 @@ import type { Tenant } from '../../../access/people.ts';
 import { BASE_DOMAIN_KEY } from '../../../app/keys.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { NameChange } from '../../../app/rename.ts';
+import { defaultHostFor } from '../../../cluster/base-domain.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { splitProtectedSite } from '../../../render/protection.ts';
-import { defaultHostFor } from '../base-domain.ts';
 import { renameRefusedError } from './refusals.ts';
 
 interface DomainRequest {

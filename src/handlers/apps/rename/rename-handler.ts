@@ -9,7 +9,7 @@ import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { RenameRequest__Output as RenameRequest } from '../../../generated/covey/v1/RenameRequest.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
-import { loadAppOwner } from '../../tenants/ownership.ts';
+import { loadAppOwner } from '../../tenants/index.ts';
 import type { DeployDeps } from '../deploy/stages.ts';
 import { type RenameCommit, renameCommitWrites } from './commit-writes.ts';
 import { resolveDefaultDomain } from './default-domain.ts';

@@ -1,6 +1,5 @@
 import type { RenamedSecretHolders, SecretRenaming } from '../../../engine/actions/rename-secrets.ts';
-import { isVariableVersion } from '../../secrets/variable-versions.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
+import { isVariableVersion, type Vault } from '../../secrets/index.ts';
 
 type RenameVault = Pick<Vault, 'list' | 'find' | 'open' | 'set' | 'remove'>;
 

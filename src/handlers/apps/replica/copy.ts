@@ -3,12 +3,12 @@ import { hasPlainProject } from '../../../app/plain-project.ts';
 import { assertNoVolumeLost } from '../../../app/record.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { BackgroundRunner } from '../../../engine/operations/background-preparation.ts';
+import { surveyNode } from '../../../engine/operations/survey.ts';
 import type { Step } from '../../../engine/plan.ts';
 import { volumesWithReplicas } from '../../../engine/planner/replica.ts';
 import { snapshotResult } from '../../../engine/results.ts';
 import { sentBytesOf } from '../../../engine/runner.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { surveyNode } from '../../operations/survey.ts';
 
 /** @throws CoveyError `refused` if the master has lost data, or `to` runs a project of that name */
 export async function assertReplicaPossible(

@@ -4,15 +4,15 @@ import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-
 import { type AppRecords, findApp, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
+import { assertMaster } from '../../../engine/operations/placement.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { ChangeSourceRequest__Output as ChangeSourceRequest } from '../../../generated/covey/v1/ChangeSourceRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
-import { loadFollow } from '../../follow/follow.ts';
-import { assertMaster } from '../../operations/placement.ts';
-import { loadAppOwner } from '../../tenants/ownership.ts';
+import { loadFollow } from '../../follow/index.ts';
+import { loadAppOwner } from '../../tenants/index.ts';
 import { deployRelease } from '../deploy/deploy-release.ts';
 import { withRecordFields } from '../deploy/record-fields.ts';
 import type { DeployDeps } from '../deploy/stages.ts';

@@ -19,8 +19,7 @@ import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import { isVariableVersion, secretNameOfVersion } from '../../secrets/variable-versions.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
+import { isVariableVersion, secretNameOfVersion, type Vault } from '../../secrets/index.ts';
 import {
   type AppBackup,
   type BackupClockCheck,

@@ -1,7 +1,7 @@
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CoveyError } from '../../../lib/errors.ts';
-import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/secret-files.ts';
+import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/index.ts';
 
 /**
  * Runs `work` with an in-memory directory for secret data, and deletes the directory afterwards.

@@ -16,7 +16,7 @@ import { parseInterval, parseRetention } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError, unlessInvalid } from '../../../lib/errors.ts';
 import { isDirectory } from '../../../lib/files.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
+import type { Vault } from '../../secrets/index.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
 import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
 import { resticFailureOf } from '../restic/restic-errors.ts';

@@ -7,13 +7,13 @@ import { selectDrillSites } from '../../../drill/sites.ts';
 import { ifExists } from '../../../lib/files.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import type { CopySource } from '../../containers/isolated-copies/copy.ts';
 import {
+  type CopySource,
   countFiles,
   type FileTotals,
   formatProbedPage,
   probePage,
-} from '../../containers/isolated-copies/probes.ts';
+} from '../../containers/index.ts';
 import type { Restic } from '../restic/restic.ts';
 import type { BackupStore } from '../store/store.ts';
 

@@ -1,5 +1,5 @@
 import { recordedAppsIn } from '../../../cluster/view.ts';
-import { createCopyScheduler } from '../../containers/isolated-copies/copy-schedule.ts';
+import { createCopyScheduler } from '../../containers/index.ts';
 import type { JobKind } from '../../job.ts';
 import { appJobKey, type BackupState } from '../backup-state.ts';
 

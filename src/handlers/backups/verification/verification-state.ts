@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { BACKUP_VERIFICATION_PREFIX, parseKeyValue } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { unlessInvalid } from '../../../lib/errors.ts';
-import type { CopyOptions, CopyResult } from '../../containers/isolated-copies/copy.ts';
+import type { CopyOptions, CopyResult } from '../../containers/index.ts';
 
 /** Verifies a backup with an isolated copy on this node. Errors: those of `Restic` and `RunCopy`. */
 export type VerifyBackupCopy = (

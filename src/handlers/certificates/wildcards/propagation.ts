@@ -3,8 +3,7 @@ import { abortError } from '../../../lib/command.ts';
 import { formatElapsed, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sleep.ts';
-import { queryRecordSet } from '../../ingress/dns/providers/dns-query.ts';
-import { parseDnsServer } from '../../ingress/dns/providers/rfc2136.ts';
+import { parseDnsServer, queryRecordSet } from '../../ingress/index.ts';
 import type { ChallengeZone } from './zones.ts';
 
 const PROPAGATION_TIMES = { timeoutMs: 10 * MINUTE_MS, intervalMs: 2_000 };

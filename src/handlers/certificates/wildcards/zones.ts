@@ -1,5 +1,4 @@
-import type { DnsProvider } from '../../ingress/dns/providers/provider.ts';
-import { type DnsZoneSettings, isInZone } from '../../ingress/dns/zones.ts';
+import { type DnsProvider, type DnsZoneSettings, isInZone } from '../../ingress/index.ts';
 
 /** A DNS zone in which covey can publish the TXT records of challenges. */
 export interface ChallengeZone extends Pick<DnsZoneSettings, 'version' | 'server'> {

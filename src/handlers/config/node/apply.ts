@@ -13,7 +13,7 @@ import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { openCaddyStorage } from '../../../proxy/certificates/storage.ts';
-import { assertCaddyStorageMounted } from '../../certificates/fetch.ts';
+import { assertCaddyStorageMounted } from '../../certificates/index.ts';
 import {
   CA_SETTING_KEYS,
   parseCaCertificates,

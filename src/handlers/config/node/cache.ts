@@ -2,9 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Logger } from '../../../lib/logger.ts';
 import { logStateLoss, openStateFile } from '../../../lib/state-file.ts';
-import { decryptSecret } from '../../secrets/vault/cipher.ts';
-import { openKeyring } from '../../secrets/vault/keyring.ts';
-import { storedSecretSchema } from '../../secrets/vault/stored-secret.ts';
+import { decryptSecret, openKeyring, storedSecretSchema } from '../../secrets/index.ts';
 import { missingSettingSecretError, settingSecretId, settingsDocumentSchema } from '../document.ts';
 
 const cachedSettingsSchema = z.object({

@@ -4,7 +4,7 @@ import { mkdir, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CoveyError } from '../../../lib/errors.ts';
 import { readIfExists, writeIfChanged, writeNewFile } from '../../../lib/files.ts';
-import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/secret-files.ts';
+import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/index.ts';
 
 /**
  * Writes a file that only the peer can read, or removes it if `text` is undefined.

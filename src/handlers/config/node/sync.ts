@@ -5,7 +5,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { poll } from '../../../lib/retry.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
+import type { Vault } from '../../secrets/index.ts';
 import { loadSettingsDocument, missingSettingSecretError, settingSecretId } from '../document.ts';
 import type { NodeSettings } from './apply.ts';
 import type { CachedSettings } from './cache.ts';

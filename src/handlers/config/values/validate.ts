@@ -1,8 +1,7 @@
 import { parseDomain } from '../../../app/settings/domain.ts';
 import { splitSettingKey } from '../../../config/cluster-keys.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { parseEventKinds } from '../../events/detect/cluster-event.ts';
-import { receiverNameOf } from '../../events/webhooks/queue.ts';
+import { parseEventKinds, receiverNameOf } from '../../events/index.ts';
 import {
   CA_SETTING_KEYS,
   invalidSettingError,

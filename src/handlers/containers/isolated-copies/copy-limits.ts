@@ -7,7 +7,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import { diskUsageOf } from '../../tenants/disk-quota.ts';
+import { diskUsageOf } from '../../tenants/index.ts';
 import type { CopySource } from './copy.ts';
 
 /** The fraction of the volume store that stays free for the apps. */

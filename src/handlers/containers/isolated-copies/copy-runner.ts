@@ -18,7 +18,7 @@ import { warningFields } from '../../../lib/warnings.ts';
 import { createWatched } from '../../../lib/watched.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume } from '../../../volumes/btrfs.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
-import type { NodeSecretFiles, WriteSecret } from '../../secrets/secret-files.ts';
+import type { NodeSecretFiles, WriteSecret } from '../../secrets/index.ts';
 import type { CopyContents, CopyOptions, CopyResult, CopySource, RunCopy } from './copy.ts';
 import { assertSpaceForCopy, type CopyLimitDeps, watchCopyLimits } from './copy-limits.ts';
 import { type PrepareCopyDeps, prepareCopy } from './prepare-copy.ts';

@@ -9,8 +9,7 @@ import { removeReleaseSettings } from '../../../docker/compose/release-settings.
 import type { RevealedRelease } from '../../../docker/compose/settings/concealed.ts';
 import { valueDirectoryOf } from '../../../docker/compose/settings/value-files.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import type { WriteSecret } from '../../secrets/secret-files.ts';
-import { parseVariableSet, secretNameOfVersion } from '../../secrets/variable-versions.ts';
+import { parseVariableSet, secretNameOfVersion, type WriteSecret } from '../../secrets/index.ts';
 import type { CopyContents, CopySource } from './copy.ts';
 
 /**

@@ -14,7 +14,7 @@ import { retainedImageId, retainedImageName } from '../../../docker/images/image
 import { CoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import type { NodeSecretFiles, WriteSecret } from '../../secrets/secret-files.ts';
+import type { NodeSecretFiles, WriteSecret } from '../../secrets/index.ts';
 import type { CopyContents, CopySource } from './copy.ts';
 import { readCopyVariables, writeCopyWithValues } from './copy-values.ts';
 

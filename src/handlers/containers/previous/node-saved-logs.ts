@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type ClusterView, recordOf } from '../../../cluster/view.ts';
 import { sleep } from '../../../lib/sleep.ts';
-import type { Core, Feature } from '../../feature.ts';
+import type { Core } from '../../feature.ts';
 import { readSavedLogHandler, savedLogsHandler } from './node-handlers.ts';
 import type { RedactorDeps } from './release-redactor.ts';
 import { createLogSaver } from './saver.ts';
@@ -34,13 +34,11 @@ export function createNodeSavedLogs(core: Core, redactorDeps: RedactorDeps) {
   }
 
   const deps = { node, store, saver, engine };
-  const hooks: Feature = {
-    aroundStep: saver.aroundStep,
-    beforeContainerRemoval: saver.beforeRemoval,
-    tasks: { 'removal of old saved logs': sweepRegularly },
-    close: saver.flushed,
+  return {
+    saver,
+    sweepRegularly,
+    handlers: { SavedLogs: savedLogsHandler(deps), ReadSavedLog: readSavedLogHandler(deps) },
   };
-  return { hooks, handlers: { SavedLogs: savedLogsHandler(deps), ReadSavedLog: readSavedLogHandler(deps) } };
 }
 
 /** Returns the current and the former names of all apps. */

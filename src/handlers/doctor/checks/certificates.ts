@@ -8,7 +8,7 @@ import {
   warningFinding,
 } from '../../../lib/check.ts';
 import { DAY_MS } from '../../../lib/durations.ts';
-import type { RootFingerprints } from '../../certificates/root.ts';
+import type { RootFingerprints } from '../../certificates/index.ts';
 
 export interface CertificateValidity {
   file: string;

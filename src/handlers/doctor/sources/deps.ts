@@ -6,7 +6,7 @@ import type { Engine } from '../../../docker/engine.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
 import type { TlsMaterial } from '../../../rpc/tls.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import type { SiteCertificates } from '../../certificates/certificates.ts';
+import type { SiteCertificates } from '../../certificates/index.ts';
 
 /** The components of a node that the doctor checks inspect. */
 export interface NodeCheckDeps {

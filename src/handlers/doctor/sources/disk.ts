@@ -5,7 +5,7 @@ import { hasCode, ifExists, readIfExists } from '../../../lib/files.ts';
 import { readTls } from '../../../rpc/tls.ts';
 import { BTRFS_MAGIC } from '../../../volumes/btrfs.ts';
 import { canReceiveIncrements, listStagingDirectories } from '../../../volumes/transfer/staging.ts';
-import { tlsPathsOf } from '../../certificates/renewal.ts';
+import { tlsPathsOf } from '../../certificates/index.ts';
 import type { CertificateSource, GitSource } from '../checks/certificates.ts';
 import type { BackingFile, HostDisk, StoreSource } from '../checks/disks.ts';
 import { readStoreMount } from './accounts.ts';

@@ -10,11 +10,14 @@ import { type Check, combineAppFindings, errorFinding } from '../../../lib/check
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
-import { changeReplica } from '../../apps/replica/change.ts';
-import type { ReadReleaseNeeds } from '../../apps/standby/release-needs.ts';
-import { checkProposedSlave, chooseWithReadySlave } from '../../apps/standby/slave-check.ts';
+import {
+  changeReplica,
+  checkProposedSlave,
+  chooseWithReadySlave,
+  type ReadReleaseNeeds,
+} from '../../apps/index.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
-import { loadAppOwner } from '../../tenants/ownership.ts';
+import { loadAppOwner } from '../../tenants/index.ts';
 import { chooseRebuildTarget } from './choose-slave.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
 import { assertNotStartedElsewhere, maintainedAppsOf } from './maintained-apps.ts';

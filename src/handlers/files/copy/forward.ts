@@ -1,10 +1,10 @@
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { findApp, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
+import { assertMasterAlive } from '../../../engine/operations/placement.ts';
 import type { CopyCaller } from '../../../generated/covey/v1/CopyCaller.ts';
 import type { NodeCopyInInput } from '../../../generated/covey/v1/NodeCopyInInput.ts';
 import type { Caller, RpcHandlers } from '../../../rpc/handler.ts';
-import { assertMasterAlive } from '../../operations/placement.ts';
 import { parseDownloadRequest, parseUploadRequest, splitFirstMessage } from './requests.ts';
 
 type ForwardDeps = Pick<ClusterContext, 'kv' | 'members' | 'peer'>;

@@ -3,7 +3,7 @@ import type { ExistingRecord } from '../../../cluster/records.ts';
 import { statusProblem } from '../../../cluster/status-reasons.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
-import { tenantOriginalOf } from '../../tenants/ownership.ts';
+import { tenantOriginalOf } from '../../tenants/index.ts';
 
 /** Returns a problem for each preview that runs a tenant's code without the tenant's limits. */
 export function unconfinedPreviewProblems(apps: readonly ExistingRecord[]): Problem[] {

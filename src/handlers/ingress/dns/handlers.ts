@@ -8,7 +8,7 @@ import { singleLine } from '../../../lib/output-block.ts';
 import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type CredentialDeps, loadCredentials, writeWithCredentials } from '../credentials.ts';
-import type { IngressFeature } from '../feature.ts';
+import type { Ingress } from '../ingress.ts';
 import type { DnsProvider } from './providers/provider.ts';
 import { describeDns } from './report.ts';
 import { parseZoneName, requestedZoneSettings } from './requested-zone.ts';
@@ -24,7 +24,7 @@ const TEST_READ_INTERVAL_MS = 1_000;
 const CLEANUP_TIMEOUT_MS = 30_000;
 
 interface SetDnsDeps extends CredentialDeps {
-  ingress: Pick<IngressFeature, 'nodes' | 'publicAddresses' | 'assertSupported'>;
+  ingress: Pick<Ingress, 'nodes' | 'publicAddresses' | 'assertSupported'>;
   logger: Logger;
 }
 

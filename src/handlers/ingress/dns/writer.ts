@@ -8,7 +8,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { backoffDelay } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
-import type { IngressFeature } from '../feature.ts';
+import type { Ingress } from '../ingress.ts';
 import { competeForRole, type RoleTerm } from '../role-lease.ts';
 import { chooseAddresses, type NodeAddress, recordTypeOf } from './addresses.ts';
 import { addUnconfirmedRemovals, withSpareAddresses } from './late-removals.ts';
@@ -34,7 +34,7 @@ export interface ZoneWriterDeps {
   kv: Kv;
   logger: Logger;
   faults: Faults;
-  ingress: Pick<IngressFeature, 'nodes' | 'refresh'>;
+  ingress: Pick<Ingress, 'nodes' | 'refresh'>;
   openProvider(settings: DnsZoneSettings, signal: AbortSignal): Promise<DnsProvider>;
 }
 

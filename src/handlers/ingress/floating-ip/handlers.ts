@@ -6,8 +6,8 @@ import { canonicalAddress } from '../../../lib/ip-addresses.ts';
 import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type CredentialDeps, writeWithCredentials } from '../credentials.ts';
-import type { IngressFeature } from '../feature.ts';
 import { runHook } from '../hook.ts';
+import type { Ingress } from '../ingress.ts';
 import type { FloatingIpNode } from './holder.ts';
 import type { HostNetwork } from './network.ts';
 import { describeFloatingIp, floatingIpHolder } from './report.ts';
@@ -23,7 +23,7 @@ const POLL_MS = 250;
 
 interface SetFloatingIpDeps extends CredentialDeps, Pick<ClusterContext, 'node' | 'members' | 'logger'> {
   network: HostNetwork;
-  ingress: Pick<IngressFeature, 'assertSupported'>;
+  ingress: Pick<Ingress, 'assertSupported'>;
   nodesFor(settings: FloatingIpSettings): FloatingIpNode[];
 }
 

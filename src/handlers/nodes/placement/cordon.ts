@@ -7,7 +7,7 @@ import { poll } from '../../../lib/retry.ts';
 import { parseCordon } from '../../../placement/cordon.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import type { ProblemSource } from '../../feature.ts';
-import { restoreTraffic } from '../../ingress/withdrawal.ts';
+import { restoreTraffic } from '../../ingress/index.ts';
 
 /** The time to wait for this node's watch, so that the caller's next request sees the change. */
 const WATCH_TIMEOUT_MS = 2_000;

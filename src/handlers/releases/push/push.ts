@@ -18,14 +18,13 @@ import { liveMemberNames } from '../../../cluster/view.ts';
 import type { Kv, KvOp } from '../../../consul/kv.ts';
 import { assertInDeployScope } from '../../../engine/operations/deploy-scope.ts';
 import { assertTenantOwnsApp, formerOwnerWrite } from '../../../engine/operations/ownership.ts';
+import { liveMember, resolvePlacement } from '../../../engine/operations/placement.ts';
 import type { PushInput__Output } from '../../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../../git/names.ts';
 import type { BranchUpdate } from '../../../git/pushed-repositories.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../../rpc/handler.ts';
-import { liveMember, resolvePlacement } from '../../operations/placement.ts';
-import { assertAppNameVacant } from '../../tenants/app-names.ts';
-import { resolveAppIdentity } from '../../tenants/ownership.ts';
+import { assertAppNameVacant, resolveAppIdentity } from '../../tenants/index.ts';
 
 /** This node's copies of the commits from `covey push`. */
 export interface PushedHere {

@@ -2,7 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import type { Vault } from '../../secrets/vault/vault.ts';
+import type { Vault } from '../../secrets/index.ts';
 
 /** The site at which a signed value is valid: its origin without a port, and the ID of its rule. */
 const site = { origin: z.string(), rule: z.string() };

@@ -8,7 +8,7 @@ import {
   skippedVerdict,
   warningVerdict,
 } from '../../../workflows/domain-steps.ts';
-import type { TlsHost } from '../../certificates/tls-hosts.ts';
+import type { TlsHost } from '../../certificates/index.ts';
 import type { CaaRecord, DomainResolver } from './resolver.ts';
 
 /** The settings that select the CA of sites. */

@@ -7,7 +7,7 @@ import { shellQuote } from '../../../lib/shell-quote.ts';
 import { withTimeout } from '../../../lib/timeout.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { isWildcardHost, probeHostOf } from '../../../render/wildcards.ts';
-import { tlsHostsOf } from '../../certificates/tls-hosts.ts';
+import { tlsHostsOf } from '../../certificates/index.ts';
 import { checkCaa, type IssuerSettings, usesClusterAcme } from './caa.ts';
 import type { DomainResolver } from './resolver.ts';
 

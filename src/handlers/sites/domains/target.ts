@@ -4,7 +4,7 @@ import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../clu
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { probeHostOf, wildcardFor } from '../../../render/wildcards.ts';
 import type { Caller } from '../../../rpc/handler.ts';
-import { type TlsHost, tlsHostsOf } from '../../certificates/tls-hosts.ts';
+import { type TlsHost, tlsHostsOf } from '../../certificates/index.ts';
 import { sitesOnHost } from '../targets.ts';
 
 /** The host of a domain check, and the site that serves it. */

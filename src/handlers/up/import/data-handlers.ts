@@ -4,13 +4,13 @@ import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/reco
 import { liveMemberNames } from '../../../cluster/view.ts';
 import { readJournal } from '../../../engine/journal.ts';
 import { recordAppCall } from '../../../engine/operations/call-history.ts';
+import { assertMasterAlive } from '../../../engine/operations/placement.ts';
 import type { ImportDataInput__Output as ImportDataInput } from '../../../generated/covey/v1/ImportDataInput.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { createFreeSpaceCheck, repeatCheck } from '../../../volumes/free-space.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import { assertMasterAlive } from '../../operations/placement.ts';
-import { loadAppOwner } from '../../tenants/ownership.ts';
+import { loadAppOwner } from '../../tenants/index.ts';
 import type { AcquireImportLock } from './import-locks.ts';
 import { createRequestReader, type RequestReader, unexpectedMessageError } from './request-stream.ts';
 import { receiveWithRsync } from './rsync-receiver.ts';

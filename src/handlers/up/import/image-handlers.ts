@@ -12,14 +12,14 @@ import {
   isImageId,
   retainedImageRepository,
 } from '../../../docker/images/image-name.ts';
+import { liveMember } from '../../../engine/operations/placement.ts';
 import type { ImportImageStart__Output as ImportImageStart } from '../../../generated/covey/v1/ImportImageStart.ts';
 import { NODE_ARCHITECTURE } from '../../../lib/architecture.ts';
 import { formatGib } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
-import { liveMember } from '../../operations/placement.ts';
-import { loadAppOwner, resolveAppIdentity } from '../../tenants/ownership.ts';
+import { loadAppOwner, resolveAppIdentity } from '../../tenants/index.ts';
 import { importTargetTakenError } from '../requested-import.ts';
 import { createRequestReader, readDataMessages, unexpectedMessageError } from './request-stream.ts';
 

@@ -1,7 +1,7 @@
 import type { Tenant } from '../../../access/people.ts';
 import { formatGib } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { diskUsageOf } from '../../tenants/disk-quota.ts';
+import { diskUsageOf } from '../../tenants/index.ts';
 
 export const storeFullError = (volume: string): CoveyError =>
   new CoveyError('refused', `Cannot copy the data into volume ${volume}: the volume store is full.`, {

@@ -11,7 +11,7 @@ import { createSignInEndpoints } from '../../../../src/handlers/access/login/log
 import { createLoginSessions } from '../../../../src/handlers/access/login/sessions.ts';
 import { startAccess } from '../../../../src/handlers/access/node-access.ts';
 import { whoAmIHandler } from '../../../../src/handlers/access/users.ts';
-import { createWebUiServer } from '../../../../src/handlers/web-ui/server.ts';
+import { createWebUiServer } from '../../../../src/peer/web-server.ts';
 import type { RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { kv, useConsul } from '../../../support/consul-fixture.ts';
 import { fakeMemory } from '../../../support/memory.ts';

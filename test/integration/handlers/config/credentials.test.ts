@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { aptInstall } from '../../../../lab/host/apt.ts';
 import { clusterCredentialDirs } from '../../../../src/config/live-settings.ts';
 import { createRegistry } from '../../../../src/docker/images/registry.ts';
-import { pushFeature } from '../../../../src/handlers/releases/push/feature.ts';
+import { releasesFeature } from '../../../../src/handlers/releases/feature.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { type Sshd, startSshd } from '../../../support/sshd.ts';
 import { cleanup, PASSWORD, root, signal, startPeer, useSettingsCluster } from './cluster.ts';
@@ -29,7 +29,7 @@ test("git uses the cluster's key and known hosts, unless the node has its own ke
   );
   const commit = (await runCommand('git', ['rev-parse', 'HEAD'], { cwd })).stdout.trim();
   const [one, two] = [await startPeer(1), await startPeer(2)];
-  const { git } = pushFeature(two.core);
+  const { git } = releasesFeature(two.core, { files: {} } as never, { tenants: {} } as never, {} as never);
   const resolve = async () =>
     JSON.stringify(await git.resolve(`ssh://root@127.0.0.1:${sshd.port}${cwd}`, 'main'));
   const key = { 'git.key': await readFile(sshd.key, 'utf8') };

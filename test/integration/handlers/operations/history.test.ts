@@ -4,7 +4,7 @@ import { APP_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
 import { removeOldHistories, updateHistory } from '../../../../src/engine/operations/log.ts';
 import { historyHandler } from '../../../../src/handlers/operations/history.ts';
-import { maintenanceHandler } from '../../../../src/handlers/routes/maintenance/maintenance.ts';
+import { maintenanceHandler } from '../../../../src/handlers/routes/maintenance.ts';
 import { consul, kv } from '../../../support/consul-fixture.ts';
 import { fakeContext } from '../../../support/context.ts';
 import {

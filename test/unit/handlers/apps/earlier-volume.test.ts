@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { assertReplicas } from '../../../../src/engine/operations/placement.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../src/engine/planner/deploy-input.ts';
 import { withEarlierData } from '../../../../src/handlers/apps/deploy/earlier-data.ts';
-import { assertReplicas } from '../../../../src/handlers/operations/placement.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { full, input } from '../../engine/planner/cases.ts';
 

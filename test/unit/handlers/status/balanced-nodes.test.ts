@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
+import { assertStoppable } from '../../../../src/engine/operations/on-master.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import type { ContainerStatus } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
-import { assertStoppable } from '../../../../src/handlers/operations/on-master.ts';
 import { appHandler, appsHandler } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

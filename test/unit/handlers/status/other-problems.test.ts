@@ -3,7 +3,7 @@ import { filterStatusForTenant } from '../../../../src/access/response-filters.t
 import { createTenantView } from '../../../../src/access/tenant-view.ts';
 import { toTenantViewApp } from '../../../../src/cluster/tenant-view.ts';
 import type { Finding } from '../../../../src/generated/covey/v1/Finding.ts';
-import { cronJobs } from '../../../../src/handlers/containers/cron/cron-jobs.ts';
+import { cronJobs } from '../../../../src/handlers/containers/cron-jobs.ts';
 import { runChecks } from '../../../../src/lib/check.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';

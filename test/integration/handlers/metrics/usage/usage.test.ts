@@ -4,9 +4,9 @@ import type { ClusterView } from '../../../../../src/cluster/view.ts';
 import { guardClusterHandlers } from '../../../../../src/handlers/access/guard.ts';
 import type { Core } from '../../../../../src/handlers/feature.ts';
 import { usageKeyOf } from '../../../../../src/handlers/metrics/usage/app-keys.ts';
-import { usageFeature } from '../../../../../src/handlers/metrics/usage/feature.ts';
 import { openUsageHistoryFile } from '../../../../../src/handlers/metrics/usage/history-file.ts';
 import { createSeriesStore, totalOf } from '../../../../../src/handlers/metrics/usage/series-store.ts';
+import { openUsageHistory } from '../../../../../src/handlers/metrics/usage/usage.ts';
 import { MINUTE_MS } from '../../../../../src/lib/durations.ts';
 import { createWatched } from '../../../../../src/lib/watched.ts';
 import { createPeerChannels } from '../../../../../src/rpc/channels.ts';
@@ -90,7 +90,7 @@ async function createFeature(node: string, state: ReturnType<typeof clusterWith>
     watched: { view, containers: createWatched([]) },
     cluster: fakeContext({ node, peer, ...state, timeouts: { observe: 20_000 } }),
   };
-  const feature = await usageFeature(
+  const feature = await openUsageHistory(
     core as unknown as Core,
     { storage: { certificates: async () => [] } } as never,
   );
@@ -98,7 +98,7 @@ async function createFeature(node: string, state: ReturnType<typeof clusterWith>
   return feature;
 }
 
-/** Serves the usage feature over TLS, behind the access guard. Returns its calls, made as `caller`. */
+/** Serves the usage history over TLS, behind the access guard. Returns its calls, made as `caller`. */
 async function startPeer(node: string, apps: Record<string, object> = APPS, caller = AGENCY) {
   const state = clusterWith(apps);
   const { handlers } = await createFeature(node, state);

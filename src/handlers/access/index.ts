@@ -1,0 +1,2 @@
+export { type AuthenticateDelegator, automaticCallerFor } from './automatic-caller.ts';
+export type { AccessFeature } from './feature.ts';

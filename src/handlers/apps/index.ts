@@ -1,0 +1,10 @@
+export { deployRelease } from './deploy/deploy-release.ts';
+export { failOverAutomatically } from './deploy/handler.ts';
+export { withRecordFields } from './deploy/record-fields.ts';
+export type { DeployDeps, ReleaseSpec } from './deploy/stages.ts';
+export { withDataFiles } from './deploy/writes-guard.ts';
+export type { AppsFeature } from './feature.ts';
+export { changeReplica } from './replica/change.ts';
+export { deployRule, migrateTargets } from './rules.ts';
+export type { ReadReleaseNeeds } from './standby/release-needs.ts';
+export { checkProposedSlave, chooseWithReadySlave } from './standby/slave-check.ts';

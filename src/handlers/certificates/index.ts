@@ -1,0 +1,10 @@
+export type { SiteCertificates } from './certificates.ts';
+export type { CertificatesFeature } from './feature.ts';
+export { assertCaddyStorageMounted } from './fetch.ts';
+export { createCertificateLister } from './list.ts';
+export { siteCertificateProblems } from './problems.ts';
+export { tlsPathsOf } from './renewal.ts';
+export type { RootFingerprints } from './root.ts';
+export { probeServedCertificate } from './served.ts';
+export { createSiteCertificateMonitor } from './site-monitor.ts';
+export { type TlsHost, tlsHostsOf } from './tls-hosts.ts';

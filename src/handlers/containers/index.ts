@@ -1,0 +1,5 @@
+export type { ContainersFeature } from './feature.ts';
+export type { CopyOptions, CopyResult, CopySource, RunCopy } from './isolated-copies/copy.ts';
+export { readCopyEvents, streamCopyEvents, withCopyProgress } from './isolated-copies/copy-progress.ts';
+export { createCopyScheduler } from './isolated-copies/copy-schedule.ts';
+export { countFiles, type FileTotals, formatProbedPage, probePage } from './isolated-copies/probes.ts';

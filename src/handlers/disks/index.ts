@@ -1,0 +1,2 @@
+export type { DisksFeature } from './feature.ts';
+export type { NodeDiskState } from './state.ts';

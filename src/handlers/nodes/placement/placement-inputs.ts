@@ -1,0 +1,64 @@
+import { poll } from '../../../lib/retry.ts';
+import type { Core, Feature } from '../../feature.ts';
+import { diskUsageOf } from '../../tenants/index.ts';
+import { createAppSizeMeter } from './app-sizes.ts';
+import { cordonHandler, cordonNoticeSource, removeDepartedCordons } from './cordon.ts';
+import { createDataSizeCache } from './data-sizes.ts';
+import { createOutsideUsePublisher } from './outside-uses.ts';
+import { separationProblemSource } from './separation-problems.ts';
+
+/** How soon a new or changed app is measured. */
+const SIZE_POLL_INTERVAL_MS = 5_000;
+/** How soon a release that could not be read is read again. */
+const USES_RETRY_INTERVAL_MS = 60_000;
+
+/** The inputs of placement that the cluster maintains: cordons, and what apps use and share. */
+export function createPlacementInputs({
+  config,
+  cluster,
+  docker,
+  store,
+  gossip,
+  watched,
+}: Core): Required<Pick<Feature, 'handlers' | 'tasks' | 'problems'>> {
+  const { node, deployRoot, logger } = cluster;
+  const measure = createAppSizeMeter({
+    node,
+    view: watched.view.get,
+    containers: watched.containers.get,
+    engine: docker,
+    dataSize: createDataSizeCache(store, diskUsageOf),
+    publish: gossip.publish,
+    logger,
+  });
+  const publishUses = createOutsideUsePublisher({
+    node,
+    deployRoot,
+    driver: config.driver.name,
+    view: watched.view.get,
+    engine: docker,
+    publish: gossip.publish,
+    logger,
+  });
+  const onError = ({ message }: Error) => logger.warn(`Cannot publish the needs of apps: ${message}`);
+  return {
+    handlers: { Cluster: { Cordon: cordonHandler(cluster) } },
+    tasks: {
+      cordons: (signal) => removeDepartedCordons(cluster, signal),
+      'app sizes': (signal) =>
+        poll(() => measure(signal), { intervalMs: SIZE_POLL_INTERVAL_MS, onError }, signal),
+      'external resources': async (signal) => {
+        const onChanges = async () => {
+          for await (const _ of watched.view.changes(signal)) await publishUses(signal).catch(onError);
+        };
+        const retries = poll(
+          () => publishUses(signal),
+          { intervalMs: USES_RETRY_INTERVAL_MS, onError },
+          signal,
+        );
+        await Promise.all([onChanges(), retries]);
+      },
+    },
+    problems: (state) => [...cordonNoticeSource(state), ...separationProblemSource(state)],
+  };
+}

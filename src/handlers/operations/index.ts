@@ -1,0 +1,2 @@
+export type { OperationsFeature } from './feature.ts';
+export { toPastOperationMessage } from './history.ts';

@@ -1,0 +1,10 @@
+export type { ReleasesFeature } from './feature.ts';
+export {
+  findRollbackTarget,
+  listAppReleases,
+  locateImages,
+  locateReleaseSnapshots,
+  queryNodeSnapshots,
+  releaseSnapshotChoices,
+} from './releases.ts';
+export { rolledBackSettingWarnings } from './rollback-changes.ts';

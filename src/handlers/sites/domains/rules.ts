@@ -1,6 +1,0 @@
-import { type AccessRules, noApps, READERS } from '../../../access/rules.ts';
-
-export const DOMAIN_ACCESS_RULES: AccessRules = {
-  // The request names a host instead of an app, so the handler compares the owner.
-  CheckDomain: { does: 'check domains', staff: READERS, tenant: noApps },
-};

@@ -1,0 +1,2 @@
+export type { UpFeature } from './feature.ts';
+export { upRule } from './rules.ts';

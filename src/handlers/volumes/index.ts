@@ -1,0 +1,24 @@
+export {
+  assertVolumesNotShared,
+  fullSnapshotName,
+  resolveAppVolumes,
+  resolveReplaceableVolumes,
+} from './app-volumes.ts';
+export type { VolumesFeature } from './feature.ts';
+export {
+  type HolderLookupDeps,
+  holderOf,
+  missingSnapshotHint,
+  querySnapshotsElsewhere,
+  withHolders,
+} from './history/holders.ts';
+export { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from './history/last-copies.ts';
+export { volumeInventory } from './inventory.ts';
+export { replicationProblems } from './problems.ts';
+export { restoreSnapshotsHandler } from './restore.ts';
+export { restoreSnapshotsInto, volumePairWarnings } from './restore-into.ts';
+export { cloneRule } from './rules.ts';
+export { failoverSetVolumesIn } from './sets/members.ts';
+export { createTransferSource, sendAndConfirm } from './transfers/transfer-source.ts';
+export { describeTransferProgress, transferPercent } from './transfers/volume-transfers.ts';
+export { volumeRows } from './volumes.ts';
