@@ -1,13 +1,15 @@
 import { hasOwnPorts } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
+import { siteHosts } from '../app/shared-hosts.ts';
 import { isAppStopped, isBalancingSuspended, stoppedSiteIndexes } from '../app/stopped.ts';
-import type { ClusterView } from '../cluster/view.ts';
+import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
+import { isWildcardHost, wildcardFor } from '../render/wildcards.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
@@ -15,7 +17,6 @@ import { withProtectedSites } from './protection.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
 import { addSharedHosts } from './shared-hosts.ts';
-import { addExactHosts } from './wildcards.ts';
 
 /** Each app's part of the two proxy configurations, or the error that prevents rendering it. */
 export interface AppParts {
@@ -196,4 +197,24 @@ export function buildHaproxyApp(name: string, record: AppRecord, maintenance: bo
   // In maintenance, only the master responds.
   const balance = maintenance || isBalancingSuspended(record) ? undefined : haproxyBalance(record);
   return balance === undefined ? app : { ...app, balance };
+}
+
+/**
+ * Adds `exactHosts` to this node's apps that have a wildcard, so that they do not respond for hosts
+ * that other apps or swarm keys claim by name.
+ * @param parts of all apps in the cluster; changed in place
+ */
+function addExactHosts(parts: Map<string, PartOrError<CaddyApp>>, view: ClusterView, node: string): void {
+  const apps = recordedAppsIn(view);
+  for (const app of apps.filter(({ record }) => record.domains.some(isWildcardHost))) {
+    const part = parts.get(app.name);
+    if (part === undefined || 'error' in part || part.value.master !== node) continue;
+    const own = new Set(siteHosts(app));
+    const swarmDomains = (view.swarm ?? []).flatMap((key) => ('value' in key ? key.value.domains : []));
+    const claimed = [...apps.flatMap(siteHosts), ...siteHosts({ record: { domains: swarmDomains } })];
+    // A record that was edited manually may have a domain that is not a host name.
+    const covered = claimed.filter((host) => /^[\w.-]+$/.test(host) && own.has(wildcardFor(host)));
+    const exactHosts = [...new Set(covered)].filter((host) => !own.has(host)).sort();
+    if (exactHosts.length > 0) parts.set(app.name, { value: { ...part.value, exactHosts } });
+  }
 }

@@ -2,14 +2,16 @@ import type { PlanReply__Output as PlanReply } from '../generated/covey/v1/PlanR
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { UpRequest } from '../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { isJsonObject } from '../lib/json.ts';
 import { readProgressWarning, warningFields } from '../lib/warnings.ts';
 import type { PeerConnection } from '../rpc/connection.ts';
 import { assertLabelsSupported } from '../rpc/label-support.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
+import { callPush } from '../rpc/push-call.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
 import { planDrillOperation, runDrillOperation } from '../workflows/drill.ts';
-import { loadComposeSource, withUploadedCompose } from './compose-upload.ts';
+import { packMissingObjects } from '../workflows/git-objects.ts';
 import { createUiOperations, type UiOperations } from './operations.ts';
 import { runPreviewOperation } from './preview.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
@@ -180,4 +182,27 @@ async function* streamReplies<Reply extends object>(
     if (asCoveyError(thrown).code === 'unavailable') peers.discard(connection);
     throw thrown;
   }
+}
+
+/** Imported on demand, so that the CLI starts without the YAML parser. */
+const loadComposeSource = () => import('../workflows/compose-source.ts');
+
+/**
+ * Uploads the file that a browser has put in `source.compose` of an `Up` request, and returns the
+ * request with that upload as its source. Any other request is returned unchanged.
+ */
+async function withUploadedCompose(
+  peers: { connection(): Promise<PeerConnection> },
+  request: { app?: unknown; source?: unknown },
+  signal: AbortSignal,
+): Promise<object> {
+  if (!isJsonObject(request.source) || !('compose' in request.source)) return request;
+  const { prepareComposeUpload } = await loadComposeSource();
+  const upload = prepareComposeUpload(String(request.app ?? ''), request.source);
+  const { repo, branch, commit } = upload;
+  const connection = await peers.connection();
+  await callPush({ connection, signal }, { repo, branch, commit, force: true }, (_there, stored) =>
+    packMissingObjects(upload, stored),
+  );
+  return { ...request, source: { upload: commit } };
 }

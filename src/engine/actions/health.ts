@@ -9,7 +9,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
-import { warningFields } from '../../lib/warnings.ts';
+import { createWarning, warningFields } from '../../lib/warnings.ts';
 import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
 import { warningsOfResult } from '../results.ts';
 import type { ActionOptions } from './action.ts';
@@ -30,7 +30,7 @@ import {
   type ReadinessOptions,
 } from './readiness/container-readiness.ts';
 import { waitForFailoverStartup } from './readiness/failover-readiness.ts';
-import { otherProtocolWarning } from './readiness/protocol-warning.ts';
+import type { OtherProtocol } from './readiness/probes.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
 
@@ -433,4 +433,14 @@ async function timeoutError(
       hint: portHint,
     },
   );
+}
+
+/** Returns the warning for a site that sends plain HTTP to a port that needs another protocol. */
+function otherProtocolWarning({ container, port }: Upstream, protocol: OtherProtocol): Problem {
+  const name = protocol === 'https' ? 'TLS' : 'HTTP/2 without TLS (h2c)';
+  return createWarning('upstream-protocol', {
+    subject: `${container}:${port}`,
+    message: `Container ${container} accepts only ${name} on port ${port}, but its site sends plain HTTP, so requests will fail.`,
+    fix: `Use a port that serves plain HTTP, or replace the domain with a CADDYFILE that has \`reverse_proxy ${protocol}://$CONTAINER:${port}\`.`,
+  });
 }

@@ -1,6 +1,8 @@
 import { z } from 'zod';
+import type { Compose } from '../../docker/compose/compose.ts';
+import { withRedactedMessage } from '../../docker/compose/settings/redact.ts';
 import { withSourceCache } from '../../docker/compose/source-cache.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { ActionOptions } from './action.ts';
 import { admitStep } from './admit.ts';
 import { balanceStep } from './balance.ts';
@@ -25,13 +27,12 @@ import { imageVolumesStep } from './image-volumes.ts';
 import { buildStep, pruneStep, retainStep } from './images.ts';
 import { importStep } from './import-volumes.ts';
 import { inspectStep } from './inspect.ts';
-import type { CoordinatorStepKind, NodeStepKind } from './kind.ts';
+import { type CoordinatorStepKind, type NodeStepKind, releaseLocationFields } from './kind.ts';
 import { saveLastStateStep } from './last-state.ts';
 import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
 import { compareStep } from './partial/compare.ts';
 import { detachStep, prepareStep } from './partial/prepare.ts';
 import { baselineStep } from './readiness/baseline.ts';
-import { withRedactedOutput } from './redacted-output.ts';
 import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
 import { renameSecretsStep } from './rename-secrets.ts';
 import { renameVolumesStep } from './rename-volumes.ts';
@@ -115,6 +116,8 @@ export const actionSchema = z.discriminatedUnion('kind', [
   ...others.map(({ schema }) => schema),
 ]);
 
+const releaseLocationSchema = z.object(releaseLocationFields);
+
 type Action = z.output<typeof actionSchema>;
 
 const byName = new Map<string, unknown>(stepKinds.map((kind) => [kind.schema.shape.kind.value, kind]));
@@ -160,4 +163,30 @@ export function createActions(groups: readonly BoundSteps[]): NodeActions {
       );
     },
   };
+}
+
+/**
+ * Runs a step, and removes the values of its release's variables from its progress and its error.
+ * Both quote the output of containers and scripts, and errors are stored in logs and the history.
+ */
+export async function withRedactedOutput(
+  redactorOf: Compose['redactor'] | undefined,
+  action: object,
+  options: ActionOptions,
+  run: (options: ActionOptions) => Promise<unknown>,
+): Promise<unknown> {
+  const { data: release } = releaseLocationSchema.safeParse(action);
+  if (redactorOf === undefined || release === undefined) return run(options);
+  const { signal, report } = options;
+  // A release whose variables are lost must still stop. Its start fails with the same error.
+  const redact = await redactorOf(release.folder, release.project, { signal }).catch((thrown) => {
+    signal.throwIfAborted();
+    report(-1, `cannot hide the values of variables in the output: ${asCoveyError(thrown).message}`);
+    return (text: string) => text;
+  });
+  try {
+    return await run({ ...options, report: (percent, detail) => report(percent, redact(detail)) });
+  } catch (thrown) {
+    throw withRedactedMessage(thrown, redact);
+  }
 }

@@ -13,6 +13,7 @@ import { projectOf } from '../../app/identity.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { externalVolumeLocation } from '../../app/outside-storage.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
+import { siteHosts } from '../../app/shared-hosts.ts';
 import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
@@ -20,8 +21,8 @@ import type { Problem } from '../../lib/problem.ts';
 import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/conflicts.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
+import { isUnderWildcard, isWildcardHost } from '../../render/wildcards.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
-import { describeHostOwnerConflicts } from './host-owners.ts';
 import { checkSharedStorage } from './shared-storage.ts';
 
 /**
@@ -206,5 +207,36 @@ function describeProxyConflicts(app: ProxyClaimant, others: readonly ProxyClaima
     .map(({ kind, value, apps }) => {
       const owners = apps.filter((name) => name !== app.name);
       return `${kind} ${value} belongs to ${owners.join(', ')}`;
+    });
+}
+
+/**
+ * Describes the new hosts of a tenant's app that overlap those of another owner: the same host with
+ * another path, an exact host under a wildcard, or a wildcard over an exact host. Each would give
+ * the tenant requests or a certificate for the other owner's site. Operators may overlap any host.
+ * @param before the app's current record, whose hosts stay valid
+ */
+function describeHostOwnerConflicts(
+  app: NamedRecord,
+  others: readonly NamedRecord[],
+  before: AppRecord | undefined,
+): string[] {
+  const { owner, settings } = app.record;
+  if (!owner) return [];
+  const existing = before ? siteHosts({ record: before }) : [];
+  const hosts = siteHosts(app).filter((host) => !existing.includes(host));
+  return others
+    .filter(({ record }) => record.owner !== owner)
+    .flatMap((other) => {
+      const theirs = siteHosts(other);
+      // Apps without settings could always share an exact host on one node.
+      const isExclusive = (host: string) =>
+        isWildcardHost(host) || Boolean(settings ?? other.record.settings);
+      return hosts.flatMap((host) => {
+        if (theirs.includes(host))
+          return isExclusive(host) ? [`domain ${host} belongs to ${other.name}`] : [];
+        const overlaps = theirs.some((each) => isUnderWildcard(host, each) || isUnderWildcard(each, host));
+        return overlaps ? [`domain ${host} overlaps a domain of ${other.name}`] : [];
+      });
     });
 }

@@ -30,14 +30,20 @@ import {
   loadRecords,
   recordsOf,
 } from '../../cluster/records.ts';
+import { STATUS_REASONS } from '../../cluster/status-reasons.ts';
 import { redactError, toTenantViewApp } from '../../cluster/tenant-view.ts';
 import type { ClusterView, ViewedApp } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { appNameTakenError, assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
+import { WARNING_REASONS } from '../../lib/warnings.ts';
 import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
-import { redactForTenant } from './tenant-redaction.ts';
+
+const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
+  ...Object.entries(STATUS_REASONS).flatMap(([reason, { kind, severity }]) => [reason, kind, severity]),
+  ...Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) => [...reasons, kind, 'warning']),
+]);
 
 export interface GuardDeps {
   kv: Kv;
@@ -348,4 +354,14 @@ function trackTenantView(
     last = { view, tenantView };
     return tenantView;
   };
+}
+
+/**
+ * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
+ * app's volume named `backup` would corrupt the reason `backup-late`.
+ */
+export function redactForTenant<T>(reply: T, tenantView: TenantView): T {
+  return mapMessageStrings(reply, (text, path) =>
+    PROBLEM_CONSTANTS.has(text) ? text : tenantView.redactField(text, path),
+  );
 }

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseToken, parseUser } from '../../access/people.ts';
 import { type Follow, formatFollow, parseFollow } from '../../app/follow.ts';
+import { currentNameOf, formerNamesEntries } from '../../app/former-names.ts';
 import { formatHours } from '../../app/hours.ts';
 import {
   APP_PREFIX,
@@ -18,6 +19,7 @@ import {
   USER_PREFIX,
 } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
+import type { Kv } from '../../consul/kv.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -25,8 +27,10 @@ import { backupsUntil } from './backup.ts';
 import { recordBackupOutcome } from './backup-state.ts';
 import type { BackupDeps } from './catalog.ts';
 import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';
-import { withCurrentAppNames } from './renamed-cluster-data.ts';
 import { type BackupStoreSettings, parseBackupStoreSettings } from './store/store.ts';
+import { formerNamesIn, loadRenames } from './stored-backups.ts';
+
+const PER_APP_PREFIXES = [APP_PREFIX, FOLLOW_PREFIX, MAINTENANCE_PREFIX];
 
 type ClusterDeps = Pick<BackupDeps, 'backups' | 'kv' | 'vault' | 'logger'>;
 
@@ -297,4 +301,30 @@ async function missingAppParts(
   const lost = entries.filter(({ key }) => key.startsWith(APP_PREFIX) && !existing.has(key));
   const about = 'restore it with `covey restore --all --from-backup`';
   return lost.map(({ key }) => ({ kind: 'app', name: key.slice(APP_PREFIX.length), differs: false, about }));
+}
+
+/**
+ * Adapts a backup of Consul's data to renames. The keys and secrets of an app that was renamed since
+ * get its current name. A missing app's former names become an entry of their own, because its record
+ * is not restored and its backups may all have a former name.
+ */
+async function withCurrentAppNames(
+  kv: Pick<Kv, 'list'>,
+  { entries, secrets, at }: ClusterData & { at: number },
+  signal: AbortSignal,
+): Promise<ClusterData> {
+  const renames = await loadRenames(kv, signal);
+  const currentName = (app: string) => currentNameOf(app, at, renames);
+  const currentKey = (key: string) => {
+    const prefix = PER_APP_PREFIXES.find((each) => key.startsWith(each));
+    return prefix === undefined ? key : `${prefix}${currentName(key.slice(prefix.length))}`;
+  };
+  const existing = new Set((await kv.list(APP_PREFIX, { signal, consistent: true })).map(({ key }) => key));
+  const formerNames = entries
+    .filter(({ key }) => key.startsWith(APP_PREFIX) && !existing.has(currentKey(key)))
+    .flatMap((entry) => formerNamesEntries(entry.key.slice(APP_PREFIX.length), formerNamesIn(entry)));
+  return {
+    entries: [...entries.map(({ key, value }) => ({ key: currentKey(key), value })), ...formerNames],
+    secrets: secrets.map(({ place, value }) => ({ place: { ...place, app: currentName(place.app) }, value })),
+  };
 }

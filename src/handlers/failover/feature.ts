@@ -15,7 +15,6 @@ import type { SecretsFeature } from '../secrets/index.ts';
 import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
-import { leaseConfirmationHandlers } from './lease-handlers.ts';
 import { type NodeFault, watchNodeFault } from './node-fault.ts';
 import { failoverProblemSource } from './readiness.ts';
 import { createClusterWatch } from './replicas/cluster-watch.ts';
@@ -107,7 +106,10 @@ export function failoverFeature(
       },
       Peer: {
         TestReplica: testReplicaHandler({ ...engine, docker, store, vault, runCopy, setVolumesOf }),
-        ...leaseConfirmationHandlers(lease.signs),
+        ConfirmLease: async ({ master }) => ({ epoch: lease.signs.confirm(master) }),
+        WithdrawConfirmation: async ({ master }) => ({
+          remainingMs: Math.ceil(lease.signs.withdraw(master)),
+        }),
       },
     },
     jobs: () => [

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { appNotFoundError, type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
@@ -5,6 +6,7 @@ import { type ClusterView, liveMemberNames, recordOf } from '../../cluster/view.
 import type { Compose } from '../../docker/compose/compose.ts';
 import { assertMasterAlive } from '../../engine/operations/placement.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { byteStringToText, isPathWithin, toByteString } from '../../lib/file-copy/entries.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { readVolumePath, VolumeEntry } from '../../volumes/read-path.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
@@ -17,8 +19,7 @@ import {
   querySnapshotsElsewhere,
   resolveAppVolumes,
 } from '../volumes/index.ts';
-import { findContainerPath } from './container-path.ts';
-import { mountsOfComposeModel } from './copy/mounts.ts';
+import { type DeclaredMounts, mountContaining, mountsOfComposeModel } from './copy/mounts.ts';
 
 /**
  * Reads files from an app's volume or release directory on its master, from a snapshot on any live
@@ -116,4 +117,28 @@ export function volumeFilesHandler({
       yield toFilesMessage(item);
     }
   };
+}
+
+/**
+ * Returns a service that can write to a path of a volume, and the path in its container.
+ * @throws CoveyError `refused` if there is none
+ */
+export function findContainerPath(
+  services: ReadonlyMap<string, DeclaredMounts>,
+  volume: string,
+  pathInVolume: string,
+): { service: string; path: string } {
+  const absolute = posix.resolve('/', toByteString(pathInVolume));
+  for (const [service, mounts] of services) {
+    for (const mount of mounts) {
+      const mounted = `/${mount.subpath}`;
+      if (mount.volume !== volume || !mount.isWritable || !isPathWithin(mounted, absolute)) continue;
+      const path = posix.join(mount.target, posix.relative(mounted, absolute));
+      // Another mount may hide this part of the volume.
+      if (mountContaining(mounts, path) === mount) return { service, path: byteStringToText(path) };
+    }
+  }
+  throw new CoveyError('refused', `No service can write to this directory of volume ${volume}.`, {
+    hint: 'Mount the directory without `:ro` in the compose file, and deploy the app.',
+  });
 }

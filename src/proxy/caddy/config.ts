@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { isJsonObject } from '../../lib/json.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { RELAY_VARIABLE } from '../../render/caddy.ts';
 import { POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
@@ -14,7 +15,6 @@ import {
   namedRelayRoute,
   repeatRoute,
 } from './hold-routes.ts';
-import { withoutRepeatedLoggers } from './loggers.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
 import { closingEntryRoute } from './pools.ts';
@@ -340,4 +340,20 @@ export function prepareCaddyConfig(
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
   return withPermissionServer({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
+}
+
+/**
+ * Returns a server's `logs` with each logger listed once per host, or undefined if that is already
+ * so. Caddy lists a logger once for each block of a host, and would log each request that often.
+ */
+function withoutRepeatedLoggers(logs: unknown): { logs: object } | undefined {
+  if (!isJsonObject(logs) || !isJsonObject(logs.logger_names)) return undefined;
+  const changed: Record<string, unknown[]> = {};
+  for (const host in logs.logger_names) {
+    const names = logs.logger_names[host];
+    if (Array.isArray(names) && names.length > 1 && new Set(names).size < names.length)
+      changed[host] = [...new Set(names)];
+  }
+  if (Object.keys(changed).length === 0) return undefined;
+  return { logs: { ...logs, logger_names: { ...logs.logger_names, ...changed } } };
 }

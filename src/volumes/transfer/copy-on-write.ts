@@ -5,7 +5,10 @@ import path from 'node:path';
 import { pipeline, Transform, type Writable } from 'node:stream';
 import { runCommand } from '../../lib/command.ts';
 import { btrfsIoctl } from '../btrfs-ioctl.ts';
-import { firstCommandEnd } from './stream-head.ts';
+
+/** The lengths of the header of a `btrfs send` stream, and of the header of each command in it. */
+const STREAM_HEADER_BYTES = 17;
+const COMMAND_HEADER_BYTES = 10;
 
 /**
  * Whether the root directory of a subvolume uses copy-on-write, which only `chattr +C` disables.
@@ -47,4 +50,15 @@ export function withoutCopyOnWrite(directory: string, receive: Writable, signal:
   });
   pipeline(holding, receive, () => undefined); // the exit of `btrfs receive` reports any error
   return holding;
+}
+
+/**
+ * Returns the end offset of the first command, which creates the subvolume, or undefined if `head`
+ * does not contain all of it yet.
+ */
+export function firstCommandEnd(head: Buffer): number | undefined {
+  const start = STREAM_HEADER_BYTES + COMMAND_HEADER_BYTES;
+  if (head.length < start) return undefined;
+  const end = start + head.readUInt32LE(STREAM_HEADER_BYTES);
+  return head.length < end ? undefined : end;
 }

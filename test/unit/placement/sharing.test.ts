@@ -3,7 +3,7 @@ import { composeSchema } from '../../../src/app/definition/compose.ts';
 import { outsideResourcesOf } from '../../../src/app/definition/host-needs.ts';
 import { recordSchema } from '../../../src/app/record.ts';
 import { chooseNewSlave } from '../../../src/cluster/placement/cluster-nodes.ts';
-import { replicaSeparationWarnings } from '../../../src/handlers/apps/replica/warnings.ts';
+import { replicaSeparationWarnings } from '../../../src/handlers/apps/replica/change.ts';
 import { separationProblemSource } from '../../../src/handlers/nodes/placement/separation-problems.ts';
 import { providersFirst, separationWarnings } from '../../../src/placement/sharing.ts';
 import { fakeMemory } from '../../support/memory.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstCommandEnd } from '../../../src/volumes/transfer/stream-head.ts';
+import { firstCommandEnd } from '../../../src/volumes/transfer/copy-on-write.ts';
 
 /** Builds a stream whose first command has these attributes, given as number and value. */
 function stream(attributes: readonly [number, Buffer][]): Buffer {

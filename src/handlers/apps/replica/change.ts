@@ -1,12 +1,14 @@
 import { type PastOperation, withOperation } from '../../../app/history.ts';
 import { lockKey, replicaCopyLockKey } from '../../../app/keys.ts';
 import { automaticFailoverOf, type StoredProtectionGoal } from '../../../app/protection-goal.ts';
-import type { AppRecord } from '../../../app/record.ts';
+import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { assertNotImporting } from '../../../app/stopped.ts';
+import { ifAvailable, type Memory } from '../../../cluster/memory.ts';
+import { sharingAppsOf } from '../../../cluster/placement/sharing-apps.ts';
 import { assertNoWitness } from '../../../cluster/placement/witness.ts';
 import { appNotFoundError, type ExistingRecord, loadRecord } from '../../../cluster/records.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
-import { liveMemberNames } from '../../../cluster/view.ts';
+import { liveMemberNames, recordedAppsIn } from '../../../cluster/view.ts';
 import { standbyWarning } from '../../../engine/actions/survey.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { readJournal } from '../../../engine/journal.ts';
@@ -22,11 +24,12 @@ import { createPlanBuilder, type Plan, type Step } from '../../../engine/plan.ts
 import { planReplicaCopy } from '../../../engine/planner/replica.ts';
 import { slaveChangeWarnings } from '../../../engine/planner/warnings.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { Problem } from '../../../lib/problem.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
+import { separationWarnings } from '../../../placement/sharing.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
 import { checkProposedSlave, withSlaveWarning } from '../standby/slave-check.ts';
 import { assertReplicaPossible, copyReplica } from './copy.ts';
-import { replicaSeparationWarnings } from './warnings.ts';
 
 export interface ReplicaChange {
   /** The app's master. The change fails if the app moves meanwhile. */
@@ -230,4 +233,18 @@ async function planChange(
     commit: { app, operation: 'deploy', purpose: 'replica', steps: steps.list, warnings },
     record,
   };
+}
+
+/** Warns if a change of its slave would separate an app from the apps that it shares a resource with. */
+export function replicaSeparationWarnings(
+  memory: Pick<Memory, 'view' | 'nodes'>,
+  changed: NamedRecord,
+  { master, slave }: AppRecord,
+  live: readonly string[],
+): Problem[] {
+  const nodes = memory.nodes();
+  if (!nodes.some(({ outsideUses }) => outsideUses?.length)) return [];
+  const recorded = ifAvailable(() => recordedAppsIn(memory.view())) ?? [];
+  const [app, ...others] = sharingAppsOf({ apps: recorded, nodes }, changed);
+  return app ? separationWarnings(app, { master, slave: slave ?? '' }, others, live) : [];
 }

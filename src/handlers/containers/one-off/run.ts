@@ -1,6 +1,11 @@
 import { projectOf } from '../../../app/identity.ts';
+import { deployDirectory } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
-import { findApp, loadRecords } from '../../../cluster/records.ts';
+import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
+import type { Compose } from '../../../docker/compose/compose.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import type { ExecSession } from '../../../docker/exec.ts';
+import { startWhenThawed } from '../../../docker/exec-gate.ts';
 import { recordAppCall } from '../../../engine/operations/call-history.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
@@ -10,10 +15,10 @@ import { resolveContainerNode } from '../app-containers.ts';
 import { forwardCommandInput } from '../command-input.ts';
 import type { ActiveRuns } from './active-runs.ts';
 import { admitRun, assertLeaseHeld, type RunAdmissionDeps } from './admission.ts';
-import { readRunStart } from './request.ts';
+import { type RunRequest, readRunStart } from './request.ts';
 import { provideServiceImage, type ServiceImage, type ServiceImageDeps } from './service-image.ts';
-import { type OneOffStartDeps, startOneOffContainer } from './start-container.ts';
 import { stoppedDependenciesHint } from './stopped-dependencies.ts';
+import type { TemporaryContainer } from './temporary-containers.ts';
 
 /** Runs a command in a one-off container on the app's master, and adds it to the app's history. */
 export function runHandler(
@@ -99,4 +104,32 @@ export function containerRunHandler(
       throw thrown;
     }
   };
+}
+
+interface OneOffStartDeps {
+  deployRoot: string;
+  compose: Pick<Compose, 'createOneOffTemplate'>;
+  engine: Pick<Engine, 'createFromTemplate' | 'removeContainer' | 'startAttached'>;
+}
+
+/** Creates and starts a one-off container from the app's current release on this node. */
+async function startOneOffContainer(
+  deps: OneOffStartDeps,
+  { name: app, record }: ExistingRecord,
+  request: RunRequest & ServiceImage,
+  { name, templateName, labels, signal }: TemporaryContainer,
+): Promise<ExecSession> {
+  const { deployRoot, compose, engine } = deps;
+  const { service, image, profiles, tty, size } = request;
+  const project = projectOf(app);
+  const directory = deployDirectory(deployRoot, app, record);
+  const templateOptions = { service, image, profiles, name: templateName, labels, signal };
+  const template = await compose.createOneOffTemplate(directory, project, templateOptions);
+  await engine.createFromTemplate(name, template, request);
+  await engine.removeContainer(templateName, { force: true, anonymousVolumes: true });
+  // A snapshot set freezes only the containers that were running when it started.
+  return startWhenThawed(project, async () => {
+    signal.throwIfAborted();
+    return engine.startAttached(name, { signal, tty, size: size ?? undefined });
+  });
 }

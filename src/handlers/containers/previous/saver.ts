@@ -4,15 +4,15 @@ import { projectOf } from '../../../app/identity.ts';
 import { isManagedContainer } from '../../../app/plain-project.ts';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
+import type { LogLine } from '../../../docker/log-lines.ts';
 import type { RemovalHook, RemovalTarget } from '../../../docker/removal-hook.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { appOfReleaseName } from '../../../lib/release-names.ts';
 import { sleep, yieldToEventLoop } from '../../../lib/sleep.ts';
 import { attributeContainer, type RemovingOperation } from './attribution.ts';
-import { readContainerTail, redactLines } from './read-tail.ts';
 import { loadReleaseRedactor, type RedactorDeps, type ReleaseRedactor } from './release-redactor.ts';
-import type { SavedContainer } from './saved-log.ts';
+import { SAVED_LOG_LIMITS, type SavedContainer, type SavedLine } from './saved-log.ts';
 import type { SavedLogStore } from './store.ts';
 
 /** The longest delay of one step, during which requests may be held. Reading continues after it. */
@@ -221,4 +221,45 @@ function withoutSecrets(tail: SavedContainer, redactor: ReleaseRedactor | Error 
     return { ...tail, lines: redactLines(tail.lines, redactor.redact) };
   const reason = redactor?.message ?? 'The release directory no longer exists.';
   return { ...tail, lines: [], problem: `Cannot remove the values of secrets from the log: ${reason}` };
+}
+
+/**
+ * Reads the last lines of a container. Docker splits long lines, and they are joined here, so that
+ * no secret is split. An error is returned as `problem`, with the lines that were read before it.
+ * @param since in Unix milliseconds
+ */
+async function readContainerTail(
+  engine: Pick<Engine, 'logLines'>,
+  { id, name, service }: Container,
+  { since, signal }: { since: number | undefined; signal: AbortSignal },
+): Promise<SavedContainer> {
+  const entries: (Pick<LogLine, 'time' | 'stream'> & { fragments: Buffer[] })[] = [];
+  const unfinished = new Map<string, Buffer[]>();
+  const range = { tail: SAVED_LOG_LIMITS.containerLines, since: since && since * 1_000 };
+  const options = { ...range, follow: false, name, signal };
+  let problem: string | undefined;
+  try {
+    for await (const { time, stream, line, partial } of engine.logLines(id, options)) {
+      const fragments = unfinished.get(stream) ?? [];
+      if (fragments.length === 0) entries.push({ time, stream, fragments });
+      fragments.push(line);
+      unfinished.set(stream, partial ? fragments : []);
+    }
+  } catch (thrown) {
+    problem = asCoveyError(thrown).message;
+  }
+  const lines = entries.map(({ fragments, ...entry }) => ({
+    ...entry,
+    text: Buffer.concat(fragments).toString(),
+  }));
+  return { id, name, service, lines, problem };
+}
+
+/** Redacts each line, and then shortens it. The other order could leave a part of a secret. */
+function redactLines(lines: readonly SavedLine[], redact: (text: string) => string): SavedLine[] {
+  const { lineCharacters } = SAVED_LOG_LIMITS;
+  return lines.map((line) => {
+    const text = redact(line.text);
+    return { ...line, text: text.length > lineCharacters ? `${text.slice(0, lineCharacters)}…` : text };
+  });
 }

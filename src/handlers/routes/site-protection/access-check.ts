@@ -1,14 +1,15 @@
 import type { AuthenticatedCaller } from '../../../access/authenticate.ts';
 import { READERS } from '../../../access/rules.ts';
+import { appChecksOf, SITE_CHECK_USER_AGENT } from '../../../app/definition/checks.ts';
 import { findProtectionRule, type ProtectionRule, rulesForHost } from '../../../app/protection.ts';
-import { type NamedRecord, siteUrls } from '../../../app/record.ts';
+import { type AppRecord, type NamedRecord, siteUrls } from '../../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
+import { serviceCheckUrls } from '../../../consul/registration.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { memoizeByObject } from '../../../lib/memoize.ts';
 import { ACCESS_STATUS } from '../../../proxy/caddy/protection.ts';
 import { holdId } from '../../../render/haproxy/hold.ts';
 import { coversHost, splitProtectedSite } from '../../../render/protection.ts';
-import { isHealthCheck } from './health-checks.ts';
 import { type CheckSitePassword, createSitePasswordCheck } from './password-attempts.ts';
 import {
   ACCESS_UNAVAILABLE,
@@ -23,6 +24,15 @@ import {
 import { type LoadSiteSigner, SIGNED_LIFETIMES_MS, type SiteSigner } from './signing.ts';
 import { hasGrant, isPageNavigation, readGrant, redirectToWebUi } from './single-sign-on.ts';
 import { cookieValuesOf, credentialsOf, type SiteRequest } from './site-request.ts';
+
+const CHECK_USER_AGENTS = ['Consul Health Check', SITE_CHECK_USER_AGENT];
+
+/** Returns the hosts and URIs of the app's HTTP checks, without schemes and ports. */
+const checkedAddressesOf = memoizeByObject((record: AppRecord): ReadonlySet<string> => {
+  const { urls, definition } = appChecksOf(record);
+  const parsed = [...urls, ...serviceCheckUrls(definition)].flatMap((url) => URL.parse(url) ?? []);
+  return new Set(parsed.map(({ hostname, pathname, search }) => `${hostname}${pathname}${search}`));
+});
 
 export interface SiteAccessDeps {
   view: () => ClusterView | undefined;
@@ -161,4 +171,14 @@ function isServedOverTls(request: SiteRequest, { record }: NamedRecord): boolean
       ({ host, path }) =>
         coversHost(host.replace(/:\d+$/, ''), request.host) && request.path.startsWith(path),
     );
+}
+
+/**
+ * Whether the request is one of the app's health checks. Any client can imitate one, and then learns
+ * only whether that URL responds with an error.
+ */
+function isHealthCheck({ method, host, uri, headers }: SiteRequest, record: AppRecord): boolean {
+  if (!CHECK_USER_AGENTS.includes(String(headers['user-agent'])) || !['GET', 'HEAD'].includes(method))
+    return false;
+  return checkedAddressesOf(record).has(`${host}${uri}`);
 }

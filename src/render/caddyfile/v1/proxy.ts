@@ -1,5 +1,5 @@
-import { type Directive, directive, type Word } from '../ast.ts';
-import { caddyfileError } from '../lexer.ts';
+import { type Directive, directive, type Word, word } from '../ast.ts';
+import { type CaddyfilePosition, caddyfileError } from '../lexer.ts';
 import { convertV1HealthChecks, V1_HEALTH_OPTIONS, type V1HealthOptions } from './health.ts';
 import {
   buildMatcher,
@@ -11,7 +11,6 @@ import {
 } from './matching.ts';
 import { convertV1Word } from './placeholders.ts';
 import { convertV1Duration, readV1Integer, singleArgument, type V1Converter, type V1Site } from './site.ts';
-import { readV1Upstreams } from './upstreams.ts';
 
 interface Parts {
   readonly upstreams: Word[];
@@ -233,4 +232,44 @@ function readBlock({ block = [] }: Directive, targets: readonly Word[]): Parts {
 
 function setsHost(lines: readonly Directive[]): boolean {
   return lines.some(({ name, args }) => name.text === 'header_up' && args[0]?.text.toLowerCase() === 'host');
+}
+
+interface V1Upstreams {
+  readonly words: readonly Word[];
+  /** The path that all upstreams have in common. */
+  readonly base: string;
+  readonly secure: boolean;
+}
+
+/**
+ * Converts the upstreams of a `proxy`.
+ * @throws CoveyError `invalid` for an upstream that Caddy 2 cannot express
+ */
+function readV1Upstreams(targets: readonly Word[], position: CaddyfilePosition): V1Upstreams {
+  const read = targets.map(readUpstream);
+  const base = read[0]?.base ?? '';
+  if (read.some((upstream) => upstream.base !== base)) {
+    throw caddyfileError(position, 'all upstreams of a "proxy" must have the same path');
+  }
+  return {
+    words: read.map((upstream) => word(upstream.text, upstream.position)),
+    base,
+    secure: read.some(({ text }) => text.startsWith('https://')),
+  };
+}
+
+function readUpstream({ text, position }: Word): { text: string; base: string; position: CaddyfilePosition } {
+  if (text.startsWith('unix:')) return { text: `unix/${text.slice('unix:'.length)}`, base: '', position };
+  const match = /^((?:[a-z0-9+]+:\/\/)?[^/]+)(\/.*)?$/i.exec(text);
+  const scheme = /^([a-z0-9+]+):\/\//i.exec(text)?.[1]?.toLowerCase();
+  if (match === null || (scheme !== undefined && scheme !== 'http' && scheme !== 'https')) {
+    throw caddyfileError(position, `the upstream "${text}" must be an http:// or https:// URL, or host:port`);
+  }
+  const host = match[1] ?? '';
+  if (/[@?#]/.test(text)) {
+    throw caddyfileError(position, 'an upstream with a user, a query or a fragment is not supported');
+  }
+  // In Caddy 1, an upstream without a scheme and a port used port 80.
+  const authority = scheme === undefined && !/:\d+(-\d+)?$/.test(host) ? `${host}:80` : host;
+  return { text: authority, base: match[2] ?? '', position };
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
-import { withRedactedOutput } from '../../../../src/engine/actions/redacted-output.ts';
+import { withRedactedOutput } from '../../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const release = { kind: 'health', folder: '/deploy/shop-1', project: 'shop' };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createTenantView } from '../../../../src/access/tenant-view.ts';
 import { statusProblem } from '../../../../src/cluster/status-reasons.ts';
-import { redactForTenant } from '../../../../src/handlers/access/tenant-redaction.ts';
+import { redactForTenant } from '../../../../src/handlers/access/guard.ts';
 import { problemText, statusTexts } from '../../../../src/lib/problem.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';
 import { callAs, foreignApps, guardedCluster, ownApp } from '../../../support/tenants.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { findContainerPath } from '../../../../src/handlers/files/container-path.ts';
 import { mountsOfComposeModel } from '../../../../src/handlers/files/copy/mounts.ts';
+import { findContainerPath } from '../../../../src/handlers/files/files.ts';
 
 const data = { type: 'volume', source: 'data' };
 const services = mountsOfComposeModel({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseAccessData } from '../../../../src/access/authenticate.ts';
 import { createTenantView, type TenantViewApp } from '../../../../src/access/tenant-view.ts';
-import { redactForTenant } from '../../../../src/handlers/access/tenant-redaction.ts';
+import { redactForTenant } from '../../../../src/handlers/access/guard.ts';
 import { callAs, foreignApps, guardedCluster, limits } from '../../../support/tenants.ts';
 
 const OWN_REPO = 'https://git.example.com/agency/wiki';
