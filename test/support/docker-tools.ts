@@ -35,8 +35,15 @@ export interface DockerTools {
   dockerConfig: string;
 }
 
-/** Installs whichever of Docker, compose and the tiny image are missing on this machine. */
-export async function dockerTools(): Promise<DockerTools> {
+let installedTools: Promise<DockerTools> | undefined;
+
+/** Installs whichever of Docker, compose and the tiny image are missing, once per test file. */
+export function dockerTools(): Promise<DockerTools> {
+  installedTools ??= installDockerTools();
+  return installedTools;
+}
+
+async function installDockerTools(): Promise<DockerTools> {
   await ensureDocker(log);
   const dockerConfig = path.join(CACHE, 'docker-config');
   await ensureCompose(dockerConfig);

@@ -51,6 +51,9 @@ export const composeDirectories: ProxyDirectories = {
   srv: '/srv',
 };
 
+/** A test file starts many proxies, and each check of the images runs a dozen commands. */
+let imagesReady: Promise<unknown> | undefined;
+
 /**
  * Starts both proxies with the configuration of a new node. They mount the subdirectories `run`,
  * `haproxy`, `srv`, `acme`, `config` and `data` of `directory`.
@@ -70,8 +73,8 @@ export async function startProxyContainers({
   more?: Partial<Record<ProxyName, readonly string[]>>;
 }): Promise<ProxyContainers> {
   const log = (line: string) => process.stderr.write(`${line}\n`);
-  await ensureDocker(log);
-  await ensureImages(log);
+  imagesReady ??= ensureDocker(log).then(() => ensureImages(log));
+  await imagesReady;
   const hostPath = (name: string) => join(directory, name);
   const copyNodeFile = async (name: string, to: string) => {
     const text = await readFile(join(ROOT, 'node', name), 'utf8');

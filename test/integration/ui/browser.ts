@@ -77,9 +77,10 @@ export async function openUi({
 /** Returns the accessibility violations that axe finds in the dark and the light theme. */
 export async function findAccessibilityViolations(page: Page): Promise<string[]> {
   const found: string[] = [];
+  // Loading axe is slow, and it stays in the page.
+  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe.source);
   for (const value of ['dark', 'light']) {
     await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value }]);
-    await page.evaluate(axe.source);
     const { violations } = (await page.evaluate('axe.run()')) as {
       violations: { id: string; nodes: object[] }[];
     };

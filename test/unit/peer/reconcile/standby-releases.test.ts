@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { ClusterView } from '../../../../src/cluster/view.ts';
 import { pinModel } from '../../../../src/docker/compose/pinned.ts';
@@ -11,6 +11,9 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createStandbyReleases } from '../../../../src/peer/reconcile/standby-releases.ts';
 import { container, runPasses } from './loop-fixture.ts';
+
+const roots = await mkdtemp(join(tmpdir(), 'covey-stand-by-'));
+afterAll(() => rm(roots, { recursive: true }));
 
 const IMAGE = 'covey-kept/shop:1';
 
@@ -33,8 +36,7 @@ async function slave(
   fetchResult: CoveyError | 'all' | 'nothing' = 'all',
   source: { architecture?: string } = { architecture: 's390x' },
 ) {
-  const root = await mkdtemp(join(tmpdir(), 'covey-stand-by-'));
-  onTestFinished(() => rm(root, { recursive: true }));
+  const root = await mkdtemp(join(roots, 'node-'));
   const directory = join(root, 'shop-now');
   const names: string[] = [];
   const has = (part: (typeof without)[number]) => !without.includes(part);
@@ -90,7 +92,7 @@ async function slave(
   return { reconcile, fetched, published, warnings, queries };
 }
 
-it.each(['folder', '.git', 'pinned file', 'one service', 'images', 'architecture'] as const)(
+it.concurrent.each(['folder', '.git', 'pinned file', 'one service', 'images', 'architecture'] as const)(
   'a slave fetches a release with a missing part: %s',
   async (part) => {
     const { reconcile, fetched, published } = await slave([part]);
@@ -100,7 +102,7 @@ it.each(['folder', '.git', 'pinned file', 'one service', 'images', 'architecture
   },
 );
 
-it.each([
+it.concurrent.each([
   ['has the same architecture', { architecture: NODE_ARCHITECTURE }],
   ['has an unknown architecture', {}],
 ])('a slave accepts a release with an emulated image if the master %s', async (_name, source) => {
@@ -109,20 +111,20 @@ it.each([
   expect([fetched, published]).toEqual([[], []]);
 });
 
-it('a slave with a complete release fetches nothing, and queries Docker once in several passes', async () => {
+it.concurrent('a slave with a complete release fetches nothing, and queries Docker once in several passes', async () => {
   const { reconcile, fetched, queries } = await slave();
   const other = viewWith();
   await reconcile([viewWith(), { ...other, maintenance: new Set(['shop']) }, other]);
   expect([fetched, queries.docker]).toEqual([[], 1]);
 });
 
-it('a slave inspects the images of its two services only once per release', async () => {
+it.concurrent('a slave inspects the images of its two services only once per release', async () => {
   const { reconcile, queries } = await slave();
   await reconcile([viewWith(), viewWith({}, 2)]);
   expect(queries).toEqual({ docker: 2, inspections: 2 });
 });
 
-it.each<[string, object]>([
+it.concurrent.each<[string, object]>([
   ['the master', { master: 'n2' }],
   ['neither the master nor the slave', { slave: 'n3' }],
   ['the slave of an app with a legacy record', { commit: undefined }],
@@ -132,7 +134,7 @@ it.each<[string, object]>([
   expect([fetched, queries.docker]).toEqual([[], 0]);
 });
 
-it('a failed fetch is published, retried for a new record, and withdrawn when the app is destroyed', async () => {
+it.concurrent('a failed fetch is published, retried for a new record, and withdrawn when the app is destroyed', async () => {
   const { reconcile, fetched, published, warnings } = await slave(
     ['images'],
     new CoveyError('unavailable', 'n1 is away'),
@@ -143,7 +145,7 @@ it('a failed fetch is published, retried for a new record, and withdrawn when th
   expect(warnings).toEqual(["Cannot fetch the app's release for failover: n1 is away."]);
 });
 
-it.each(['locked', 'cancelled'] as const)(
+it.concurrent.each(['locked', 'cancelled'] as const)(
   'a fetch that yields to an operation is not reported (%s)',
   async (code) => {
     const { reconcile, fetched, published, warnings } = await slave(
@@ -155,7 +157,7 @@ it.each(['locked', 'cancelled'] as const)(
   },
 );
 
-it('a release that is still incomplete after the fetch is reported, and not fetched again immediately', async () => {
+it.concurrent('a release that is still incomplete after the fetch is reported, and not fetched again immediately', async () => {
   const { reconcile, fetched, published } = await slave(['images'], 'nothing');
   await reconcile([viewWith(), viewWith()]);
   expect(fetched).toEqual(['shop']);
