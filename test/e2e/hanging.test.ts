@@ -3,6 +3,7 @@ import {
   deployWorkingApp,
   expectUndoneWithoutDowntime,
   IDLE_ERROR,
+  OTHER_MASTER,
   SAME_MASTER,
   withWrongPort,
 } from './hanging-app.ts';
@@ -26,4 +27,8 @@ describe('a deploy of an app with data is undone without a failed request', () =
       'exited with status 0',
     );
   });
+});
+
+it('a move is undone without a failed request if the release does not respond on the new master', async () => {
+  expect(await expectUndoneWithoutDowntime(app, withWrongPort, OTHER_MASTER)).toMatch(IDLE_ERROR);
 });
