@@ -1,29 +1,24 @@
-import { Resolver } from 'node:dns/promises';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { type DnsServer, startDnsServer } from '../../lab/dns-server.ts';
+import { afterEach, expect, it } from 'vitest';
 import { requestSite } from '../../lab/http-client.ts';
 import * as lab from '../../lab/lab.ts';
 import { waitUntilAlive } from '../e2e/automatic-takeover-app.ts';
+import {
+  dns,
+  floatingIp,
+  holders,
+  manageZone,
+  nodesInDns,
+  TTL_SECONDS,
+  useDnsServer,
+} from '../e2e/dns-lab.ts';
 import { covey, must, NODES, runOn } from '../e2e/support.ts';
 
 const WAIT = { timeout: 60_000, interval: 250 };
-const TTL_SECONDS = 5;
 const OUTAGE_MS = Number(process.env.COVEY_OUTAGE_SECONDS ?? 20) * 1_000;
-const resolver = new Resolver({ timeout: 1_000, tries: 1 });
-const nodeByAddress = new Map<string, string>();
-let dns: DnsServer;
-let floatingIp: string;
 
-const nodesInDns = async () =>
-  (await resolver.resolve4('shop.covey.test')).map((each) => nodeByAddress.get(each)).sort();
 const without = (node: string) => NODES.filter((each) => each !== node);
 const show = async (node: string, command: string) =>
   JSON.parse((await covey(node, command, 'show', '--json')).stdout);
-
-async function holders(nodes: readonly string[] = NODES): Promise<string[]> {
-  const outputs = await Promise.all(nodes.map((node) => must(node, 'ip', '-o', 'address')));
-  return nodes.filter((_, index) => outputs[index]?.includes(` ${floatingIp}/`));
-}
 
 /** HAProxy responds to an unknown host with 503. */
 const expectFloatingIpServes = () =>
@@ -33,12 +28,7 @@ const expectFloatingIpServes = () =>
     })
     .toBe(503);
 
-beforeAll(async () => {
-  dns = await startDnsServer();
-  resolver.setServers([dns.server]);
-  floatingIp = dns.address.replace(/\d+$/, '250');
-  for (const node of NODES) nodeByAddress.set(await lab.address(node), node);
-});
+useDnsServer();
 
 afterEach(async ({ task }) => {
   if (task.result?.state !== 'fail') return;
@@ -47,26 +37,8 @@ afterEach(async ({ task }) => {
   for (const node of NODES) console.log(node, (await runOn(node, ['sh', '-c', script])).stdout);
 });
 
-afterAll(async () => {
-  await covey('node1', 'dns', 'off', dns.zone);
-  await covey('node1', 'floating-ip', 'off');
-  await dns.remove();
-});
-
 it('publishes all nodes, and assigns the floating IP to one', async () => {
-  const flags = [
-    '--provider',
-    'rfc2136',
-    '--server',
-    dns.server,
-    '--name',
-    '*.covey.test',
-    '--ttl',
-    `${TTL_SECONDS}`,
-  ];
-  const result = await runOn('node2', ['covey', 'dns', 'set', dns.zone, ...flags], {
-    input: dns.credentialsText,
-  });
+  const result = await manageZone();
   expect(result.exitCode, result.stderr).toBe(0);
   expect(result.stdout).toMatch(/node3 +[\d.]+ +yes +serving/);
   expect(await nodesInDns()).toEqual(NODES);
@@ -112,21 +84,6 @@ it('a killed peer loses the floating IP, but its node stays in DNS', async () =>
     await must(node, 'docker', 'start', 'covey-peer');
   }
   await expect.poll(async () => (await show(node, 'floating-ip')).standby, WAIT).toHaveLength(2);
-});
-
-it('a partitioned node leaves DNS and loses the floating IP', async () => {
-  const [node = ''] = await holders();
-  await lab.partition(node);
-  try {
-    await expect.poll(() => holders(without(node)), WAIT).toHaveLength(1);
-    expect(await holders([node])).toEqual([]);
-    await expectFloatingIpServes();
-    await expect.poll(nodesInDns, WAIT).toEqual(without(node));
-  } finally {
-    await lab.heal(node);
-  }
-  await expect.poll(nodesInDns, WAIT).toEqual(NODES);
-  expect(await holders()).toHaveLength(1);
 });
 
 it('a node without Caddy leaves DNS and hands over the floating IP', async () => {

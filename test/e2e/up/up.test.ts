@@ -1,7 +1,7 @@
 import { chmod, chown } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { must, NODES, record } from '../support.ts';
+import { must, NODES, record, runOn } from '../support.ts';
 import { createLaptop, fetchPage, findLeaks, type Laptop, postForm, removeApp } from './laptop.ts';
 import { DATA_DIRECTORIES, NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from './notes-project.ts';
 
@@ -10,6 +10,8 @@ const HOST = 'notes.up.lab';
 const [FIRST_PASSWORD, SECOND_PASSWORD] = ['first-c0ffee-4711', 'second-decaf-0815'];
 /** Only root can give the directory to another user. */
 const OWNER = process.getuid?.() === 0 ? 999 : (process.getuid?.() ?? 0);
+const BACKUPS = '/var/lib/buttervolume/notes-backups';
+const FAILED = 2;
 let laptop: Laptop;
 
 const inContainer = (script: string) => must('node3', 'covey', 'exec', APP, '--', 'sh', '-c', script);
@@ -32,6 +34,8 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await removeApp(APP);
+  await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
+  for (const node of NODES) await must(node, 'rm', '-rf', BACKUPS);
   await laptop.remove();
 });
 
@@ -68,6 +72,21 @@ it('deploys new code and variables with a second `up`, and does not seed the dat
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(SECOND_PASSWORD);
 });
 
+it("runs a one-off command on the app's data", async () => {
+  expect(await laptop.covey(APP, 'run', APP, 'web', '--', 'cat', '/data/notes')).toContain('text=written');
+});
+
+it('undoes a failed deploy, and the writes of its release', async () => {
+  const before = await record(APP);
+  const command =
+    'command: [sh, -c, "echo broken >> /data/notes && tail -n 1 /data/notes | tr a-z A-Z; exit 1"]';
+  await laptop.write(APP, { 'compose.yaml': notesCompose().replace('build: .', `build: .\n    ${command}`) });
+  const { exitCode, all } = await laptop.attempt(APP, ['up']);
+  expect([exitCode, all]).toEqual([FAILED, expect.stringContaining('BROKEN')]);
+  expect(await record(APP)).toMatchObject({ deploy_id: before?.deploy_id });
+  expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
+});
+
 it.each([
   [
     'a volume',
@@ -99,6 +118,23 @@ it('moves the app with the data of every volume, and keeps a replica', async () 
 it('rolls the variables back with the code', async () => {
   await laptop.covey(APP, 'rollback', APP, '--code-only', '--yes');
   expect(await fetchPage('node1', HOST, '/release')).toBe('one\n');
+  expect(await inContainer('echo "$DATABASE_URL"')).toContain(FIRST_PASSWORD);
+});
+
+it('restores the data and the variables from a backup, after the app and its snapshots are gone', async () => {
+  const master = String((await record(APP))?.master);
+  // Only the master has the backup directory, and a slave would upload the backup.
+  await laptop.covey(APP, 'move', APP, '--to', master, '--no-slave');
+  await must(master, 'mkdir', BACKUPS);
+  const store = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const { exitCode, stderr } = await runOn(master, store, { input: 'RESTIC_PASSWORD=correct horse battery' });
+  expect(exitCode, stderr).toBe(0);
+  await must(master, 'covey', 'backup', APP);
+  await removeApp(APP);
+  await must(master, 'consul', 'kv', 'delete', '-recurse', `covey/secrets/${APP}/`);
+  await must(master, 'covey', 'restore', APP, '--from-backup', '--yes');
+  expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
+  expect(await inContainer(`cat ${markers}`)).toBe('kept\nkept\nkept\n');
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(FIRST_PASSWORD);
 });
 
