@@ -4,6 +4,7 @@
 // `--of databases`, `--of postgres` or `--of mariadb` instead makes a clustered database lose its
 // leader once per round. `--strikes WORDS` selects the faults whose name contains WORDS.
 // `--of nodes` breaks and loses nodes, Consul agents and the DNS provider in a lab of five nodes.
+// `--of matrix` injects every fault at every step of a move and a partial deploy, without randomness.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -12,6 +13,7 @@ const [postgres, mariadb] = ['test/e2e/databases/postgres.test.ts', 'test/e2e/da
 const TESTS = new Map([
   ['apps', ['test/full/faults.test.ts']],
   ['nodes', ['test/full/node-loss/random-faults.test.ts']],
+  ['matrix', ['test/full/matrix.test.ts', 'test/full/partial-matrix.test.ts']],
   ['databases', [postgres, mariadb]],
   ['postgres', [postgres]],
   ['mariadb', [mariadb]],
@@ -44,6 +46,7 @@ const env = {
 };
 // The paths come first, because vitest would parse a path after an option as its value.
 const test = [...files, '--project=e2e', '--project=full', '--disable-console-intercept'];
+if (of === 'matrix' && strikes !== '') test.push(`--testNamePattern=${RegExp.escape(strikes)}`);
 const tests = spawn('vitest', ['run', ...test], { stdio: 'inherit', env });
 const [status] = await once(tests, 'exit');
 process.exitCode = status ?? 1;

@@ -1,6 +1,6 @@
-// `npm test` runs the lint, type, import and unused-code checks, then the unit, integration and
+// `npm test` runs the lint, type, import and unused-code checks and the unit, integration and
 // end-to-end tests, and then checks the machine for leftovers. The last line is the total.
-// `npm run test:full` adds the tests that take hours; `-- --shard 3/8` runs one part of them all.
+// `npm run test:full` adds the long tests; `-- --shard 3/8` runs one part of them all.
 // `npm run test:changed -- [COMMIT]` runs the checks and the tests related to the files that differ
 // from the last commit, or from COMMIT.
 // The integration tests need root on Debian. On any other host, they run on a temporary machine.
@@ -12,14 +12,14 @@ import { z } from 'zod';
 import { ensureDocker } from '../lab/host/engine.ts';
 import { down, prepare } from '../lab/lab.ts';
 import { startTemporaryMachine, type TemporaryMachine } from '../lab/once.ts';
-import { run as output } from '../lab/run.ts';
+import { capture, run as output } from '../lab/run.ts';
 import { host } from '../lab/settings.ts';
 import { asCoveyError } from '../src/lib/errors.ts';
 import { testsOfChanges } from './changed.ts';
 import { listTestResources } from './leftovers.ts';
 import { buildAppImages } from './real-apps/images.ts';
 import { expectedDurations } from './sharding/durations.ts';
-import { filesOfShard, parseShard, SHARD_VARIABLE, type Shard } from './sharding/shards.ts';
+import { filesOfShard, parseShard, type Shard } from './sharding/shards.ts';
 
 const reportSchema = z.object({
   numPassedTests: z.number(),
@@ -62,12 +62,22 @@ function run([command = '', ...args]: readonly string[]): Promise<number> {
   });
 }
 
-/** Runs one check command. Returns the counts [passed, failed], one of which is 1. */
+/**
+ * Runs one check command. Returns the counts [passed, failed], one of which is 1. The check has a low
+ * priority, so that it does not delay the tests that run meanwhile.
+ */
 async function runCheck(line: string): Promise<[number, number]> {
-  print(`\n== ${line}`);
-  if ((await run(line.split(' '))) === 0) return [1, 0];
-  failures.push(`${line}: see above`);
+  const { exitCode, stdout, stderr } = await capture(['nice', '-n', '19', ...line.split(' ')]);
+  print(`\n== ${line}\n${stdout}${stderr}`);
+  if (exitCode === 0) return [1, 0];
+  failures.push(`${line}\n${stdout}${stderr}`);
   return [0, 1];
+}
+
+async function runChecks(lines: readonly string[]): Promise<[number, number][]> {
+  const counts: [number, number][] = [];
+  for (const line of lines) counts.push(await runCheck(line));
+  return counts;
 }
 
 /**
@@ -173,7 +183,6 @@ if (process.platform !== 'linux')
     await run([process.execPath, 'lab/main.ts', 'once', 'node', 'test/run.ts', ...process.argv.slice(2)]),
   );
 const shard = parseShard(values.shard ?? '1/1');
-process.env[SHARD_VARIABLE] = `${shard.number}/${shard.count}`;
 const changedTests = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
 /** The files to run, by suite. Undefined if the filters below decide. */
 const selected = values.shard === undefined ? changedTests : await testsOfShard(shard);
@@ -194,13 +203,15 @@ const prepared = before && prepare({ log: print }).catch((thrown) => print(`lab:
 const preparedApps =
   values.shard === undefined &&
   prepared?.then(() => buildAppImages('wordpress')).catch((thrown) => print(`WordPress: ${thrown}`));
-if ((!only || only === 'check') && shard.number === 1) {
-  const { scripts } = manifestSchema.parse(JSON.parse(await readFile('package.json', 'utf8')));
-  for (const line of scripts.check.split(' && ')) results.push(await runCheck(line));
-}
+const { scripts } = manifestSchema.parse(JSON.parse(await readFile('package.json', 'utf8')));
+const checks = (!only || only === 'check') && shard.number === 1 ? scripts.check.split(' && ') : [];
+// The first check generates code that the tests import. The others use the time in which tests wait.
+results.push(...(await runChecks(checks.slice(0, 1))));
+const checked = runChecks(checks.slice(1));
 for (const group of groups) {
   if (group.includes('integration')) await prepared;
-  if (group.includes('e2e')) await preparedApps;
+  // The lab tests measure time, so nothing runs beside them.
+  if (group.includes('e2e')) await Promise.all([preparedApps, checked]);
   const suiteNames = group.filter((name) => (selected ? selected.get(name)?.length : !only || only === name));
   const runGroup = (machine?: TemporaryMachine) =>
     Promise.all(suiteNames.map((name) => runSuite(name, selected?.get(name) ?? filters, machine)));
@@ -208,6 +219,7 @@ for (const group of groups) {
     group.includes('integration') && suiteNames.length > 0 && !(host.isRoot && host.isDebian);
   results.push(...(await (needsMachine ? withTemporaryMachine(runGroup) : runGroup())));
 }
+results.push(...(await checked));
 if (before) results.push(await checkLeftovers(before));
 // In CI, remove the lab too.
 if (process.env.CI) await down({ log: print });

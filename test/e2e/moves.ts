@@ -125,6 +125,16 @@ export const FAULTS = {
 } satisfies Record<string, Fault>;
 export type FaultName = keyof typeof FAULTS;
 
+/** Returns every combination in `npm run test:faults -- --of matrix`, and otherwise the chosen ones. */
+export function matrixCases<Step>(
+  faults: readonly FaultName[],
+  steps: readonly Step[],
+  chosen: [FaultName, NoInfer<Step>][],
+): [FaultName, Step][] {
+  if (process.env.COVEY_FAULTS_OF !== 'matrix') return chosen;
+  return faults.flatMap((fault) => steps.map((step): [FaultName, Step] => [fault, step]));
+}
+
 /** Returns the node that is Consul's current leader. */
 export async function consulLeader(): Promise<NodeName> {
   const output = await must('node3', 'consul-api', 'status/leader');

@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { upFaultApp } from '../e2e/fault-apps.ts';
-import { type FaultName, movingApp, PARTIAL_STEPS, START_FIRST_STEPS } from '../e2e/moves.ts';
+import { type FaultName, matrixCases, movingApp, PARTIAL_STEPS, START_FIRST_STEPS } from '../e2e/moves.ts';
 import { must } from '../e2e/support.ts';
-import { casesOfShard } from '../sharding/shards.ts';
 
 const APP = 'partialmatrix';
 
@@ -14,8 +13,16 @@ const FAULTS: FaultName[] = [
   'the machine of the old master is off',
 ];
 
-const casesOf = <Step>(steps: readonly Step[]) =>
-  casesOfShard(FAULTS.flatMap((fault) => steps.map((step) => [fault, step] as const)));
+const partialCases = matrixCases(FAULTS, PARTIAL_STEPS, [
+  ['the peer of the old master dies', 'snapshot@old'],
+  ['the machine of the old master is off', 'start@old'],
+  ['the step fails', 'health@old'],
+  ['the coordinator dies', 'acknowledge@third'],
+]);
+const startFirstCases = matrixCases(FAULTS, START_FIRST_STEPS, [
+  ['the coordinator dies', 'commit@third'],
+  ['the peer of the old master dies', 'retire@old'],
+]);
 
 let deployed: Awaited<ReturnType<typeof movingApp>>;
 beforeAll(async () => {
@@ -23,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(() => deployed.end());
 
-it.each(casesOf(PARTIAL_STEPS))('a partial deploy loses no write if %s at step %s', (fault, step) =>
+it.each(partialCases)('a partial deploy loses no write if %s at step %s', (fault, step) =>
   deployed.survivePartialDeploy(step, fault),
 );
 
@@ -33,7 +40,7 @@ describe('with start-first', () => {
     await must('node3', 'covey', 'up', ...source, '--start-first', 'web', '--yes', '--wait');
   });
 
-  it.each(casesOf(START_FIRST_STEPS))('a deploy loses no write if %s at step %s', (fault, step) =>
+  it.each(startFirstCases)('a deploy loses no write if %s at step %s', (fault, step) =>
     deployed.survivePartialDeploy(step, fault),
   );
 });

@@ -1,20 +1,5 @@
 // Divides `npm run test:full` into shards of about equal duration.
 
-/**
- * The variable that tells a test file which shard is running, as `3/8`. Its name does not start
- * with COVEY_, because a peer that a test starts would reject it as an unknown setting.
- */
-export const SHARD_VARIABLE = 'TEST_SHARD';
-
-/**
- * These files take longer than a shard may. Every shard runs them, with the cases that
- * `casesOfShard` selects.
- */
-export const SPLIT_FILES: readonly string[] = [
-  'test/full/matrix.test.ts',
-  'test/full/partial-matrix.test.ts',
-];
-
 const MAX_SHARDS = 100;
 
 export interface Shard {
@@ -32,16 +17,6 @@ export function parseShard(text: string): Shard {
   );
 }
 
-/** Returns the shard that this process runs: 1/1 if the run is not sharded. */
-export function currentShard(): Shard {
-  return parseShard(process.env[SHARD_VARIABLE] ?? '1/1');
-}
-
-/** Returns a shard's share of the cases of a file in `SPLIT_FILES`. */
-export function casesOfShard<T>(cases: readonly T[], { number, count } = currentShard()): T[] {
-  return cases.filter((_, index) => index % count === number - 1);
-}
-
 /**
  * Returns the files of a shard and their expected duration. Files are dealt out longest first, each
  * to the shard with the least work, so the result depends only on the arguments.
@@ -54,11 +29,8 @@ export function filesOfShard(
   const longestFirst = [...secondsByFile].sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1));
   for (const [file, seconds] of longestFirst) {
     const lightest = shards.reduce((least, shard) => (shard.seconds < least.seconds ? shard : least));
-    const targetShards = SPLIT_FILES.includes(file) ? shards : [lightest];
-    for (const shard of targetShards) {
-      shard.files.push(file);
-      shard.seconds += seconds / targetShards.length;
-    }
+    lightest.files.push(file);
+    lightest.seconds += seconds;
   }
   return shards[number - 1] ?? { files: [], seconds: 0 };
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { casesOfShard, filesOfShard, parseShard, SPLIT_FILES } from '../sharding/shards.ts';
+import { filesOfShard, parseShard } from '../sharding/shards.ts';
 
 const allShards = (count: number) => Array.from({ length: count }, (_, at) => ({ number: at + 1, count }));
 const durations = fc.dictionary(fc.stringMatching(/^[a-z]{1,6}$/), fc.integer({ min: 1, max: 900 }));
@@ -26,14 +26,6 @@ it('two shards differ by no more than the longest file', () => {
       expect(Math.max(...totals) - Math.min(...totals)).toBeLessThanOrEqual(Math.max(0, ...byFile.values()));
     }),
   );
-});
-
-it('a split file runs in every shard, and each of its cases in exactly one', () => {
-  const [split = ''] = SPLIT_FILES;
-  for (const shard of allShards(4))
-    expect(filesOfShard(new Map([[split, 400]]), shard)).toEqual({ files: [split], seconds: 100 });
-  const cases = [0, 1, 2, 3, 4, 5];
-  expect(allShards(4).map((shard) => casesOfShard(cases, shard))).toEqual([[0, 4], [1, 5], [2], [3]]);
 });
 
 it('parses a shard', () => {

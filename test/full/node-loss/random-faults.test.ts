@@ -17,8 +17,6 @@ import { NODE_STRIKES } from './strikes.ts';
 
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
 const APPS = mixedApps(Number(process.env.COVEY_APPS ?? 10));
-/** In `npm run test:full`, the next test file needs three nodes even if this one fails. */
-const IS_RESUMABLE = process.env.COVEY_FAULTS_OF === 'nodes';
 const TALLY_FILE = join(STATE_DIR, `node-strikes-${SEED}.json`);
 
 /** The strikes in the seed's order. The single faults come first, because they are easier to diagnose. */
@@ -89,14 +87,11 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster?.stopClients();
   if (hasPassed) {
-    if (IS_RESUMABLE && CHOSEN.length < STRIKES.length)
-      print('The lab keeps five nodes for the other strikes.\n');
+    if (CHOSEN.length < STRIKES.length) print('The lab keeps five nodes for the other strikes.\n');
     else await recreateLab();
     return;
   }
   const files = await collectEvidence();
-  // This also deletes the state directory.
-  if (!IS_RESUMABLE) await recreateLab();
   const directory = join(STATE_DIR, `failure-${new Date().toISOString().replaceAll(':', '')}`);
   await mkdir(directory, { recursive: true });
   for (const [name, text] of files) await writeFile(join(directory, name), text);
