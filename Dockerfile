@@ -18,7 +18,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
  && find /usr/lib/python3/dist-packages/botocore/data -mindepth 1 -maxdepth 1 -type d ! -name route53 ! -name sts \
       -exec rm -r {} + \
  # Debian 13 has no Lexicon, and Debian 14's predates Hetzner's current API. A failed download must
- # not prevent the installation of a node. `covey dns` reports if Lexicon is missing.
+ # not prevent the installation of a node. `covey cluster dns` reports if Lexicon is missing.
  && apt-get install -y --no-install-recommends python3-pip \
  && echo 'dns-lexicon==3.25.2 --hash=sha256:0592a30d8d721226668b34b736d7af1332d5c5fccf138626964d644c2b17b9be' > /tmp/lexicon.txt \
  && { pip install --break-system-packages --root-user-action=ignore --no-cache-dir --no-deps --retries 2 \

@@ -116,7 +116,7 @@ services:
       # an unmount on the host also applies in the container.
       - /var/lib/docker:/var/lib/docker:ro,rslave
       - /var/lib/containerd:/var/lib/containerd:ro,rslave
-      # `covey doctor` checks that the volume store's file is not sparse. The file itself cannot be
+      # `covey node doctor` checks that the volume store's file is not sparse. The file itself cannot be
       # mounted, because not every node has one.
       - /var/lib:/run/host/var/lib:ro,rslave
       # The peer limits the resources of tenant builds with cgroups.

@@ -13,7 +13,7 @@ export interface DnsServer {
   /** `ADDRESS:PORT`, for `--server` and for `Resolver.setServers`. */
   server: string;
   credentials: { TSIG_KEY: string; TSIG_SECRET: string };
-  /** The credentials as the standard input of `covey dns set`. */
+  /** The credentials as the standard input of `covey cluster dns set`. */
   credentialsText: string;
   /** Returns the sorted values, without the quotes of TXT records. Throws if the server is down. */
   query(name: string, type?: string): Promise<string[]>;

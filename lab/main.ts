@@ -24,7 +24,7 @@ async function upCommand(nodes: number): Promise<void> {
   log(`The lab is up (${((performance.now() - startedAt) / 1000).toFixed(1)} s)`);
   const rows = [
     ['machine', 'address', 'try'],
-    ...machines.map(({ name, address }) => [name, address, `npm run lab -- exec ${name} -- covey nodes`]),
+    ...machines.map(({ name, address }) => [name, address, `npm run lab -- exec ${name} -- covey node list`]),
   ];
   rows.push(['git', 'http://git/', 'npm run lab -- publish DIRECTORY --name NAME']);
   for (const row of rows)

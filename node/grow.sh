@@ -34,7 +34,7 @@ grow_file() {
   # shellcheck disable=SC2046
   set -- $(stat -f -c '%S %b %a' "$file")
   free=$(($1 * $3))
-  # Below this reserve, `covey doctor` reports the host's disk as full.
+  # Below this reserve, `covey node doctor` reports the host's disk as full.
   reserve=$(($1 * $2 / 20))
   [ $reserve -ge $((512 * mib)) ] || reserve=$((512 * mib))
   [ $needed -le 0 ] || [ $((needed + reserve)) -le $free ] ||
@@ -56,8 +56,8 @@ main() {
   case $requested in 0* | *[!0-9]* | ?????????????????*) die "\"$requested\" is not a positive number of up to 16 digits." ;; esac
   [ "$(id -u)" = 0 ] || die 'This script must run as root.'
   [ -d "$store" ] && [ "$(stat -f -c %T "$store")" = btrfs ] ||
-    die "No volume store is mounted on $store. Run \`covey doctor\` on the node."
-  [ -w "$store" ] || die "$store is read-only. Run \`covey doctor\` on the node."
+    die "No volume store is mounted on $store. Run \`covey node doctor\` on the node."
+  [ -w "$store" ] || die "$store is read-only. Run \`covey node doctor\` on the node."
   exec 9< "$store"
   flock -n 9 || die "Another command is enlarging $store. Wait until it has finished."
   mount_point=$(findmnt -n -o TARGET --target "$store" | tail -n 1)

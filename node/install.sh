@@ -20,7 +20,7 @@
 #                       who can reach its ports (open). An existing node keeps its setting
 #                       (default: the same as the nodes to join, otherwise closed)
 #   --bundle FILE       read the settings above and the certificates from a file that
-#                       `covey ca bundle` created. Later options override the file
+#                       `covey cluster ca bundle` created. Later options override the file
 #   --zone NAME         set the node's failure zone, such as a rack or a data center
 #   --witness           make the node a witness, which votes in Consul but gets no apps and no
 #                       traffic. The default size of its volume store is 256M
@@ -77,7 +77,7 @@ while [ $# -gt 0 ]; do
       case $1 in
         --bundle)
           bundle=$2
-          [ -r "$bundle" ] && [ -n "$(part node.key)" ] || die "$bundle is not a readable join bundle. Create one with \`covey ca bundle\`."
+          [ -r "$bundle" ] && [ -n "$(part node.key)" ] || die "$bundle is not a readable join bundle. Create one with \`covey cluster ca bundle\`."
           NAME=$(setting NAME) ADDRESS=$(setting ADDRESS) JOIN=$(setting JOIN) EXPECT=$(setting EXPECT)
           ENCRYPT=$(setting ENCRYPT) CERTIFICATES=$(setting CERTIFICATES)
           join_only=${JOIN:+true}
@@ -152,7 +152,7 @@ check_docker() {
 folders() {
   # Restrict access, because releases contain passwords and the peer's state contains the apps'
   # data. Containers can still read their mounts, whatever the mode of a parent directory. An
-  # existing directory keeps its mode, and `covey doctor` reports if other users can access it.
+  # existing directory keeps its mode, and `covey node doctor` reports if other users can access it.
   for each in /deploy /var/lib/covey; do [ -e "$each" ] || mkdir -m 700 "$each"; done
   mkdir -p $etc/tls $etc/ssh $etc/docker $etc/consul/cluster $etc/acme /run/covey /run/docker/plugins /var/lib/covey/haproxy /var/lib/covey/caddy \
     $store /deploy /srv
@@ -295,7 +295,7 @@ fstab_entry="\$1 !~ /^#/ && (\$2 == \"$store\" || \$2 == \"$store/\")"
 fstab_source() { [ ! -e /etc/fstab ] || awk "$fstab_entry { print \$1; exit }" /etc/fstab; }
 
 # The weekly fstrim.timer trims every entry of /etc/fstab, also with nodiscard, which makes the store's file sparse. Excludes the
-# store, and allocates the file again unless that leaves less than 15 % of the disk free, at which covey doctor warns.
+# store, and allocates the file again unless that leaves less than 15 % of the disk free, at which `covey node doctor` warns.
 keep_allocated() {
   file=$(fstab_source)
   [ -f "$file" ] || return 0
@@ -597,7 +597,7 @@ for each in /var/lib/docker /var/lib/containerd; do [ -e "$each" ] || mkdir -m 7
 network
 compose
 if [ -z "$INSECURE" ] && [ ! -e $etc/tls/node.pem ]; then
-  say "The node certificate is missing. Run \`covey ca init\` (once per cluster) and \`covey ca issue $NAME --san $ADDRESS\`, then copy ca.pem, node.pem and node.key to $etc/tls."
+  say "The node certificate is missing. Run \`covey cluster ca init\` (once per cluster) and \`covey cluster ca issue $NAME --san $ADDRESS\`, then copy ca.pem, node.pem and node.key to $etc/tls."
 fi
 # `consul` prints when Consul was started, and `settled` checks that it has loaded the current
 # settings. Consul loads them only at startup, and an earlier run may have been interrupted before
@@ -629,4 +629,4 @@ elif [ -e $restart_marker ]; then
   docker restart covey-peer > /dev/null
 fi
 rm -f $restart_marker
-say 'Started the node. Run `covey doctor` to check it, and `covey nodes` to list the nodes.'
+say 'Started the node. Run `covey node doctor` to check it, and `covey node list` to list the nodes.'

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { exitStatusesByCommand, exitTable } from '../../src/cli/exit.ts';
-import { loadProgram } from '../../src/cli/program.ts';
+import { OLD_APP_COMMANDS, OLD_COMMANDS, OLD_FLAGS } from '../../src/cli/old-spellings.ts';
+import { commandPath, loadProgram, withDescendants } from '../../src/cli/program.ts';
 import { cliVariables } from '../../src/config/cli-environment.ts';
 import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
@@ -52,32 +53,32 @@ Apps and volumes always have their full names. Commands that stream print one do
 
 | Command | Each line |
 | --- | --- |
-| Operations, such as \`up\`, \`deploy\`, \`move\`, \`restore\` and \`rollback\` | One field of [Progress](api.md#progress). The last line is \`{"outcome": …}\`, or \`{"plan": …}\` with \`--plan\`. |
-| \`watch\` | An [Occurrence](api.md#occurrence) (cluster event) |
+| Operations, such as \`up\`, \`app deploy\`, \`move\`, \`snapshot restore\` and \`rollback\` | One field of [Progress](api.md#progress). The last line is \`{"outcome": …}\`, or \`{"plan": …}\` with \`--plan\`. |
+| \`cluster watch\` | An [Occurrence](api.md#occurrence) (cluster event) |
 | \`logs\` | A [LogsEvent](api.md#logsevent), with the log line as text |
-| \`event\` | A [FiredEvent](api.md#firedevent). With \`--list\`, the result is a single document. |
+| \`debug event\` | A [FiredEvent](api.md#firedevent). With \`--list\`, the result is a single document. |
 | \`exec\`, \`run\` | \`{"stdout": TEXT}\` or \`{"stderr": TEXT}\`. The last line is \`{"exitCode": N}\`. |
 | \`port-forward\` | \`{listening}\`, which contains \`{address, localPort, app, service, port, node, container}\`. Then, for each connection, \`{connected}\` with \`{client, node, container}\`, or \`{failed}\` with \`{client, code, message, hint}\`. |
 
 These commands print documents that are not API messages:
 
-- \`maintenance\`: \`{app, maintenance}\`
-- \`source\`: without a change, \`{app, kind, repo, branch, path}\`. \`kind\` is \`git\` or \`upload\`.
-- \`drain\`: \`{node, moves, replicas, services, moved, failed}\`, as the plan (omitted with \`--yes\`) and as the result
-- \`drill\`: \`{app, sites, rate, before, phases, all, nodes, failures}\`, as the plan (omitted with \`--yes\`) and as the result.
+- \`app maintenance\`: \`{app, maintenance}\`
+- \`app source\`: without a change, \`{app, kind, repo, branch, path}\`. \`kind\` is \`git\` or \`upload\`.
+- \`node drain\`: \`{node, moves, replicas, services, moved, failed}\`, as the plan (omitted with \`--yes\`) and as the result
+- \`debug drill\`: \`{app, sites, rate, before, phases, all, nodes, failures}\`, as the plan (omitted with \`--yes\`) and as the result.
   Each entry of \`phases\` is \`{phase, master, slave, state, operationMs, sentBytes, requests, failed, retried, p99Ms, longestMs}\`.
   \`before\` and \`all\` have the last five of these fields. \`failures\` lists the first ten failed requests as
   \`{atMs, phase, node, way, problem}\`.
-- \`up\`: for a directory, \`{uploaded}\`, which contains \`{app, commit, files, bytes, sentBytes}\`, followed by the output of \`deploy\`
-- \`import\`: \`{found}\`, \`{plan}\`, the output of \`deploy\`, a \`{round}\` for each copy round, \`{stopping}\`, the output of \`start\`,
+- \`up\`: for a directory, \`{uploaded}\`, which contains \`{app, commit, files, bytes, sentBytes}\`, followed by the output of \`app deploy\`
+- \`app import\`: \`{found}\`, \`{plan}\`, the output of \`app deploy\`, a \`{round}\` for each copy round, \`{stopping}\`, the output of \`start\`,
   and \`{imported}\`, which contains \`{app, source, rehearsal, consistent, urls, sentBytes, downtime, killed, restartCommand}\`.
   \`downtime\` is \`{downtimeMs, stopMs, copyMs, startMs}\`, or null if this command did not stop the app.
-- \`push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`deploy\`
+- \`app push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`app deploy\`
 - \`version\`: \`{version, commit, nodes}\`, plus \`problem\` if no peer is reachable
 - \`cp\`: any number of \`{progress}\` and \`{warning}\`, \`{snapshot, restore}\` before files are replaced, and \`{result}\`, which contains \`{app, direction, path, files, bytes, replaced, skipped, volume, snapshot}\`
-- \`health\`: \`{peers}\`, a list of \`{peer, status}\`
+- \`debug health\`: \`{peers}\`, a list of \`{peer, status}\`
 - \`ui\`: \`{url}\`, as soon as the web UI is ready
-- \`ca\`: \`{cert, key}\`, the paths of the files; \`ca bundle\`: \`{bundle}\`, the path of the file; \`ca root\` prints a \`RootCertificateReply\`
+- \`cluster ca\`: \`{cert, key}\`, the paths of the files; \`cluster ca bundle\`: \`{bundle}\`, the path of the file; \`cluster ca root\` prints a \`RootCertificateReply\`
 - \`cluster recover\`: a [RecoverClusterReply](api.md#recoverclusterreply) for the plan, and one for the result; \`cluster rejoin\`: \`{rejoined}\`
 - \`cluster firewall\`: \`{machine, installed, backend, rules, closes, problems}\` for each node; with \`--remove\`, \`{machine, installed}\`
 - \`cluster use\`: \`{cluster}\`; \`cluster list\`: \`{clusters}\`, a list of \`{name, peers, current, by}\`
@@ -92,19 +93,14 @@ of those in the table below, or \`usage\` if the command line is invalid. \`--js
 /** Returns docs/reference/cli.md: the help of each command, and the tables common to all. */
 export async function cliPage(): Promise<string> {
   const program = await loadProgram();
-  const visible = program.createHelp().visibleCommands(program);
-  const topLevel = visible.filter((command) => program.commands.includes(command));
-  const withSubcommands = (commands: readonly Command[]) =>
-    commands.flatMap((command) => {
-      const runsItself = command.commands.length === 0 || command.registeredArguments.length > 0;
-      return [...(runsItself ? [command] : []), ...command.commands];
-    });
-  const all = withSubcommands(topLevel);
+  const topLevel = program.createHelp().visibleCommands(program);
+  const leavesOf = (commands: readonly Command[]) =>
+    commands.flatMap(withDescendants).filter((command) => command.commands.length === 0);
+  const all = leavesOf(topLevel);
   const lineOf = (command: Command) =>
-    `- [${nameOf(command)}](#${anchorOf(command)}): ${escapeMarkdown(command.description())}\n`;
+    `- [${commandPath(command)}](#${anchorOf(command)}): ${escapeMarkdown(command.description())}\n`;
   const names = [...Map.groupBy(topLevel, (command) => command.helpGroup())].map(
-    ([heading, commands]) =>
-      `**${heading.replace(/:$/, '')}**\n\n${withSubcommands(commands).map(lineOf).join('')}`,
+    ([heading, commands]) => `**${heading.replace(/:$/, '')}**\n\n${leavesOf(commands).map(lineOf).join('')}`,
   );
   return [
     intro,
@@ -114,6 +110,7 @@ export async function cliPage(): Promise<string> {
     streams,
     `## Exit status\n\n${exitStatuses()}`,
     ...all.map(sectionOf),
+    oldSpellings(),
   ].join('\n');
 }
 
@@ -124,13 +121,13 @@ function sectionOf(command: Command): string {
     code(argument.name()),
     escapeMarkdown(help.argumentDescription(argument)),
   ]);
-  const exits = exitStatusesByCommand[command.name()] ?? [];
+  const exits = exitStatusesByCommand[commandPath(command)] ?? [];
   return [
-    `## ${nameOf(command)}\n`,
+    `## ${commandPath(command)}\n`,
     `${sentence(escapeMarkdown(command.description()))}\n`,
     fenced(help.commandUsage(command)),
     ...(argumentRows.length === 0 ? [] : [markdownTable(['Argument', 'Description'], argumentRows)]),
-    ...(command.options.length === 0 ? [] : [optionsOf(command)]),
+    ...(command.options.every(({ hidden }) => hidden) ? [] : [optionsOf(command)]),
     ...(text === '' ? [] : [`${text}\n`]),
     fenced(examples),
     ...(exits.length === 0
@@ -159,6 +156,31 @@ function optionsOf(command: Command): string {
   return markdownTable(['Option', 'Description'], rows);
 }
 
+function oldSpellings(): string {
+  const command = (line: string): string => code(`covey ${line}`);
+  const rows = [
+    ...[...OLD_APP_COMMANDS].map(([noun, { subcommand }]) =>
+      [`${noun} APP`, `${noun} ${subcommand} APP`].map(command),
+    ),
+    ['backup --consul', 'backup create --consul'].map(command),
+    ...['on', 'off'].map((state) => [`failover APP ${state}`, `failover ${state} APP`].map(command)),
+    ...OLD_COMMANDS.map((names) => names.map(command)),
+    ...OLD_FLAGS.map(([old, current, paths]) => [
+      code(old),
+      `${code(current)}, in ${paths.map(code).join(', ')}`,
+    ]),
+    [code('--service NAME'), 'The argument after the app, in `logs` and `exec`'],
+  ];
+  return `## Old spellings
+
+The commands and flags of earlier versions keep working, with the same output and exit status.
+
+If an app has the name of a subcommand, a line that earlier versions accepted keeps its meaning. With an app named \`list\`,
+\`covey backup list\` backs up that app, and \`covey backup list list\` lists its backups.
+
+${markdownTable(['Old', 'Current'], rows)}`;
+}
+
 function environment(): string {
   const rows = Object.entries(cliVariables).map(([name, { fallback, meaning }]) => [
     code(name),
@@ -180,10 +202,7 @@ function exitStatuses(): string {
 const exitsText = (exits: (typeof exitStatusesByCommand)[string]): string =>
   exits.map(({ status, meaning }) => `- ${status}: ${escapeMarkdown(meaning)}\n`).join('');
 
-const nameOf = (command: Command): string =>
-  command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
-
-const anchorOf = (command: Command): string => nameOf(command).replaceAll(' ', '-');
+const anchorOf = (command: Command): string => commandPath(command).replaceAll(' ', '-');
 
 const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 

@@ -57,7 +57,7 @@ considered ready after 300 ms. This is the case in these operations:
 
 - a deploy of the same commit, even on another node, unless an unreplicated volume starts empty there
 - a deploy of another commit on the same node, if the service has no \`build\` and is identical in both compose files
-- \`covey snapshot --stop\`
+- \`covey snapshot create --stop\`
 
 After \`update.sh\`, a restore, a rollback, a migration or a failover, every service is treated as new.
 

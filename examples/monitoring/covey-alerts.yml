@@ -14,7 +14,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The peer on {{ $labels.node }} is not ready: its {{ $labels.check }} check is failing."
-          action: "covey doctor {{ $labels.node }}"
+          action: "covey node doctor {{ $labels.node }}"
       - alert: CoveyConsulDown
         expr: covey_check_ok{check="consul"} == 0
         for: 2m
@@ -35,7 +35,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The proxies on {{ $labels.node }} have not applied the newest app records."
-          action: "covey doctor {{ $labels.node }}"
+          action: "covey node doctor {{ $labels.node }}"
       # This rule needs the series of all nodes in one Prometheus.
       - alert: CoveyGenerationsDiffer
         expr: max(covey_served_generation) - min(covey_served_generation) > 0
@@ -43,28 +43,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The nodes serve different generations of the app records."
-          action: "covey nodes"
+          action: "covey node list"
       - alert: CoveyQuarantined
         expr: max by (app, part) (covey_quarantined) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "The {{ $labels.part }} part of {{ $labels.app }} was rejected and is in quarantine. The app is served from its last valid configuration."
-          action: "covey app {{ $labels.app }}"
+          action: "covey app show {{ $labels.app }}"
       - alert: CoveyContainerUnhealthy
         expr: sum by (app) (covey_containers{state="running", health="unhealthy"} or covey_containers{state="restarting"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Containers of {{ $labels.app }} are unhealthy or keep restarting."
-          action: "covey app {{ $labels.app }}; covey logs {{ $labels.app }}"
+          action: "covey app show {{ $labels.app }}; covey logs {{ $labels.app }}"
       - alert: CoveyMemberMissing
         expr: max by (app, service, member) (covey_member_healthy) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "The member of service {{ $labels.service }} of {{ $labels.app }} on {{ $labels.member }} is unhealthy or unreachable. Without a majority of its members, the service accepts no writes."
-          action: "covey app {{ $labels.app }}"
+          action: "covey app show {{ $labels.app }}"
       - alert: CoveyServiceDown
         expr: min by (node, app, service) (covey_service_running) == 0
         # A deploy also stops services, and its health checks, update.sh and a possible undo can take minutes.
@@ -73,35 +73,35 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Service {{ $labels.service }} of {{ $labels.app }} is down on {{ $labels.node }}: its container has stopped or is missing."
-          action: "covey app {{ $labels.app }}; covey logs {{ $labels.app }}"
+          action: "covey app show {{ $labels.app }}; covey logs {{ $labels.app }}"
       - alert: CoveyReplicationFailed
         expr: covey_replication_failed == 1
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "The replication of volume {{ $labels.volume }} of {{ $labels.app }} is failing."
-          action: "covey volumes {{ $labels.app }}"
+          action: "covey volume list {{ $labels.app }}"
       - alert: CoveyReplicationLate
         expr: covey_replication_lag_seconds > 3 * covey_replication_interval_seconds + 60
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The replica of volume {{ $labels.volume }} is {{ $value | humanizeDuration }} old, which is more than three replication intervals."
-          action: "covey volumes {{ $labels.app }}"
+          action: "covey volume list {{ $labels.app }}"
       - alert: CoveySlaveLost
         expr: covey_slave_lost == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.app }} has had no replica since its failover."
-          action: "covey app {{ $labels.app }}"
+          action: "covey app show {{ $labels.app }}"
       - alert: CoveyBackupFailing
         expr: max by (app) (covey_backup_unhealthy) == 1
         for: 15m
         labels: { severity: critical }
         annotations:
           summary: "The backups of {{ $labels.app }} are failing, late or not scheduled."
-          action: "covey status; covey backups"
+          action: "covey status; covey backup list"
       - alert: CoveyBackupCheckFailed
         expr: max(covey_backup_repository_task_failed{task="check"}) == 1
         labels: { severity: critical }
@@ -122,7 +122,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The scheduled update of {{ $labels.app }} has failed, so the app may run outdated images."
-          action: "covey outdated {{ $labels.app }}; covey update {{ $labels.app }}"
+          action: "covey app outdated {{ $labels.app }}; covey app update {{ $labels.app }}"
       - alert: CoveySiteFailing
         expr: max by (app, node) (covey_site_failing) == 1
         for: 1m
@@ -136,32 +136,32 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The TLS certificate of {{ $labels.host }} ({{ $labels.app }}) is missing, or its renewal is overdue."
-          action: "covey app {{ $labels.app }}; on {{ $labels.node }}: docker logs covey-caddy"
+          action: "covey app show {{ $labels.app }}; on {{ $labels.node }}: docker logs covey-caddy"
       - alert: CoveyBackupNotProven
         expr: covey_backup_proof_failed == 1
         labels: { severity: warning }
         annotations:
           summary: "The test restore of the newest backup of {{ $labels.app }} failed."
-          action: "covey backups {{ $labels.app }}; covey verify {{ $labels.app }}"
+          action: "covey backup list {{ $labels.app }}; covey backup verify {{ $labels.app }}"
       - alert: CoveyDataDiverged
         expr: covey_volume_diverged_snapshots > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.node }}, a former master of {{ $labels.app }}, has snapshots with data that the new master never received."
-          action: "covey snapshots {{ $labels.app }}; see docs/guides/failover.md"
+          action: "covey snapshot list {{ $labels.app }}; see docs/guides/failover.md"
       - alert: CoveyOperationsFail
         expr: sum by (kind) (increase(covey_operations_total{outcome="failed"}[1h])) > 0
         labels: { severity: warning }
         annotations:
           summary: "At least one {{ $labels.kind }} operation failed in the last hour."
-          action: "covey history"
+          action: "covey app history"
       - alert: CoveyPeerNotReached
         expr: count by (peer) (covey_peer_reached == 0) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The peer on {{ $labels.peer }} cannot be reached by gossip from {{ $value }} of the other nodes."
-          action: "covey nodes"
+          action: "covey node list"
       - alert: CoveyCallsFail
         expr: sum by (node, method) (rate(covey_rpc_calls_total{code=~"INTERNAL|UNKNOWN"}[5m])) > 0.1
         for: 10m
@@ -175,38 +175,38 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The peer on {{ $labels.node }} is overloaded: its event loop lags by more than 0.5 s."
-          action: "covey nodes; on {{ $labels.node }}: docker stats covey-peer"
+          action: "covey node list; on {{ $labels.node }}: docker stats covey-peer"
       - alert: CoveyStoreFull
         expr: covey_store_free_bytes / covey_store_bytes < 0.1
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "The volume store on {{ $labels.node }} has less than 10% free space. When it is full, writes and snapshots fail."
-          action: "covey volumes --retention; see docs/guides/snapshots.md"
+          action: "covey volume list --retention; see docs/guides/snapshots.md"
       - alert: CoveyHostDiskFull
         expr: covey_finding{check="host disk"} > 0
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "A host disk on {{ $labels.node }} is nearly full ({{ $labels.state }}). If it contains a sparse volume store file, running out of space stops all apps that have data."
-          action: "covey doctor {{ $labels.node }}; see docs/guides/nodes.md"
+          action: "covey node doctor {{ $labels.node }}; see docs/guides/nodes.md"
       - alert: CoveyDiskAtRisk
         expr: covey_finding{state="warning", check=~"disk growth|disk maintenance|store errors|store metadata"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "The check '{{ $labels.check }}' reports a warning on {{ $labels.node }}."
-          action: "covey doctor {{ $labels.node }}; see docs/guides/nodes.md"
+          action: "covey node doctor {{ $labels.node }}; see docs/guides/nodes.md"
       - alert: CoveyNodeUnwell
         expr: covey_finding{state="error", check!="host disk"} > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "The check '{{ $labels.check }}' reports an error on {{ $labels.node }}."
-          action: "covey doctor {{ $labels.node }}"
+          action: "covey node doctor {{ $labels.node }}"
       - alert: CoveyCertificateExpires
         expr: covey_certificate_end_timestamp_seconds - time() < 60 * 24 * 3600
         labels: { severity: warning }
         annotations:
           summary: "The node certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
-          action: 'covey ca renew; see "Renew certificates" in docs/guides/access.md'
+          action: 'covey cluster ca renew; see "Renew certificates" in docs/guides/access.md'

@@ -12,7 +12,7 @@ scrape_configs:
 
   # Option 2: one Prometheus scrapes all nodes. On each node, set `metrics.host` to an address that Prometheus can
   # reach. That address must be in the node's certificate (`--san`), or the scrape fails. See the README.
-  # Create the client certificate with `covey ca issue prometheus --role operator`, and limit it to metrics with
+  # Create the client certificate with `covey cluster ca issue prometheus --role operator`, and limit it to metrics with
   # `covey user add prometheus --role monitor`. Without that user, the certificate has the admin role.
   # - job_name: covey
   #   scheme: https

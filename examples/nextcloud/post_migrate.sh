@@ -1,5 +1,5 @@
 #!/bin/sh
-# `covey migrate` runs this after it has copied another app's data and before this app starts:
+# `covey app migrate` runs this after it has copied another app's data and before this app starts:
 #   sh post_migrate.sh -R SOURCE_REPO -B SOURCE_BRANCH -r REPO -b BRANCH
 # Gives the copy its own host name, and keeps it from sending email to the source app's users.
 set -eu

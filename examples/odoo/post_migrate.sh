@@ -1,5 +1,5 @@
 #!/bin/sh
-# `covey migrate` runs this after it has copied another app's data and before this app starts:
+# `covey app migrate` runs this after it has copied another app's data and before this app starts:
 #   sh post_migrate.sh -R SOURCE_REPO -B SOURCE_BRANCH -r REPO -b BRANCH
 # Gives the copy its own database password, and disables its outgoing email and scheduled jobs.
 set -eu

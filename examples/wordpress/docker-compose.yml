@@ -40,5 +40,5 @@ volumes:
   # The database password and the session cookie key, generated at the first start.
   secret:
     labels:
-      # The volume moves with the app, but `covey migrate` does not copy it to another app.
+      # The volume moves with the app, but `covey app migrate` does not copy it to another app.
       com.github.mlfmonde.cluster.nonmigrable: "true"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# `covey migrate` runs this after it has copied another app's data and before this app starts:
+# `covey app migrate` runs this after it has copied another app's data and before this app starts:
 #   sh post_migrate.sh -R SOURCE_REPO -B SOURCE_BRANCH -r REPO -b BRANCH
 # Posts contain absolute URLs of images and other posts. Rewrites them to this app's host name.
 set -eu

@@ -96,7 +96,7 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
   });
 }
 
-/** Returns `covey apps` as JSON, without the sizes, which change with each measurement. */
+/** Returns `covey app list` as JSON, without the sizes, which change with each measurement. */
 const appListing = async (): Promise<string> =>
   JSON.stringify(await queryJson('node1', 'apps'), (key, value) => (key === 'size' ? undefined : value));
 

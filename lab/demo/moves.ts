@@ -53,7 +53,7 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
         return appVolumes.length > 0 && appVolumes.every((each) => each.lastReplicatedAt > writtenAt);
       },
     );
-    return `${output}; \`covey volumes\` shows a newer replica on node1`;
+    return `${output}; \`covey volume list\` shows a newer replica on node1`;
   });
 
   const unreplicatedNote = `Written after the replica at ${new Date().toISOString()}`;

@@ -134,7 +134,7 @@ export function printSummary({ url, token }: { url: string; token: string }): vo
   log(`
 Explore the lab, and remove it with the last command:
   npm run lab -- exec node2 -- covey status
-  npm run lab -- exec node3 -- covey volumes
+  npm run lab -- exec node3 -- covey volume list
   npm run lab -- exec node1 -- docker ps
   npm run lab -- exec node3 -- curl -sk --connect-to ::127.0.0.1: https://${SITE}/notes
   npm run lab -- exec node1 -- btrfs subvolume list /var/lib/buttervolume

@@ -117,13 +117,13 @@ function holderOfToken(
       'denied',
       `The token ${id} is not valid: it was revoked or belongs to another cluster.`,
       {
-        hint: 'Ask an admin to create a new one with `covey token add USER`.',
+        hint: 'Ask an admin to create a new one with `covey user token add USER`.',
       },
     );
   }
   if (token.until !== undefined && Date.parse(token.until) <= now) {
     throw new CoveyError('denied', `The token ${id} expired on ${token.until}.`, {
-      hint: `Ask an admin to create a new one with \`covey token add ${token.user}\`.`,
+      hint: `Ask an admin to create a new one with \`covey user token add ${token.user}\`.`,
     });
   }
   const person = token.session
@@ -165,7 +165,7 @@ export const notAUserError = (name: string): CoveyError =>
 
 const usersNotLoadedError = () =>
   new CoveyError('unavailable', 'This node has not read the users from Consul yet.', {
-    hint: 'Try again, or run `covey doctor` on the node to check Consul. The CLI on a node always has access.',
+    hint: 'Try again, or run `covey node doctor` on the node to check Consul. The CLI on a node always has access.',
   });
 
 /** Returns the users whose name equals `name`, ignoring case. */

@@ -41,5 +41,5 @@ export function assertSameNodes(
   { app }: DeployTokenCaller,
 ): void {
   if (['', app.master].includes(master) && ['', app.slave].includes(slave)) return;
-  throw deployTokenError(app.name, 'change its nodes', 'Omit `--master` and `--slave`.');
+  throw deployTokenError(app.name, 'change its nodes', 'Omit `--master` and `--replica`.');
 }

@@ -52,5 +52,5 @@ export const otherAppError = (app: string): CoveyError =>
 
 export const destroyedAppError = ({ app }: DeployScope): CoveyError =>
   new CoveyError('denied', `This token was created for the app ${app}, which has been destroyed.`, {
-    hint: `For a new app with that name, ask an admin to run \`covey token add USER --deploy ${app}\`.`,
+    hint: `For a new app with that name, ask an admin to run \`covey user token add USER --deploy ${app}\`.`,
   });

@@ -129,7 +129,7 @@ export function parseToken(id: string, value: string): TokenRecord {
       joinSentences([`Cannot read the token ${id}: ${(cause as Error).message}`]),
       {
         cause,
-        hint: `Revoke it with \`covey token remove ${id}\`, and create a new one.`,
+        hint: `Revoke it with \`covey user token remove ${id}\`, and create a new one.`,
       },
     );
   }

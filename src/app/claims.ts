@@ -299,7 +299,7 @@ export function findMoveObstacle(
   if (!isTakeover) {
     return {
       what: `${theirs}, and a move would separate the two apps`,
-      cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME\`.`,
+      cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey volume clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME\`.`,
     };
   }
   const isOnSameNode = other.record.master === master;

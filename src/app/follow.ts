@@ -42,7 +42,7 @@ const followSchema = z.looseObject({
   /** The user who enabled following, and their role at that time. */
   by: z.string().min(1),
   role: roleSchema,
-  /** Set if the compose file enabled following, rather than `covey follow`. */
+  /** Set if the compose file enabled following, rather than `covey app follow`. */
   declared: z.literal(true).optional(),
   /** When following was enabled, in UTC. */
   since: z.string().default(''),
@@ -96,7 +96,7 @@ export function parseFollow(app: string, value: string): Follow {
     `${FOLLOW_PREFIX}${app}`,
     value,
     followSchema,
-    `Run \`covey follow ${app}\` to write the key again.`,
+    `Run \`covey app follow on ${app}\` to write the key again.`,
   );
 }
 
@@ -120,7 +120,7 @@ export function parseGitApiUrl(text: string, repo: string, { anyHost = false } =
     'invalid',
     `${JSON.stringify(text.slice(0, 200))} is not a valid API URL for ${host ?? 'the git server'}.`,
     {
-      hint: 'Use https://api.github.com for GitHub, https://HOST/api/v4 for GitLab, or https://HOST/api/v1 for Gitea and Forgejo. For an API on another host, an operator must run `covey follow APP --report URL --report-other-host`.',
+      hint: 'Use https://api.github.com for GitHub, https://HOST/api/v4 for GitLab, or https://HOST/api/v1 for Gitea and Forgejo. For an API on another host, an operator must run `covey app follow on APP --report URL --report-other-host`.',
     },
   );
 }

@@ -61,7 +61,7 @@ export interface ExistingApp {
   name: string;
   repoUrl: string;
   branch: string;
-  /** The repositories and branches that the app had before `covey source` changed them. */
+  /** The repositories and branches that the app had before `covey app source` changed them. */
   formerSources?: readonly { repo: string; branch: string }[] | undefined;
 }
 
@@ -114,7 +114,7 @@ export function findIdentity(repo: string, branch: string, existing: readonly Ex
   // Another branch of a named app is a preview of it.
   if (isNamed && !existing.some((app) => app.repoUrl === derived.repoUrl))
     throw new CoveyError('not-found', `There is no app with the address ${derived.repoUrl}.`, {
-      hint: 'Run `covey apps` to list the apps, or create one with `covey up`.',
+      hint: 'Run `covey app list` to list the apps, or create one with `covey up`.',
     });
   for (const app of existing) {
     if (app.name === derived.name) throw derivedNameTakenError(derived, app);
@@ -131,8 +131,8 @@ export function findIdentity(repo: string, branch: string, existing: readonly Ex
 
 function derivedNameTakenError(derived: Identity, app: ExistingApp): CoveyError {
   const hint = app.formerSources?.length
-    ? `The source of ${app.name} was changed. Deploy its current source, or change it back with \`covey source ${app.name} URL --branch BRANCH\`.`
-    : `Use a different repository path or branch name. App names do not depend on the host of the repository. If the repository has moved, run \`covey source ${app.name} URL\`.`;
+    ? `The source of ${app.name} was changed. Deploy its current source, or change it back with \`covey app source ${app.name} URL --branch BRANCH\`.`
+    : `Use a different repository path or branch name. App names do not depend on the host of the repository. If the repository has moved, run \`covey app source ${app.name} URL\`.`;
   return new CoveyError(
     'conflict',
     `${derived.repoUrl} (${derived.branch}) would be named ${derived.name}, but that name already belongs to ${app.repoUrl} (${app.branch}).`,

@@ -22,7 +22,7 @@ export const INTERNAL_ROOT_KEY = 'covey/internal-root';
 /** The base domain, as plain text. A new app without a domain gets `NAME.BASE`. */
 export const BASE_DOMAIN_KEY = 'covey/base-domain';
 
-/** The other settings of `covey config`. See `SettingsDocument`. */
+/** The other settings of `covey cluster config`. See `SettingsDocument`. */
 export const CLUSTER_SETTINGS_KEY = 'covey/config';
 
 /** Starts the names of the settings' secrets. `covey secret` and compose files cannot use such a name. */

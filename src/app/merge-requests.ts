@@ -77,7 +77,7 @@ function isStaleOrDuplicate(
 
 /**
  * Whether a preview was created for merge requests of its branch that are now all closed or merged.
- * If its expiry differs from the stored one, a user has set it with `covey preview`, and it stays.
+ * If its expiry differs from the stored one, a user has set it with `covey app preview`, and it stays.
  */
 export function isPreviewObsolete(
   all: readonly MergeRequest[],

@@ -68,7 +68,7 @@ function notReplicated(what: string, object: Pick<Problem, 'volume' | 'subject'>
   return createWarning('data-not-replicated', {
     ...object,
     message: `${what} is not replicated: its data stays behind when the app moves.`,
-    fix: `Deploy with \`covey up\`, which replicates an app's data, or convert an existing app with \`covey adopt APP\`. Alternatively, mount a new volume with \`driver: ${driver}\` there, and copy any data into it.`,
+    fix: `Deploy with \`covey up\`, which replicates an app's data, or convert an existing app with \`covey app adopt APP\`. Alternatively, mount a new volume with \`driver: ${driver}\` there, and copy any data into it.`,
   });
 }
 
@@ -159,7 +159,7 @@ export function writableReleaseWarnings(
           return createWarning('release-directory-writable', {
             subject: `${name}:${target}`,
             message: `Service ${name} can write to ${location}, mounted at ${target}. The next release starts without those changes.`,
-            fix: `To keep the data, deploy with \`covey up\`, convert an existing app with \`covey adopt APP\`, or mount a replicated volume ${at}. If the service only reads the files, add \`:ro\`.`,
+            fix: `To keep the data, deploy with \`covey up\`, convert an existing app with \`covey app adopt APP\`, or mount a replicated volume ${at}. If the service only reads the files, add \`:ro\`.`,
           });
         }),
   );

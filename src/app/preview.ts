@@ -57,14 +57,14 @@ export function describePreview(
     throw new CoveyError(
       'refused',
       `Cannot create a preview of ${source.name}: its import has not finished, so its data is incomplete.`,
-      { hint: 'Run the `covey import` command again to finish the import.' },
+      { hint: 'Run the `covey app import` command again to finish the import.' },
     );
   if (source.record.settings?.source?.kind === 'upload')
     throw new CoveyError(
       'refused',
       `Cannot create a preview of ${source.name}: it was uploaded from a directory, so it has no branches.`,
       {
-        hint: `In its directory, create a second instance with \`covey up --name NAME\`. Copy the data with \`covey migrate ${source.name} NAME\`.`,
+        hint: `In its directory, create a second instance with \`covey up --name NAME\`. Copy the data with \`covey app migrate ${source.name} NAME\`.`,
       },
     );
   const code = gitSourceOf(source.record);
@@ -75,7 +75,7 @@ export function describePreview(
     );
   if (target.record && !target.record.trial)
     throw new CoveyError('refused', `${target.name} already exists and is not a preview.`, {
-      hint: `Use \`${deployCommandOf(target.record)}\` to deploy that app, or \`covey migrate ${source.name} ${target.name}\` to copy data into it.`,
+      hint: `Use \`${deployCommandOf(target.record)}\` to deploy that app, or \`covey app migrate ${source.name} ${target.name}\` to copy data into it.`,
     });
   if (balanced?.quorum)
     throw new CoveyError(

@@ -13,7 +13,7 @@ const ADDRESS = /^covey:[a-z0-9][a-z0-9._-]{0,99}$/;
 export const isPushedRepo = (repo: string): boolean =>
   ADDRESS.test(normaliseRepo(repo)) || nameInAddress(repo) !== undefined;
 
-/** An app that `covey push` created may be adopted. Its uploads must not replace its branch. */
+/** An app that `covey app push` created may be adopted. Its uploads must not replace its branch. */
 const UPLOAD_SUFFIX = '+upload';
 
 /** The same for a renamed app, whose name alone refers to its uploads. */

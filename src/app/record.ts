@@ -35,7 +35,7 @@ export const recordSchema = z.looseObject({
   slave_lost: z.boolean().nullish(),
   /** The ID of the last request that changed only the slave or the protection goal. */
   replica_request_id: text.nullish(),
-  /** Set by `covey up` and `covey failover`. Read it with `protectionGoalOf`. */
+  /** Set by `covey up` and `covey failover on|off`. Read it with `protectionGoalOf`. */
   protection_goal: protectionGoalSchema.nullish(),
   ip: text.default(''),
   /** Missing in old records, whose directory is `/deploy/<name>@<deploy_date>`. */
@@ -102,7 +102,7 @@ export const recordSchema = z.looseObject({
   trial: previewSchema.nullish(),
   /** The sites that are not public. Deploys and rollbacks carry the field over. */
   protection: z.array(protectionRuleSchema).nullish(),
-  /** Set if `covey up` created the app or `covey adopt` converted it. */
+  /** Set if `covey up` created the app or `covey app adopt` converted it. */
   settings: appSettingsSchema.nullish(),
   /**
    * Set by `covey stop`, or with `until_up` by `covey up --no-start`. Without `services`, the whole app
@@ -116,11 +116,11 @@ export const recordSchema = z.looseObject({
       until_up: z.boolean().optional(),
     })
     .nullish(),
-  /** Set until `covey import` has copied all data. `source` is `USER@HOST:DIRECTORY`. */
+  /** Set until `covey app import` has copied all data. `source` is `USER@HOST:DIRECTORY`. */
   importing: z.looseObject({ source: text, rehearsal: z.boolean().optional() }).nullish(),
   /** The app's earlier names, oldest first. `until` is the time of the rename in Unix milliseconds. */
   former_names: z.array(z.looseObject({ name: text, until: z.number() })).nullish(),
-  /** The last repositories and branches that identified the app before `covey source` changed them. */
+  /** The last repositories and branches that identified the app before `covey app source` changed them. */
   former_sources: z.array(z.looseObject({ repo: text, branch: text })).nullish(),
   /** Set if the app was created from the backup of this other app. A user has then chosen its name. */
   restored_from: text.nullish(),
@@ -265,7 +265,7 @@ export function assertNoVolumeLost(
   const noun = lost.length === 1 ? 'volume' : 'volumes';
   throw new CoveyError('refused', `The master ${master} has lost ${noun} ${lost.join(', ')}.`, {
     hint: upperFirst(
-      `${replica}restore a snapshot on ${master} with \`covey restore ${name}\`. To start with an empty volume instead, run \`${creations.join(' && ')}\` on ${master}.`,
+      `${replica}restore a snapshot on ${master} with \`covey snapshot restore ${name}\`. To start with an empty volume instead, run \`${creations.join(' && ')}\` on ${master}.`,
     ),
   });
 }

@@ -133,7 +133,7 @@ export function findRelease(
   all: readonly PastRelease[],
   { current, to }: { current: string | undefined; to: string },
 ): PastRelease {
-  const hint = `Run \`covey releases ${app}\` to list the releases.`;
+  const hint = `Run \`covey app releases ${app}\` to list the releases.`;
   if (to === '') {
     const present = all.findIndex(({ record }) => record.deploy_id === current);
     let before = (present === -1 ? all.length : present) - 1;

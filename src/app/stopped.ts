@@ -112,7 +112,7 @@ export function assertNotImporting({ name, record }: NamedRecord, action: string
     `Cannot ${action} ${name}: its import from ${record.importing.source} has not finished, so its data is incomplete.`,
     {
       reason: 'import-unfinished',
-      hint: `Run the same \`covey import\` again to finish it, or \`covey destroy ${name}\` to abandon it.`,
+      hint: `Run the same \`covey app import\` again to finish it, or \`covey app destroy ${name}\` to abandon it.`,
     },
   );
 }
@@ -126,6 +126,6 @@ export function assertScriptCanRun(app: NamedRecord, script: string): void {
   assertNotImporting(app, `run ${script} of`);
   if (!app.record.owner || !isAppStopped(app.record)) return;
   throw new CoveyError('refused', `Cannot run ${script} in a container of ${app.name}: the app is stopped.`, {
-    hint: `Run \`covey start ${app.name}\` first. To keep clients away, run \`covey maintenance on ${app.name}\` before that.`,
+    hint: `Run \`covey start ${app.name}\` first. To keep clients away, run \`covey app maintenance on ${app.name}\` before that.`,
   });
 }

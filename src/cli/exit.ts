@@ -45,36 +45,48 @@ export const exitTable: readonly ExitStatus[] = [
   ...codes.map((code) => ({ status: exitCodes[code], code, meaning: errors[code][1] })),
 ].toSorted((a, b) => a.status - b.status);
 
+const settingsFailed = [{ status: EXIT_PROBLEMS, meaning: 'a node failed to apply the stored settings' }];
+const dnsFailed = [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated' }];
+const floatingIpFailed = [
+  { status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' },
+];
+
 /**
- * The exit statuses of each command, apart from errors. 0 is listed if it means more than success.
+ * The exit statuses of each command by its path, apart from errors. 0 is listed if it means more
+ * than success.
  */
 export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[]>> = {
-  app: [{ status: EXIT_PROBLEMS, meaning: 'the app has problems, or part of its state is unknown' }],
+  'app show': [{ status: EXIT_PROBLEMS, meaning: 'the app has problems, or part of its state is unknown' }],
   check: [
     { status: 0, meaning: 'no problems were found' },
     { status: EXIT_PROBLEMS, meaning: 'problems were found' },
     { status: EXIT_CHECK_NOT_RUN, meaning: 'the check could not run' },
   ],
-  config: [{ status: EXIT_PROBLEMS, meaning: 'a node failed to apply the stored settings' }],
-  dns: [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated' }],
-  domain: [{ status: EXIT_PROBLEMS, meaning: '`domain check`: a step failed' }],
-  'floating-ip': [{ status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' }],
-  certificates: [
+  'cluster config list': settingsFailed,
+  'cluster config set': settingsFailed,
+  'cluster config remove': settingsFailed,
+  'cluster dns set': dnsFailed,
+  'cluster dns show': dnsFailed,
+  'cluster dns remove': dnsFailed,
+  'domain check': [{ status: EXIT_PROBLEMS, meaning: 'a step failed' }],
+  'cluster floating-ip set': floatingIpFailed,
+  'cluster floating-ip show': floatingIpFailed,
+  'domain certificates': [
     { status: EXIT_PROBLEMS, meaning: 'a certificate has a problem; with `--retry`, a rate limit applies' },
   ],
-  doctor: [
+  'node doctor': [
     { status: EXIT_PROBLEMS, meaning: 'a check reported an error; warnings do not affect the status' },
   ],
-  drain: [
+  'node drain': [
     {
       status: EXIT_PROBLEMS,
       meaning: 'an app failed to move, no node can receive it, or its record is unreadable',
     },
   ],
-  'test-notification': [{ status: EXIT_PROBLEMS, meaning: 'a message was not delivered' }],
-  drill: [{ status: EXIT_PROBLEMS, meaning: 'at least one request failed' }],
-  event: [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
-  history: [{ status: EXIT_PROBLEMS, meaning: 'the history of an app is unreadable' }],
+  'debug test-notification': [{ status: EXIT_PROBLEMS, meaning: 'a message was not delivered' }],
+  'debug drill': [{ status: EXIT_PROBLEMS, meaning: 'at least one request failed' }],
+  'debug event': [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
+  'app history': [{ status: EXIT_PROBLEMS, meaning: 'the history of an app is unreadable' }],
   exec: [
     { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
     { status: 126, meaning: 'the command could not be started' },
@@ -89,23 +101,26 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
   logs: [
     { status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; with `--follow`, no error is printed' },
   ],
-  outdated: [{ status: EXIT_PROBLEMS, meaning: "an app's master could not report its images" }],
-  records: [{ status: EXIT_PROBLEMS, meaning: 'conflicts exist (only without `restore` or `accept`)' }],
-  releases: [{ status: EXIT_PROBLEMS, meaning: "the app's master is unreachable" }],
-  render: [{ status: EXIT_PROBLEMS, meaning: 'with `--diff`, the configurations differ' }],
-  restore: [{ status: EXIT_PROBLEMS, meaning: 'with `--all`, at least one app failed to restore' }],
-  secret: [{ status: EXIT_PROBLEMS, meaning: '`secret list`: a secret that a service uses is not set' }],
-  snapshots: [{ status: EXIT_PROBLEMS, meaning: 'a node is unreachable' }],
+  'app outdated': [{ status: EXIT_PROBLEMS, meaning: "an app's master could not report its images" }],
+  'cluster records': [
+    { status: EXIT_PROBLEMS, meaning: 'conflicts exist (only without `restore` or `accept`)' },
+  ],
+  'app releases': [{ status: EXIT_PROBLEMS, meaning: "the app's master is unreachable" }],
+  'debug render': [{ status: EXIT_PROBLEMS, meaning: 'with `--diff`, the configurations differ' }],
+  'backup restore': [{ status: EXIT_PROBLEMS, meaning: 'with `--all`, at least one app failed to restore' }],
+  'secret list': [{ status: EXIT_PROBLEMS, meaning: 'a secret that a service uses is not set' }],
+  'snapshot list': [{ status: EXIT_PROBLEMS, meaning: 'a node is unreachable' }],
+  'snapshot remove': [{ status: EXIT_PROBLEMS, meaning: 'a node is unreachable' }],
   status: [
     {
       status: EXIT_PROBLEMS,
       meaning: 'the cluster has problems; with `--if-lost`, the loss would need an operator',
     },
   ],
-  watch: [{ status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; no error is printed' }],
+  'cluster watch': [{ status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; no error is printed' }],
 };
 
-/** Formats the table for `covey --help`, or the statuses of one command. */
+/** Formats the table for `covey help exit-status`, or the statuses of one command. */
 export function exitHelp(statuses: readonly ExitStatus[] = exitTable): string {
   const lines = statuses.map(({ status, code, meaning }) => {
     const name = code === undefined ? '' : ` (${code})`;

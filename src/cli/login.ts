@@ -73,7 +73,7 @@ export function logoutCommand(): Command {
     )
     .addHelpText(
       'after',
-      '\nThe token stays valid. To revoke it, run `covey token remove`.\n\nExample:\n  covey logout office',
+      '\nThe token stays valid. To revoke it, run `covey user token remove`.\n\nExample:\n  covey logout office',
     )
     .action(async (explicitName: string | undefined, _: object, command: Command) => {
       const cluster =

@@ -2,7 +2,8 @@ import { CommanderError } from 'commander';
 import { asCoveyError } from '../lib/errors.ts';
 import { EXIT_USAGE, exitCodes } from './exit.ts';
 import { printError, printUsageError } from './output.ts';
-import { loadProgram, selectedCommand } from './program.ts';
+import { createProgram, loadProgram, parseGlobalOptions, resolveLine } from './program.ts';
+import { suggestForConnection } from './suggestions.ts';
 
 // If the reader closes the pipe (`| head`), exit quietly, as SIGPIPE would.
 process.stdout.on('error', () => process.exit(exitCodes.failed));
@@ -12,11 +13,14 @@ const args = process.argv;
 const json = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined).includes('--json');
 
 try {
-  const only = selectedCommand(args.slice(2), json);
+  const program = createProgram({ json });
+  const typed = parseGlobalOptions(program, args.slice(2));
+  suggestForConnection(program.opts());
   // The package also runs on Node 20, where the commands need polyfills.
   if (Number.parseInt(process.versions.node, 10) < 24) await import('./polyfills.ts');
-  const program = await loadProgram({ json, only });
-  await program.parseAsync();
+  const line = await resolveLine(program, typed);
+  await loadProgram(line, program);
+  await program.parseAsync(line, { from: 'user' });
 } catch (thrown) {
   if (thrown instanceof CommanderError) {
     // Commander has already printed it, except with `--json`. Its status is 0 for help and version.

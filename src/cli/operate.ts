@@ -182,7 +182,7 @@ async function waitForResult(
 function interruptedError(finished: PastOperation, { purpose, newMaster }: Plan): CoveyError {
   const { app, outcome, pending, toMaster } = finished;
   const operation = newMaster ? purpose : finished.operation;
-  const hint = `Run \`covey app ${app}\` to see the current state.`;
+  const hint = `Run \`covey app show ${app}\` to see the current state.`;
   if (outcome === 'done') {
     const location = toMaster === '' ? '' : ` The app is on ${toMaster}.`;
     return new CoveyError(

@@ -25,16 +25,11 @@ export const WAIT_HELP = 'wait if another operation has locked the app, instead 
 export const SHARE_HELP = 'write to this volume or host path although another app does too (repeatable)';
 export const YES_HELP = 'skip the confirmation prompt';
 
-/** Keeps the released name of a renamed option working, without showing it in the help. */
-export function addFormerOption(command: Command, formerFlag: string, flag: string): Command {
-  const option = command.options.find(({ long }) => long === flag);
-  if (option === undefined) throw new Error(`covey ${command.name()} has no option ${flag}`);
-  const former = new Option(option.flags.replace(flag, formerFlag)).hideHelp();
-  if (option.parseArg) former.argParser(option.parseArg);
-  // Commander's own listener runs first. It parses the value and reports an invalid one.
-  return command.addOption(former).on(`option:${former.name()}`, () => {
-    command.setOptionValue(option.attributeName(), command.getOptionValue(former.attributeName()));
-  });
+/** Returns `--replica` or `--no-replica`. Its value is stored as `slave`, as in the API. */
+export function replicaOption(flags: '--replica <node>' | '--no-replica', description: string): Option {
+  const option = new Option(flags, description);
+  option.attributeName = () => 'slave';
+  return option;
 }
 
 export function collectRepeatedOption(value: string, previous: string[] | undefined): string[] {

@@ -1,86 +1,95 @@
-import { Command, Help, type HelpConfiguration } from 'commander';
+import { Command, Help, type HelpConfiguration, Option } from 'commander';
 import { version } from '../lib/version.ts';
-import { CLI_GROUP, commandNames, findCommandName, loadCommands } from './commands.ts';
+import { commandNames, loadCommands } from './commands.ts';
 import { exitHelp, exitStatusesByCommand } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
+import { OLD_FLAGS, translateLine } from './old-spellings.ts';
 import { USAGE_HINT, writeError } from './output.ts';
-import { suggestForConnection } from './suggestions.ts';
 
 const footer = `
-Run \`covey COMMAND --help\` for the arguments and options of a command.
+Start with \`covey cluster init root@SERVER\`, then \`covey up\` in your project.
+Run \`covey COMMAND --help\` for a command's subcommands, options and examples.
+Run \`covey help options\` for global options such as --cluster and --json,
+and \`covey help exit-status\` for the exit statuses.`;
 
-You can refer to the app shop_master.ddb14 as shop or shop_master, if that name
-matches only one app.
-
-Examples:
-  covey up --domain shop.example.com
-  covey logs shop --follow
-
-${exitHelp()}`;
-
-/** Omits the former names of commands, and lists subcommands before options. */
+/** Lists subcommands by name only. A command with subcommands has no options of its own to list. */
 const helpLayout: HelpConfiguration = {
   subcommandTerm: (command) => command.name(),
-  commandUsage: (command) => `${commandPath(command)} ${command.usage()}`,
+  visibleCommands: (command) => new Help().visibleCommands(command).filter((each) => each.name() !== 'help'),
   formatHelp(command, helper) {
-    const text = Help.prototype.formatHelp.call(helper, command, helper);
-    if (command.commands.length === 0) return text;
-    const sections = text.trimEnd().split('\n\n');
-    const options = sections.filter((section) => section.startsWith('Options:'));
-    const others = sections.filter((section) => !options.includes(section));
-    return `${[...others, ...options].join('\n\n')}\n`;
+    if (command.commands.length > 0) helper.visibleOptions = () => [];
+    return Help.prototype.formatHelp.call(helper, command, helper);
   },
 };
 
-const commandPath = (command: Command): string =>
-  command.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
+/** Returns the words after `covey` that select a command. */
+export const commandPath = (command: Command): string =>
+  command.parent?.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
 
-interface ProgramOptions {
-  /** The parser prints no usage errors, so that the caller can print them as JSON. */
-  json?: boolean;
-  /** The only command to load. */
-  only?: string | undefined;
+export function withDescendants(command: Command): Command[] {
+  return [command, ...command.commands.flatMap(withDescendants)];
 }
 
-/** Returns the program with one command or with all; docs/reference/cli.md is generated from it. */
-export async function loadProgram({ json = false, only }: ProgramOptions = {}): Promise<Command> {
-  const program = rootCommand(json);
-  for (const subcommand of await loadCommands(only === undefined ? commandNames : [only])) {
-    const exits = exitStatusesByCommand[subcommand.name()];
-    if (exits) subcommand.addHelpText('after', `\n${exitHelp(exits)}`);
-    program.addCommand(subcommand);
-  }
-  if (only === undefined) {
-    const { completeCommand } = await import('./completion/complete.ts');
-    program.addCommand(completeCommand(), { hidden: true });
-  }
-  for (const command of withDescendants(program)) command.copyInheritedSettings(program);
-  // Added last. Otherwise commands with subcommands would inherit the heading of `help`.
-  return program.commandsGroup(CLI_GROUP).helpCommand(true);
-}
-
-/**
- * Returns the name of the command that the arguments run, without loading any command. Returns
- * undefined if they name none: help, completion and suggestions for a typo need all commands.
- * @throws CommanderError after it has printed the version, or a usage error in a global option
- */
-export function selectedCommand(args: readonly string[], json: boolean): string | undefined {
-  const [first = ''] = rootCommand(json).parseOptions([...args]).operands;
-  return findCommandName(first);
-}
-
-function rootCommand(json: boolean): Command {
+/** Returns the program without commands. With `json`, the caller has to print usage errors. */
+export function createProgram({ json = false } = {}): Command {
   return addGlobalOptions(new Command('covey'))
+    .usage('[options] COMMAND')
     .description('Deploy Docker Compose apps to a small cluster of Linux servers.')
     .version(version, '--version', 'print the version')
     .configureHelp(helpLayout)
     .addHelpText('after', footer)
-    .hook('preAction', (program) => suggestForConnection(program.opts()))
     .showHelpAfterError(USAGE_HINT)
     .configureOutput({ writeErr: json ? () => undefined : writeError })
     .exitOverride();
 }
 
-function withDescendants(command: Command): Command[] {
-  return [command, ...command.commands.flatMap(withDescendants)];
+/**
+ * Stores the global options in the program, and returns the other arguments.
+ * @throws CommanderError after it has printed the version, or a usage error in a global option
+ */
+export function parseGlobalOptions(program: Command, args: readonly string[]): string[] {
+  const { operands, unknown } = program.parseOptions([...args]);
+  // Unless a flag precedes `--`, the parser has dropped it.
+  const at = unknown.length > 0 ? -1 : operands.findIndex((word) => word.startsWith('-'));
+  return at < 0 ? [...operands, ...unknown] : [...operands.slice(0, at), '--', ...operands.slice(at)];
+}
+
+/** Returns the line to run, in the current spelling. May ask the cluster whether a word is an app. */
+export async function resolveLine(program: Command, typed: readonly string[]): Promise<readonly string[]> {
+  if (typed[0] === 'help') {
+    const { line } = translateLine([...typed.slice(1), '--help']);
+    return commandNames.includes(line[0] ?? '') ? line : typed;
+  }
+  const { line, ifApp } = translateLine(typed);
+  if (ifApp === undefined) return line;
+  const { refersToApp } = await import('./names/subcommand-or-app.ts');
+  return (await refersToApp(line[0] ?? '', ifApp.word, program)) ? ifApp.line : line;
+}
+
+/** Adds the commands that a line needs. Without a line, the program gets all commands. */
+export async function loadProgram(line: readonly string[] = [], program = createProgram()): Promise<Command> {
+  for (const command of await loadCommands(line)) program.addCommand(command);
+  if (!commandNames.includes(line[0] ?? '')) {
+    program.addCommand((await import('./completion/complete.ts')).completeCommand(), { hidden: true });
+    program.addCommand((await import('./help.ts')).helpCommand(program), { hidden: true });
+  }
+  for (const command of program.commands.flatMap(withDescendants)) {
+    const path = commandPath(command);
+    const exits = exitStatusesByCommand[path];
+    if (exits) command.addHelpText('after', `\n${exitHelp(exits)}`);
+    for (const [old, current, paths] of OLD_FLAGS)
+      if (paths.includes(path)) addOldFlag(command, old, current);
+    command.copyInheritedSettings(program);
+  }
+  return program;
+}
+
+/** Adds a hidden flag that sets the same value as `current`, so that the last of the two wins. */
+function addOldFlag(command: Command, old: string, current: string): void {
+  const option = command.options.find(({ long }) => long === current);
+  if (option === undefined) throw new Error(`covey ${commandPath(command)} has no option ${current}`);
+  const hidden = new Option(option.flags.replace(current, old)).hideHelp();
+  if (option.parseArg) hidden.argParser(option.parseArg);
+  hidden.attributeName = () => option.attributeName();
+  command.addOption(hidden);
 }

@@ -41,7 +41,7 @@ export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTex
 function operationText({ app, operation, purpose, newMaster }: Plan): string {
   if (purpose === 'replica') return `change the replication of ${app}`;
   if (operation === 'test-failover') return `test the failover of ${app}`;
-  // The API still uses the former name of `covey verify`.
+  // The API still uses the former name of `covey backup verify`.
   const term = purpose || (operation === 'prove' ? 'verify' : operation);
   return `${term} ${app}${newMaster ? ` to ${newMaster}` : ''}`;
 }
@@ -134,7 +134,7 @@ export function outcomeLines(
   return [...lines, ...savedDataLines(outcome)];
 }
 
-/** The ID of a backup is abbreviated as in `covey backups`. Its snapshots are only a means to create it. */
+/** The ID of a backup is abbreviated as in `covey backup list`. Its snapshots are only a means to create it. */
 function savedDataLines({ backup, snapshots }: Outcome): string[] {
   if (!backup) return snapshots.map((name) => `saved snapshot ${sanitizeLine(name)}`);
   const size = backup.bytes > 0 ? ` (${formatSize(backup.bytes)})` : '';

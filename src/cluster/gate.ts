@@ -149,7 +149,7 @@ export function createRecordGate(
       logger.error(
         { app: unpublished.app },
         'Using the last known record of the app because its record in Consul is missing or outdated. ' +
-          'Run `covey records` to resolve the conflict.',
+          'Run `covey cluster records` to resolve the conflict.',
       );
   }
 

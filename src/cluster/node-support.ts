@@ -85,7 +85,7 @@ export function assertSupportedByAllNodes(
       'refused',
       `The version of covey on ${unknown.map(({ member }) => member.name).join(', ')} is unknown, and every node must support ${feature}.`,
       {
-        hint: 'If a node has just started, try again. Otherwise start it, or remove it from the cluster. Run `covey nodes` to list the nodes.',
+        hint: 'If a node has just started, try again. Otherwise start it, or remove it from the cluster. Run `covey node list` to list the nodes.',
       },
     );
 }
@@ -96,6 +96,6 @@ export function assertSupportedByAllNodes(
  * @throws CoveyError `refused`, naming the nodes
  */
 export function assertSettingsSupported(nodes: readonly ReportedPeer[], records: AppRecords): void {
-  const meanwhile = 'Until then, use `covey deploy REPO BRANCH` or `covey push`.';
+  const meanwhile = 'Until then, use `covey app deploy REPO BRANCH` or `covey app push`.';
   assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
 }

@@ -64,7 +64,7 @@ export function assertRecordReadable({ unreadable }: AppRecords, app: string): v
 
 export function appNotFoundError(app: string): CoveyError {
   return new CoveyError('not-found', `There is no app ${app}.`, {
-    hint: 'Run `covey apps` to list the apps.',
+    hint: 'Run `covey app list` to list the apps.',
   });
 }
 
@@ -82,13 +82,13 @@ export function findAppByRepo(records: AppRecords, source: { repo: string; branc
     throw new CoveyError(
       'not-found',
       `${identity.name} is no longer deployed from ${identity.repoUrl} (${identity.branch}).`,
-      { hint: `Run \`covey source ${identity.name}\` to see its current source.` },
+      { hint: `Run \`covey app source ${identity.name}\` to see its current source.` },
     );
   throw new CoveyError(
     'not-found',
     `There is no app ${identity.name} (${identity.repoUrl}, ${identity.branch}).`,
     {
-      hint: 'Run `covey apps` to list the apps.',
+      hint: 'Run `covey app list` to list the apps.',
     },
   );
 }
@@ -104,4 +104,6 @@ export function existingAppsOf(records: AppRecords): ExistingApp[] {
 }
 
 export const nodeNotFoundError = (node: string): CoveyError =>
-  new CoveyError('not-found', `There is no node ${node}.`, { hint: 'Run `covey nodes` to list the nodes.' });
+  new CoveyError('not-found', `There is no node ${node}.`, {
+    hint: 'Run `covey node list` to list the nodes.',
+  });

@@ -30,20 +30,20 @@ export function unprotectedWritesFix(app: string, { paths, replaced }: ReleaseWr
   const protectable = paths.filter((path) => !replaced.includes(path));
   return joinSentences([
     ...(protectable.length > 0
-      ? [`To protect the data, run \`covey data add ${app} ${protectable.map(shellQuote).join(' ')}\`.`]
+      ? [`To protect the data, run \`covey volume add ${app} ${protectable.map(shellQuote).join(' ')}\`.`]
       : []),
     ...(replaced.length > 0
       ? [
-          `The app has replaced ${replaced.join(', ')} by a file that covey cannot copy while the app runs. To store it in its volume again, run \`covey snapshot ${app} --stop\`. If this recurs, configure the app to use a directory that has no code.`,
+          `The app has replaced ${replaced.join(', ')} by a file that covey cannot copy while the app runs. To store it in its volume again, run \`covey snapshot create ${app} --stop\`. If this recurs, configure the app to use a directory that has no code.`,
         ]
       : []),
-    `If the files are disposable, run \`covey data ignore ${app} ${paths.map(shellQuote).join(' ')}\`.`,
+    `If the files are disposable, run \`covey volume ignore ${app} ${paths.map(shellQuote).join(' ')}\`.`,
   ]);
 }
 
 /** The same for an app without settings. */
 export const adoptionFix = (app: string, { paths }: ReleaseWrites): string =>
-  `To protect the data, run \`covey adopt ${app} ${paths.map((path) => `--data ${shellQuote(path)}`).join(' ')}\`.`;
+  `To protect the data, run \`covey app adopt ${app} ${paths.map((path) => `--data ${shellQuote(path)}`).join(' ')}\`.`;
 
 export const unprotectedWritesMessage = (app: string, { paths }: ReleaseWrites): string =>
   `${app} has written to ${paths.join(', ')} in its release directory. That data is not protected, and the app would continue without it.`;

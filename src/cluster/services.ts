@@ -181,7 +181,7 @@ export function assertQuorumWithoutMaster(
   throw new CoveyError(
     'refused',
     `The operation would stop the member of ${atRisk.service} on ${app.record.master}, and only ${atRisk.well} of ${atRisk.members} members are healthy.`,
-    { hint: `Run \`covey app ${app.name}\` to find the unhealthy member, and repair it first.` },
+    { hint: `Run \`covey app show ${app.name}\` to find the unhealthy member, and repair it first.` },
   );
 }
 
@@ -190,7 +190,7 @@ export function quorumProblems(app: ExistingRecord, nodes: readonly NodeStatus[]
   const { name } = app;
   const rows = balancedRows(app, nodes);
   return quorumRows(app, rows).flatMap(({ service, members, well, needed }) => {
-    const fix = `Run \`covey app ${name}\` to see the state of each member.`;
+    const fix = `Run \`covey app show ${name}\` to see the state of each member.`;
     const problem = (reason: StatusReason, message: string) =>
       statusProblem(reason, {
         app: name,

@@ -1,6 +1,6 @@
 import { CoveyError } from '../lib/errors.ts';
 
-/** The settings that `covey config` stores for the whole cluster, without those that have a name. */
+/** The settings that `covey cluster config` stores for the whole cluster, without those that have a name. */
 export const CLUSTER_SETTING_KEYS: readonly string[] = [
   ...['email', 'ca', 'caRoot', 'nameServers'].map((name) => `acme.${name}`),
   'baseDomain',

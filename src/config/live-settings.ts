@@ -4,7 +4,7 @@ import type { Config } from './schema.ts';
 export type LiveSettingGroup = 'acme' | 'edge' | 'login' | 'webhooks';
 
 /**
- * The groups of settings that `covey config` changes while the peer runs, with this node's overrides.
+ * The groups of settings that `covey cluster config` changes while the peer runs, with this node's overrides.
  * The same groups of `Config` contain only the node's own values.
  */
 export type LiveSettings = { readonly [Group in LiveSettingGroup]: Watched<Config[Group]> };

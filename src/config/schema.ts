@@ -52,7 +52,7 @@ export const configSchema = settingsGroup({
   /** Network interface whose first address is used if `address` is not set. */
   interface: textSetting('the name of a network interface').optional(),
   /**
-   * IPv4 and IPv6 addresses at which clients reach the node, for the records of `covey dns`. If the
+   * IPv4 and IPv6 addresses at which clients reach the node, for the records of `covey cluster dns`. If the
    * list is empty, the node's address in the cluster is used.
    */
   publicAddresses: addressesSetting().prefault([]),
@@ -165,7 +165,7 @@ export const configSchema = settingsGroup({
    */
   caddyStorage: pathSetting().default('/data/caddy'),
   /**
-   * Name of the Consul container, which `covey leave` removes. The container does not have to
+   * Name of the Consul container, which `covey node leave` removes. The container does not have to
    * exist.
    */
   consulContainer: nameSetting().default('covey-consul'),

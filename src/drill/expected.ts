@@ -36,7 +36,7 @@ export function deriveExpectedResponse(
   }
   if (status >= 500) {
     throw new CoveyError('refused', `Cannot start the drill: ${url} already returns status ${status}.`, {
-      hint: 'Run `covey app APP` to check that the app is healthy, or choose another page with `--path`.',
+      hint: 'Run `covey app show APP` to check that the app is healthy, or choose another page with `--path`.',
     });
   }
   if (text !== undefined) {

@@ -367,6 +367,6 @@ function lightStepsAfter(steps: readonly Step[], id: string): string[] {
 
 export function lockLostError(app: string): CoveyError {
   return new CoveyError('conflict', `The operation lost its lock on ${app}.`, {
-    hint: 'Run `covey history` to see the outcome. The next peer that acquires the lock undoes or finishes the operation.',
+    hint: 'Run `covey app history` to see the outcome. The next peer that acquires the lock undoes or finishes the operation.',
   });
 }

@@ -104,6 +104,6 @@ export function unreadableRepositoryError(name: string, thrown: unknown): CoveyE
   if (error.code !== 'failed' && error.code !== 'timeout') return error;
   return new CoveyError('unavailable', `Cannot read ${name}: ${error.message}`, {
     cause: error,
-    hint: 'Check the URL, and `git.key` and `git.knownHosts` in `covey config list`.',
+    hint: 'Check the URL, and `git.key` and `git.knownHosts` in `covey cluster config list`.',
   });
 }

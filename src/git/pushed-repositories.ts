@@ -274,13 +274,13 @@ const tooLarge = (maxBytes: number) =>
     'refused',
     `The pushed branch and its history exceed the limit of ${maxBytes / 1_000_000} MB.`,
     {
-      hint: 'Store large files in a volume, or deploy from a git server with `covey deploy URL BRANCH`.',
+      hint: 'Store large files in a volume, or deploy from a git server with `covey app deploy URL BRANCH`.',
     },
   );
 
 const notContained = (commit: string) =>
   new CoveyError('refused', `The branch does not contain the previously pushed commit ${commit}.`, {
-    hint: 'Merge that commit first, or run `covey push --force` to overwrite the previously pushed commits.',
+    hint: 'Merge that commit first, or run `covey app push --force` to overwrite the previously pushed commits.',
   });
 
 /** Moves pack files. Git uses a pack as soon as its index exists, so the index is moved last. */

@@ -75,7 +75,7 @@ function malformed(error: z.ZodError): CoveyError {
     'invalid',
     `Received a malformed gossip message: ${z.prettifyError(error).replaceAll('\n', ' ')}`,
     {
-      hint: 'Run `covey nodes` to check that both nodes run the same version of covey.',
+      hint: 'Run `covey node list` to check that both nodes run the same version of covey.',
     },
   );
 }

@@ -61,7 +61,7 @@ export interface Feature {
   jobs?: () => readonly JobKind[];
   /** Background tasks, by their name in the log. A task that throws is restarted. */
   tasks?: Record<string, (signal: AbortSignal) => Promise<unknown>>;
-  /** Checks that only `covey doctor` runs. */
+  /** Checks that only `covey node doctor` runs. */
   checks?: readonly Check[];
   /** Checks that also run once a minute, and whose findings appear in `covey status`. */
   periodicChecks?: readonly Check[];

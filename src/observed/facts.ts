@@ -149,7 +149,7 @@ const savedFact = z.object({
   count: z.number(),
 });
 
-/** An error or warning of a periodic `covey doctor` check. */
+/** An error or warning of a periodic `covey node doctor` check. */
 const findingFact = z.object({
   check: z.string(),
   state: z.string(),

@@ -4,7 +4,7 @@ import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { ifExists, writeNewFile } from '../lib/files.ts';
 import { redactText } from '../lib/redact.ts';
 
-/** `covey doctor` reads this file when the peer on its node is unreachable. */
+/** `covey node doctor` reads this file when the peer on its node is unreachable. */
 const fileIn = (stateDir: string) => join(stateDir, 'start-failure.json');
 
 /** Stores why the peer could not start. Never throws, so that the original error is reported. */

@@ -33,13 +33,13 @@ export function chooseNodes(
   needs: AppNeeds = NO_NEEDS,
 ): ChosenNodes {
   if (request.noSlave && request.slave)
-    throw new CoveyError('invalid', '`--slave` and `--no-slave` cannot be used together.', {
+    throw new CoveyError('invalid', '`--replica` and `--no-replica` cannot be used together.', {
       hint: 'Remove one of them.',
     });
   const master = request.master || current?.master || chooseFirstMaster(request, nodes, needs);
   if (request.slave === master)
     throw new CoveyError('invalid', `${master} cannot be both the master and the slave.`, {
-      hint: 'Specify two different nodes with `--master` and `--slave`.',
+      hint: 'Specify two different nodes with `--master` and `--replica`.',
     });
   const withSlave = (slave: string) => ({ master, slave, warnings: [] });
   if (request.slave || request.noSlave) return withSlave(request.slave);
@@ -223,6 +223,6 @@ function noReplicaWarning(app: string, master: string, reason: string): Problem 
   return createWarning('no-replica-node', {
     node: master,
     message: `${app} has no replica, so its data is only on ${master}: ${reason}.`,
-    fix: `When another node is available, covey adds the replica. If automatic rebuilds are off, run \`covey move ${app} --to ${master} --slave NODE\`.`,
+    fix: `When another node is available, covey adds the replica. If automatic rebuilds are off, run \`covey move ${app} --to ${master} --replica NODE\`.`,
   });
 }

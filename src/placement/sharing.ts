@@ -109,7 +109,7 @@ export const divergingPartnersOf = (app: SharingApp, apps: readonly SharingApp[]
 
 /** Returns the command that gives an app these nodes. An app without a slave stays without one. */
 export function joinCommand(app: SharingApp, { master, slave }: AppNodes): string {
-  const slaveFlag = app.slave && slave ? ` --slave ${slave}` : '';
+  const slaveFlag = app.slave && slave ? ` --replica ${slave}` : '';
   return `covey move ${shellQuote(app.name)} --to ${master}${slaveFlag} --same-commit`;
 }
 

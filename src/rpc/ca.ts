@@ -136,7 +136,7 @@ export async function readCa(
   if (certText === undefined || keyText === undefined) {
     const missing = certText === undefined ? 'ca.pem' : 'ca.key';
     throw new CoveyError('not-found', `There is no CA in ${dir}: ${missing} is missing.`, {
-      hint: `Check the directory, or run \`covey ca init --dir ${shellQuote(dir)}\` to create a CA.`,
+      hint: `Check the directory, or run \`covey cluster ca init --dir ${shellQuote(dir)}\` to create a CA.`,
     });
   }
   let cert: x509.X509Certificate;
@@ -162,11 +162,11 @@ export async function readCa(
   }
   if (!matches)
     throw new CoveyError('invalid', `ca.key does not match ca.pem in ${dir}.`, {
-      hint: 'Restore both files from the same backup, or create a new CA in another directory with `covey ca init --dir DIR` and reissue all certificates.',
+      hint: 'Restore both files from the same backup, or create a new CA in another directory with `covey cluster ca init --dir DIR` and reissue all certificates.',
     });
   if (cert.notAfter <= now) {
     const hint =
-      'Create a new CA in another directory with `covey ca init --dir DIR`, then reissue the certificates of all nodes and operators.';
+      'Create a new CA in another directory with `covey cluster ca init --dir DIR`, then reissue the certificates of all nodes and operators.';
     throw new CoveyError('invalid', `The CA in ${dir} expired on ${cert.notAfter.toISOString()}.`, { hint });
   }
   return { cert, key };

@@ -33,7 +33,7 @@ export const DEFAULT_DIAL_TIMES: DialTimes = {
   keepaliveTimeout: 5_000,
 };
 
-/** gRPC's default of 4 MiB is too small for `covey render` with a few thousand apps. */
+/** gRPC's default of 4 MiB is too small for `covey debug render` with a few thousand apps. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 /** Returns `host:port`, with brackets around an IPv6 address. */

@@ -67,7 +67,7 @@ export async function addressOf(node: string, address: PeerDirectory['address'])
   const found = await address(node);
   if (found !== undefined) return found;
   throw new CoveyError('not-found', `No node is named ${node}.`, {
-    hint: 'Run `covey nodes` to list the nodes.',
+    hint: 'Run `covey node list` to list the nodes.',
   });
 }
 

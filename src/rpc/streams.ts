@@ -48,7 +48,7 @@ export async function openPeerStream(
     target.name === undefined ? formatPeerTarget(target) : `${target.name} (${formatPeerTarget(target)})`;
   if (tls === undefined) {
     throw new CoveyError('refused', `Cannot open a data stream to ${where} without TLS certificates.`, {
-      hint: 'Transfers between nodes require TLS. Issue certificates with `covey ca issue NODE --dir DIR --out DIR`, and set `tls.enabled`.',
+      hint: 'Transfers between nodes require TLS. Issue certificates with `covey cluster ca issue NODE --dir DIR --out DIR`, and set `tls.enabled`.',
     });
   }
   if (signal?.aborted) throw abortError(signal, `Connecting to ${where}`);

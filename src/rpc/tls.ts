@@ -53,7 +53,7 @@ export interface TlsPaths {
 }
 
 const REISSUE_HINT =
-  'Renew the certificates of all nodes with `covey ca renew`, as shown in docs/guides/access.md, "Renew certificates". To issue only a new one, run `covey ca issue NAME --dir DIR --out DIR`.';
+  'Renew the certificates of all nodes with `covey cluster ca renew`, as shown in docs/guides/access.md, "Renew certificates". To issue only a new one, run `covey cluster ca issue NAME --dir DIR --out DIR`.';
 
 /**
  * Loads the CA certificate and this process's certificate and key, and checks that they match and

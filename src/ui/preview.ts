@@ -14,13 +14,13 @@ interface StreamingCalls extends Pick<ClusterCalls, 'call'> {
 const requestSchema = z.object({
   app: z.string(),
   branch: z.string(),
-  /** As in `covey preview --for`. */
+  /** As in `covey app preview --for`. */
   lifetime: z.string(),
   data: z.boolean(),
   access: z.enum(['sign-in', 'public']),
 });
 
-/** Runs `covey preview` as one operation: it yields the progress of the deploy, then of the copy. */
+/** Runs `covey app preview` as one operation: it yields the progress of the deploy, then of the copy. */
 export async function* runPreviewOperation(
   calls: StreamingCalls,
   request: object,

@@ -44,7 +44,7 @@ export async function copyWithNested(
         'conflict',
         `Cannot copy ${source}: its nested subvolumes keep moving during the copy.`,
         {
-          hint: 'Try again with the app stopped. `covey snapshot APP --stop` stops it only while the snapshot is taken.',
+          hint: 'Try again with the app stopped. `covey snapshot create APP --stop` stops it only while the snapshot is taken.',
         },
       );
     }

@@ -174,7 +174,7 @@ export function assertSnapshotName(name: string): SnapshotName {
     throw new CoveyError(
       'invalid',
       `${JSON.stringify(name)} is not a snapshot name of the form VOLUME@DATE.`,
-      { hint: 'Run `covey snapshots APP` to list the snapshots of an app.' },
+      { hint: 'Run `covey snapshot list APP` to list the snapshots of an app.' },
     );
   assertVolumeName(parsed.volume);
   if (name.includes('/') || hasControlCharacter(name) || Buffer.byteLength(name) > 255) {

@@ -192,7 +192,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     const source = volumePath(volume);
     if (!(await subvolumeExists(source)))
       throw new CoveyError('not-found', `Volume ${volume} is missing from the volume store of this node.`, {
-        hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore APP`.',
+        hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey snapshot restore APP`.',
       });
     return source;
   }
@@ -261,7 +261,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
     const source = snapshotPath(name);
     if (assertSnapshotName(name).kind === 'part' || !(await isSubvolume(source)))
       throw new CoveyError('not-found', `Snapshot ${name} does not exist in ${snapshotsDir}.`, {
-        hint: 'Run `covey snapshots APP` to list the snapshots on each node.',
+        hint: 'Run `covey snapshot list APP` to list the snapshots on each node.',
       });
     return name;
   }
@@ -383,7 +383,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
           const renamed = `${to}${name.slice(volume.length)}`;
           if (await subvolumeExists(snapshotPath(renamed)))
             throw new CoveyError('conflict', `Cannot rename snapshot ${name}: ${renamed} already exists.`, {
-              hint: 'Delete one of the two with `covey snapshot delete`.',
+              hint: 'Delete one of the two with `covey snapshot remove`.',
             });
           await rename(snapshotPath(name), snapshotPath(renamed));
         }

@@ -84,5 +84,7 @@ function closedPortFix(closed: readonly DomainPort[]): string {
   const numbers = [...new Set(closed.map(({ port }) => port))].join(' and ');
   const firewall = `Allow TCP ${numbers} from all addresses in the provider's firewall or security group, and in the server's own firewall.`;
   const silent = closed.find(({ node, fromNode }) => node !== '' && fromNode !== 'open');
-  return silent ? `${firewall} If no firewall blocks it, run \`covey doctor ${silent.node}\`.` : firewall;
+  return silent
+    ? `${firewall} If no firewall blocks it, run \`covey node doctor ${silent.node}\`.`
+    : firewall;
 }

@@ -275,7 +275,7 @@ function memberOf(name: string, nodes: readonly NodeSummary[]): NodeSummary {
   const member = nodes.find((each) => each.name === name);
   if (member) return member;
   throw new CoveyError('not-found', `There is no node ${name}.`, {
-    hint: 'Run `covey nodes` to list the nodes.',
+    hint: 'Run `covey node list` to list the nodes.',
   });
 }
 
@@ -321,7 +321,7 @@ export function assertQuorumSurvives(
     );
     if (atRisk === undefined) continue;
     const { service, members, well: healthy } = atRisk;
-    const hint = `Run \`covey app ${name}\` to find the unhealthy members, and fix them first.`;
+    const hint = `Run \`covey app show ${name}\` to find the unhealthy members, and fix them first.`;
     if (healthy === 1)
       throw new CoveyError(
         'refused',
@@ -338,6 +338,6 @@ export function assertQuorumSurvives(
 
 function noTargetError(): CoveyError {
   return new CoveyError('refused', 'No other node is available to run the apps.', {
-    hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable. A witness receives no apps.',
+    hint: 'Run `covey node list` and check that another node is alive and that its peer is reachable. A witness receives no apps.',
   });
 }

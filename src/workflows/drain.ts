@@ -53,7 +53,10 @@ export async function* prepareDrain(
       isAboutCordon: true,
     };
   }
-  yield { message: `${node} is cordoned until you run \`covey uncordon ${node}\`.`, isAboutCordon: true };
+  yield {
+    message: `${node} is cordoned until you run \`covey node uncordon ${node}\`.`,
+    isAboutCordon: true,
+  };
   yield* withdrawTraffic(calls, { node, waits }, signal);
 }
 
@@ -116,7 +119,7 @@ export async function* runDrain(
   }
 }
 
-/** The request of the web UI. The fields correspond to the options of `covey drain`. */
+/** The request of the web UI. The fields correspond to the options of `covey node drain`. */
 const drainRequestSchema = z.object({
   node: z.string().min(1),
   to: z.string().default(''),

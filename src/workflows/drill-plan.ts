@@ -91,7 +91,7 @@ function chooseTarget({ name, master, slave }: AppSummary, liveNodes: readonly N
   const chosen = others.find((each) => each.name === slave) ?? byLoad[0];
   if (chosen) return chosen.name;
   throw new CoveyError('refused', `Cannot move ${name}: no other node is available.`, {
-    hint: 'Run `covey nodes` to check the nodes, or use `--redeploy-only` to skip the move.',
+    hint: 'Run `covey node list` to check the nodes, or use `--redeploy-only` to skip the move.',
   });
 }
 
@@ -99,7 +99,7 @@ function validateTarget(to: string, { name, master }: AppSummary, nodes: readonl
   const member = nodes.find((each) => each.name === to);
   if (!member)
     throw new CoveyError('not-found', `There is no node ${to}.`, {
-      hint: 'Run `covey nodes` to list the nodes.',
+      hint: 'Run `covey node list` to list the nodes.',
     });
   if (member.state !== 'alive') {
     throw new CoveyError('refused', `${to} is not alive: its state in Consul is "${member.state}".`, {
@@ -132,7 +132,7 @@ export function drillSitesOf(app: App, path: string | undefined): DrillSite[] {
   for (const site of sites) assertPublicSite(app, site);
   if (!app.maintenance) return sites;
   throw new CoveyError('refused', `${app.name} is in maintenance.`, {
-    hint: `Run \`covey maintenance off ${app.name}\` first.`,
+    hint: `Run \`covey app maintenance off ${app.name}\` first.`,
   });
 }
 
@@ -142,7 +142,7 @@ function assertPublicSite({ name, protections = [] }: App, site: DrillSite): voi
   if (findProtectionRule(protections, site.host, path) === undefined) return;
   const message = `Cannot run a drill on ${drillSiteUrl(site)}: the site is protected, so the requests would not reach ${name}.`;
   throw new CoveyError('refused', message, {
-    hint: `Choose a public path with \`covey drill ${name} --path PATH\`, or make the site public with \`covey domain unprotect ${name}\`.`,
+    hint: `Choose a public path with \`covey debug drill ${name} --path PATH\`, or make the site public with \`covey domain unprotect ${name}\`.`,
   });
 }
 

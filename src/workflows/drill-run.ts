@@ -113,13 +113,13 @@ export async function moveBackAfterDrill(
 ): Promise<CoveyError> {
   const { name, master, slave } = app;
   if (!phases.some(({ phase, state }) => phase !== 'redeploy' && state !== 'planned')) return failure;
-  // `--no-slave` would end the rebuilds of an app that is only waiting for a replica.
-  const moveCommand = `covey move ${name} --to ${master}${slave && ` --slave ${slave}`} --same-commit`;
+  // `--no-replica` would end the rebuilds of an app that is only waiting for a replica.
+  const moveCommand = `covey move ${name} --to ${master}${slave && ` --replica ${slave}`} --same-commit`;
   // The undo of the aborted operation will finish after this command has exited.
   if (driver.signal.aborted)
     return withHint(
       failure,
-      `Run \`covey app ${name}\`. If the app is not on ${master}, run \`${moveCommand}\`.`,
+      `Run \`covey app show ${name}\`. If the app is not on ${master}, run \`${moveCommand}\`.`,
     );
   try {
     if ((await driver.master()) === master) return failure;

@@ -109,7 +109,7 @@ export async function planDrillOperation(
   return { plan, drill, app, targets: drillTargetsOf(drill, sites, nodes) };
 }
 
-/** Runs a drill like `covey drill`, and yields its progress and request statistics every second. */
+/** Runs a drill like `covey debug drill`, and yields its progress and request statistics every second. */
 export async function* runDrillOperation(
   calls: ClusterCalls,
   request: object,

@@ -74,7 +74,7 @@ async function copyData(calls: PreviewCalls, from: string, to: string, wait: boo
       `Preview ${to} is running, but copying the data of ${from} failed: ${message}`,
       {
         cause,
-        hint: `Run \`covey migrate ${from} ${to}\` to copy the data.`,
+        hint: `Run \`covey app migrate ${from} ${to}\` to copy the data.`,
       },
     );
   }

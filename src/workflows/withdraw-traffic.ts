@@ -34,7 +34,7 @@ export async function* withdrawTraffic(
   while (waits && reply.pending.length > 0) {
     if (clock.now() >= deadline)
       throw new CoveyError('timeout', joinSentences([...reply.pending, 'No app was moved.']), {
-        hint: `Fix the cause, or run \`covey drain ${node} --no-dns-wait\`. To cancel the drain, run \`covey uncordon ${node}\`.`,
+        hint: `Fix the cause, or run \`covey node drain ${node} --no-dns-wait\`. To cancel the drain, run \`covey node uncordon ${node}\`.`,
       });
     await clock.sleep(POLL_MS, signal);
     reply = await request();

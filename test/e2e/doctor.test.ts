@@ -9,13 +9,14 @@ interface Finding {
   hint: string;
 }
 
-/** Runs `covey doctor` on a node and returns its findings and exit status. */
+/** Runs `covey node doctor` on a node and returns its findings and exit status. */
 async function runDoctor(
   node: string,
   ...args: string[]
 ): Promise<{ exitCode: number; findings: Finding[] }> {
   const { exitCode, stdout, stderr } = await covey(node, 'doctor', ...args, '--json');
-  if (stdout === '') throw new Error(`covey doctor on ${node} exited with status ${exitCode}: ${stderr}`);
+  if (stdout === '')
+    throw new Error(`covey node doctor on ${node} exited with status ${exitCode}: ${stderr}`);
   return { exitCode, findings: (JSON.parse(stdout) as { findings: Finding[] }).findings };
 }
 

@@ -50,7 +50,7 @@ export async function waitForAllNodes(): Promise<void> {
     );
 }
 
-/** Runs `covey drill` on a node. `onLine` receives each line of its progress. */
+/** Runs `covey debug drill` on a node. `onLine` receives each line of its progress. */
 export async function drill(
   app: PublishedApp,
   node: NodeName,

@@ -14,7 +14,7 @@ export interface FaultApp {
   remove(): Promise<void>;
 }
 
-/** Deploys an app with `covey deploy`. It has one service, and each move runs its update.sh. */
+/** Deploys an app with `covey app deploy`. It has one service, and each move runs its update.sh. */
 export async function deployFaultApp(repo: string): Promise<FaultApp> {
   const host = `${repo}.lab`;
   const app = await publish(repo, { compose: composeFile(host), files: { 'update.sh': 'exit 0\n' } });

@@ -234,7 +234,7 @@ export async function createFleetApp(name: string, hasFailover: boolean) {
     /**
      * Searches for every row acknowledged so far. Rows replaced by a restore, a failover or an undo
      * must be in a snapshot, and are counted in `aside`. All other rows must be in the app.
-     * @param wasRestored whether `covey restore` succeeded. A restore of Consul can erase that
+     * @param wasRestored whether `covey snapshot restore` succeeded. A restore of Consul can erase that
      * operation from the history in `done`.
      */
     checkRows: async (

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { deployFaultApp } from './fault-apps.ts';
 import { type FaultName, movingApp, type StepName } from './moves.ts';
 
-/** The matrix for `covey deploy`: a fault of each participant, around the stop step. */
+/** The matrix for `covey app deploy`: a fault of each participant, around the stop step. */
 const CASES: [StepName, FaultName][] = [
   ['send-first@old', 'the disk of the new master is full'],
   ['stop@old', 'the peer of the old master dies'],

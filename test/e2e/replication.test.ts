@@ -48,7 +48,7 @@ const postNote = async (node: NodeName, text: string) =>
 const notesOn = (node: NodeName) =>
   must(node, 'sh', '-c', `cat "$(ls -d ${STORE}/snapshots/${volume}@* | sort | tail -n 1)/notes"`);
 
-/** Returns the volume's entry in `covey volumes`, run on a node. */
+/** Returns the volume's entry in `covey volume list`, run on a node. */
 async function volumeRow(node: NodeName): Promise<Record<string, unknown>> {
   const { stdout } = await covey(node, 'volumes', app.name, '--json');
   const [first] = (JSON.parse(stdout) as { volumes: Record<string, unknown>[] }).volumes;

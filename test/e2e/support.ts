@@ -104,7 +104,7 @@ export async function mustAll(node: string, ...commands: string[]): Promise<stri
 export const covey = (node: string, ...args: string[]): Promise<RunResult> =>
   lab.exec(node, ['covey', ...args]);
 
-/** Runs `covey deploy` for the branch `master`. Throws if the deploy fails. */
+/** Runs `covey app deploy` for the branch `master`. Throws if the deploy fails. */
 export async function deploy(node: string, url: string, ...options: string[]): Promise<RunResult> {
   const result = await covey(node, 'deploy', url, 'master', ...options);
   if (result.exitCode !== 0)

@@ -54,7 +54,7 @@ beforeAll(async () => {
   await postNote('node3', HOST, 'one');
   await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
   // The next write must fall between the first replication, right after the move, and the second,
-  // an hour later. `covey volumes` cannot tell the first one from the transfer of the move.
+  // an hour later. `covey volume list` cannot tell the first one from the transfer of the move.
   await eventually(
     async () => JSON.parse(await must('node2', 'cat', '/var/lib/covey/replication.json')),
     (states) => states[`${app.project}_data`]?.node1?.equalAt > 0,

@@ -66,7 +66,7 @@ afterAll(async () => {
   await destroy(app.http);
 });
 
-/** Waits until `covey watch` has printed a matching event and the webhook has received it. */
+/** Waits until `covey cluster watch` has printed a matching event and the webhook has received it. */
 async function expectEvent(kind: string, fields: Partial<Occurrence>, timeoutMs: number): Promise<void> {
   const matches = (each: Occurrence) =>
     each.kind === kind &&

@@ -125,7 +125,7 @@ describe('two fresh machines', () => {
       await machines.on(name, 'sed', '-i', '/^CONSUL=/d', '/etc/covey/node.env');
       await machines.on(name, '/opt/covey/node/install.sh', '--start');
     }
-    // The installer restarts the peers, and `covey doctor` prints no JSON until one is ready.
+    // The installer restarts the peers, and `covey node doctor` prints no JSON until one is ready.
     await expect.poll(consulAccessStates, { timeout: 60_000, interval: 200 }).toEqual(['warning', 'warning']);
     const statuses: number[] = [];
     const closing = new AbortController();
@@ -151,7 +151,7 @@ describe('two fresh machines', () => {
 
   it.each([
     [['init', 'root@server2'], 'home', 'Cannot set up root@server2 as a node'],
-    [['init', 'root@server2'], 'home', 'Add the machine with `covey cluster add root@NODE`'],
+    [['init', 'root@server2'], 'home', 'Add the machine with `covey node add root@NODE`'],
     [['add', 'root@server2', '--name', 'server1'], 'home', "a node's name and address cannot change"],
     [['init', 'root@server1'], 'elsewhere', 'belongs to another cluster as server1'],
     [['add', 'root@server1'], 'elsewhere', 'was not created from this machine'],

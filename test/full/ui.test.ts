@@ -81,7 +81,7 @@ const greeting = () => fetchPage('node3', HOST, '/');
 
 async function restartPeer(): Promise<void> {
   await must('node1', 'docker', 'restart', 'covey-peer');
-  // `covey app` alone would succeed too early, because it falls back to another node's peer.
+  // `covey app show` alone would succeed too early, because it falls back to another node's peer.
   await waitForPeer('node1');
   await eventually(
     () => runOn('node1', ['covey', 'app', APP]),

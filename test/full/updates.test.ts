@@ -63,7 +63,7 @@ async function lastOperation(): Promise<string> {
 }
 
 /**
- * Runs `covey update` while clients send requests through every node, and checks that none fails.
+ * Runs `covey app update` while clients send requests through every node, and checks that none fails.
  */
 async function update() {
   const traffic = startTraffic(HOST, '/release');

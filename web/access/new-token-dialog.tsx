@@ -42,6 +42,7 @@ export function NewTokenDialog({ users, onClose }: { users: readonly User[]; onC
       description={t('Anyone who has the token has the permissions of its user.')}
       isIncomplete={!user || error !== undefined}
       command={[
+        'user',
         'token',
         'add',
         user || 'USER',

@@ -133,7 +133,7 @@ function RevokeDialog({ token: { id, user, note }, onClose }: { token: Token; on
       subject={id}
       isDanger
       description={t('All nodes reject this token immediately. You cannot undo this.')}
-      command={['token', 'remove', id]}
+      command={['user', 'token', 'remove', id]}
       onSubmit={() => callApi('RemoveToken', { id })}
       onClose={onClose}
     >

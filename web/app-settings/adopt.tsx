@@ -40,7 +40,7 @@ export function AdoptNotice({ app }: { app: App }) {
 
 function AdoptDialog({ app, onClose }: AppDialogProps) {
   const [acceptDefaults, setAcceptDefaults] = useState(false);
-  const command = ['adopt', app.name, ...(acceptDefaults ? ['--yes'] : [])];
+  const command = ['app', 'adopt', app.name, ...(acceptDefaults ? ['--yes'] : [])];
   return (
     <OperationDialog
       title={t('Adopt')}

@@ -44,7 +44,7 @@ function RenameDialog({ app, defaultDomain, onClose }: AppDialogProps & { defaul
   const [newName, setNewName] = useState('');
   const [newDomain, setNewDomain] = useState(false);
   const error = appNameError(newName, useUi().cluster.apps);
-  const command = ['rename', app.name, newName, ...(newDomain ? ['--new-domain'] : [])];
+  const command = ['app', 'rename', app.name, newName, ...(newDomain ? ['--new-domain'] : [])];
   // The page of the old name disappears during the operation.
   const showSteps = (id: string) => {
     location.hash = operationLinkOf(newName, id);

@@ -83,7 +83,9 @@ function FollowDialog({ app, onSaved, onClose }: AppDialogProps & { onSaved: (re
   const [webhook, setWebhook] = useState(false);
   const [notBetween, previewLifetime] = [changeOf(hours, storedHours), changeOf(lifetime, storedLifetime)];
   const command = [
+    'app',
     'follow',
+    'on',
     app.name,
     ...(notBetween ? ['--not-between', notBetween, '--zone', zone] : []),
     ...optionalFlag('--preview', previewLifetime),

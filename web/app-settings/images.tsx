@@ -34,7 +34,7 @@ export function ImagesCard({ app, outdated }: { app: App; outdated: readonly App
       call: {
         method: 'Deploy',
         request: { repo: app.repo, branch: app.branch, sameCommit: true, newestImages: true },
-        command: ['update', app.name],
+        command: ['app', 'update', app.name],
       },
     });
   const images = data?.images ?? outdated;

@@ -121,8 +121,8 @@ function FailoverDialog({ app, settings, onClose }: AppDialogProps & { settings:
     request: { app: app.name, failover: switchOf(isOn), rebuild: switchOf(rebuild), after, maxAge },
     command: [
       'failover',
-      app.name,
       switchOf(isOn),
+      app.name,
       rebuild ? '--rebuild' : '--no-rebuild',
       ...optionalFlag('--after', after),
       ...optionalFlag('--max-age', maxAge),

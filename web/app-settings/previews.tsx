@@ -69,7 +69,16 @@ function PreviewDialog({ app, onClose }: AppDialogProps) {
   const call = {
     method: 'Preview',
     request: { app: app.name, branch, lifetime, data, access },
-    command: ['preview', app.name, branch, '--for', lifetime, `--${access}`, ...(data ? [] : ['--no-data'])],
+    command: [
+      'app',
+      'preview',
+      app.name,
+      branch,
+      '--for',
+      lifetime,
+      `--${access}`,
+      ...(data ? [] : ['--no-data']),
+    ],
   };
   return (
     <OperationDialog

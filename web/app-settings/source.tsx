@@ -65,6 +65,7 @@ function SourceDialog({ app, settings, onClose }: SourceProps & AppDialogProps) 
   const current = codeSourceOf(app);
   const isComplete = repo && !current ? branch : repo || branch || path;
   const command = [
+    'app',
     'source',
     app.name,
     ...(repo ? [withoutCredentials(repo)] : []),

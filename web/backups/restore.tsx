@@ -38,7 +38,7 @@ function useRestoreOptions(backup: Backup) {
   const at = new Date(backup.at).toISOString();
   return {
     request: { fromBackup: true, at, master },
-    flags: ['--from-backup', '--at', at, '--master', master],
+    flags: ['--at', at, '--master', master],
     nodeField: (
       <SelectField
         label={t('Node')}
@@ -61,7 +61,11 @@ function RecreateDialog({ backup, onClose }: Props) {
         'Deploys the app again from the backup of {}, with its data and secrets.',
         formatDateTime(backup.at),
       )}
-      call={{ method: 'Restore', request: { app, ...request }, command: ['restore', app, ...flags] }}
+      call={{
+        method: 'Restore',
+        request: { app, ...request },
+        command: ['backup', 'restore', app, ...flags],
+      }}
       onClose={onClose}
     >
       {nodeField}
@@ -83,7 +87,7 @@ function CopyDialog({ backup, onClose }: Props) {
   const call = {
     method: 'RestoreInto',
     request: { app, source, ...request },
-    command: ['restore', app, '--from', source, ...flags],
+    command: ['backup', 'restore', app, '--from', source, ...flags],
   };
   return (
     <OperationDialog

@@ -1,6 +1,6 @@
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../src/generated/covey/v1/BackupStoreReply.ts';
 
-/** The option of `covey backup-store` for each field of the form, and the format of its value. */
+/** The option of `covey backup store` for each field of the form, and the format of its value. */
 const FIELDS = {
   every: { option: '--every', format: /^(off|[1-9]\d{0,5}[smhd])$/i },
   prove: { option: '--verify', format: /^(off|[1-9]\d{0,5}[smhd])$/i },
@@ -41,7 +41,8 @@ export function buildScheduleChange(before: ScheduleForm, form: ScheduleForm) {
   return {
     request: Object.fromEntries([...changed].map((field) => [field, values[field]])),
     command: [
-      'backup-store',
+      'backup',
+      'store',
       ...[...changed].flatMap((field) => [FIELDS[field].option, String(values[field])]),
     ],
   };

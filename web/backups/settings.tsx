@@ -62,7 +62,7 @@ export function BackupSettings({ store }: { store: BackupStoreReply }) {
         <p class="muted">
           <InlineCode
             text={t(
-              'Users, tokens, secrets and records have their own backup. An admin restores it with `covey restore --consul --from-backup`.',
+              'Users, tokens, secrets and records have their own backup. An admin restores it with `covey backup restore --consul`.',
             )}
           />
         </p>
@@ -76,7 +76,7 @@ export function BackupSettings({ store }: { store: BackupStoreReply }) {
             'Stops all backups, and deletes the password and the credentials from the cluster. The existing backups stay in the store, and cannot be read without the password.',
           )}
           submitLabel={t('Remove')}
-          command={['backup-store', 'off']}
+          command={['backup', 'store', '--remove']}
           onSubmit={() => callApi('SetBackupStore', { url: 'off' })}
           onClose={onClose}
         />
@@ -87,7 +87,7 @@ export function BackupSettings({ store }: { store: BackupStoreReply }) {
           title={t('Back up the cluster data')}
           description={t('Copies the users, tokens, secrets and records to the backup store.')}
           submitLabel={t('Back up now')}
-          command={['backup', '--consul']}
+          command={['backup', 'create', '--consul']}
           onSubmit={backUpCluster}
           onClose={onClose}
         />

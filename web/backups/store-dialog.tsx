@@ -48,7 +48,7 @@ export function StoreDialog({ currentUrl, onClose }: { currentUrl: string; onClo
       description={t(
         'covey tests the store before it saves the setting, and creates a restic repository if there is none.',
       )}
-      command={['backup-store', isUrlValid ? url : 'URL', ...options]}
+      command={['backup', 'store', isUrlValid ? url : 'URL', ...options]}
       submitLabel={t('Test and save')}
       isIncomplete={!isUrlValid || password.length < MIN_PASSWORD_LENGTH || password !== repeated}
       onSubmit={save}

@@ -20,7 +20,7 @@ export const VerifyDialog = ({ app, onClose }: { app: string; onClose: () => voi
       'Restores the backup into an isolated copy of the app, waits until the copy responds, and removes it. The app is not affected.',
     )}
     submitLabel={t('Verify')}
-    call={{ method: 'ProveBackup', request: { app }, command: ['verify', app] }}
+    call={{ method: 'ProveBackup', request: { app }, command: ['backup', 'verify', app] }}
     onClose={onClose}
   />
 );

@@ -51,7 +51,7 @@ export function DeleteSnapshotsDialog({
       description={t(
         'Deletes these snapshots on every node. They may be the only copy of their data. You cannot undo this.',
       )}
-      command={['snapshot', 'delete', ...words]}
+      command={['snapshot', 'remove', ...words]}
       submitLabel={t('Delete')}
       isLoading={plan.isLoading}
       isIncomplete={snapshots.length === 0}

@@ -45,7 +45,11 @@ export function CertificateProblem({
   const [dialog, open] = useDialogSlot();
   const title = t('Retry the order');
   const confirm = () =>
-    open(FormDialog, { title, command: ['certificates', app, '--retry'], onSubmit: () => retryOrders(app) });
+    open(FormDialog, {
+      title,
+      command: ['domain', 'certificates', app, '--retry'],
+      onSubmit: () => retryOrders(app),
+    });
   return (
     <>
       <Alert

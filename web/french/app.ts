@@ -120,8 +120,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
     'Remplace les volumes de cette application par des copies des volumes de même nom de l’application source, qui reste en service. Les données actuelles sont conservées dans un instantané de sécurité.',
   'Redeploys the app, moves it to another node and moves it back, while sending requests to its site. A chart shows failed requests and wait times.':
     'Redéploie l’application, la déplace vers un autre nœud puis la ramène, tout en envoyant des requêtes à son site. Un graphique montre les échecs et les temps d’attente.',
-  'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey drain --same-commit.':
-    'Déplace une à une les applications de ce nœud, si possible vers le nœud qui héberge leur réplique. Chacune conserve son commit actuel, comme avec covey drain --same-commit.',
+  'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey node drain --same-commit.':
+    'Déplace une à une les applications de ce nœud, si possible vers le nœud qui héberge leur réplique. Chacune conserve son commit actuel, comme avec covey node drain --same-commit.',
   'Lets covey choose this node for apps and replicas again, and restores its traffic. No app is moved back.':
     'Autorise de nouveau covey à choisir ce nœud pour les applications et les répliques, et rétablit son trafic. Aucune application n’y est ramenée.',
   'Clients can reach the app again.': 'Les clients peuvent de nouveau accéder à l’application.',

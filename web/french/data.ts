@@ -57,8 +57,8 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'Cluster data': 'Données du cluster',
   'Back up': 'Sauvegarder',
   'Back up the cluster data': 'Sauvegarder les données du cluster',
-  'Users, tokens, secrets and records have their own backup. An admin restores it with `covey restore --consul --from-backup`.':
-    'Les utilisateurs, jetons, secrets et enregistrements ont leur propre sauvegarde. Un administrateur la restaure avec `covey restore --consul --from-backup`.',
+  'Users, tokens, secrets and records have their own backup. An admin restores it with `covey backup restore --consul`.':
+    'Les utilisateurs, jetons, secrets et enregistrements ont leur propre sauvegarde. Un administrateur la restaure avec `covey backup restore --consul`.',
   'Copies the users, tokens, secrets and records to the backup store.':
     'Copie les utilisateurs, jetons, secrets et enregistrements dans le dépôt de sauvegarde.',
   'The cluster data is backed up.': 'Les données du cluster sont sauvegardées.',

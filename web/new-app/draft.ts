@@ -115,7 +115,7 @@ function placementOptions(draft: AppDraft, defaults: SourceDefaults) {
     fields: { master, slave, noSlave, failover: draft.failover ? '' : 'off' },
     flags: [
       ...optionalFlag('--master', master),
-      ...(noSlave ? ['--no-slave'] : optionalFlag('--slave', slave)),
+      ...(noSlave ? ['--no-replica'] : optionalFlag('--replica', slave)),
       ...(draft.failover ? [] : ['--no-failover']),
     ],
   };

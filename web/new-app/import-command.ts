@@ -6,7 +6,7 @@ export const EMPTY_IMPORT = { server: '', directory: '', name: '', domain: '', u
 /** `[USER@]HOST[:PORT]`. */
 export const SSH_SERVER = /^(\w[\w.-]*@)?(\w[\w.-]*|\[[\da-f:]+\])(:\d{1,5})?$/i;
 
-/** Returns the arguments of `covey import`, with placeholders for the missing parts. */
+/** Returns the arguments of `covey app import`, with placeholders for the missing parts. */
 export function importCommandOf({
   server,
   directory,

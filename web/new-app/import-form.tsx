@@ -8,7 +8,7 @@ import { appNameError } from './app-name.ts';
 import { EMPTY_IMPORT, importCommandOf, SSH_SERVER } from './import-command.ts';
 import { useDraft } from './use-draft.ts';
 
-/** Builds the `covey import` command. A browser cannot run it, because it needs the user's SSH keys. */
+/** Builds the `covey app import` command. A browser cannot run it, because it needs the user's SSH keys. */
 export function ImportForm() {
   const { cluster } = useUi();
   const [fields, set] = useDraft('import', EMPTY_IMPORT);

@@ -60,7 +60,7 @@ function CordonDialog({ node: { name }, onClose }: DialogProps) {
       description={t(
         'covey stops choosing this node for new apps and replicas. The node keeps its apps, replicas and traffic, and apps still fail over to it.',
       )}
-      command={['cordon', name]}
+      command={['node', 'cordon', name]}
       onSubmit={cordon}
       onClose={onClose}
     />
@@ -81,7 +81,7 @@ function RemoveNodeDialog({ node: { name, masters, slaves }, onClose }: DialogPr
       description={t(
         'Removes a permanently lost node from the cluster. Make sure that the machine stays off, or it will rejoin as an empty node.',
       )}
-      command={['remove', name]}
+      command={['node', 'remove', name]}
       isDanger
       isIncomplete={isInUse}
       confirmation={isInUse ? undefined : name}

@@ -31,7 +31,7 @@ export function AddNodeDialog({ onClose }: { onClose: () => void }) {
         value={isWitness}
         onChange={setIsWitness}
       />
-      <Command command={['cluster', 'add', host.includes('@') ? host : `root@${host}`, ...options]} />
+      <Command command={['node', 'add', host.includes('@') ? host : `root@${host}`, ...options]} />
     </Dialog>
   );
 }

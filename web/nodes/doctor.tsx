@@ -39,7 +39,7 @@ const COLUMNS: readonly Column<Finding>[] = [
   },
 ];
 
-/** Runs the checks of `covey doctor` on a node. */
+/** Runs the checks of `covey node doctor` on a node. */
 export function NodeDoctor({ node: { name } }: { node: Node }) {
   const doctor = useFetchedOnce((signal) => callApi<DoctorReply>('Doctor', { node: name }, signal), name);
   return (
@@ -53,7 +53,7 @@ export function NodeDoctor({ node: { name } }: { node: Node }) {
       }
     >
       <Loaded fetched={doctor}>{({ findings }) => <Findings findings={findings} />}</Loaded>
-      <Command command={['doctor', name]} />
+      <Command command={['node', 'doctor', name]} />
     </Section>
   );
 }

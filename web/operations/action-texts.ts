@@ -89,7 +89,7 @@ export function describeAction(action: UiAction): string | undefined {
       );
     case 'drain':
       return t(
-        'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey drain --same-commit.',
+        'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey node drain --same-commit.',
       );
     case 'uncordon':
       return t(

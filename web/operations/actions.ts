@@ -86,27 +86,27 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
   const { master, slave, source, data, replicas } = fields;
   if (action.kind === 'drain') {
     const { node } = action;
-    const command = ['drain', node, '--same-commit', ...(replicas ? ['--replicas'] : [])];
+    const command = ['node', 'drain', node, '--same-commit', ...(replicas ? ['--replicas'] : [])];
     return { method: 'Drain', request: { node, replicas }, command };
   }
   if (action.kind === 'uncordon')
     return {
       method: 'Cordon',
       request: { node: action.node, cordon: 'none' },
-      command: ['uncordon', action.node],
+      command: ['node', 'uncordon', action.node],
     };
   const { app } = action;
   const origin = { repo: app.repo, branch: app.branch };
   switch (action.kind) {
     case 'again':
-      return { method: 'Deploy', request: origin, command: ['deploy', app.repo, app.branch] };
+      return { method: 'Deploy', request: origin, command: ['app', 'deploy', app.repo, app.branch] };
     case 'replica':
       return buildActionCall({ kind: 'move', app }, fields);
     case 'redeploy':
       return {
         method: 'Deploy',
         request: { ...origin, sameCommit: true },
-        command: ['deploy', app.repo, app.branch, '--same-commit'],
+        command: ['app', 'deploy', app.repo, app.branch, '--same-commit'],
       };
     case 'move':
       if (!master || master === slave) return undefined;
@@ -118,7 +118,7 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
           command:
             master === app.slave && !slave
               ? ['failover', 'now', app.name]
-              : ['move', app.name, '--to', master, ...(slave ? ['--slave', slave] : []), '--from-replica'],
+              : ['move', app.name, '--to', master, ...(slave ? ['--replica', slave] : []), '--from-replica'],
         };
       return {
         method: 'Deploy',
@@ -131,8 +131,8 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
         },
         command: [
           ...['move', app.name, '--to', master, '--same-commit'],
-          ...(slave ? ['--slave', slave] : []),
-          ...(app.slave && !slave ? ['--no-slave'] : []),
+          ...(slave ? ['--replica', slave] : []),
+          ...(app.slave && !slave ? ['--no-replica'] : []),
         ],
       };
     case 'migrate':
@@ -140,10 +140,10 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
       return {
         method: 'Migrate',
         request: { source: { name: source }, target: { name: app.name } },
-        command: ['migrate', source, app.name],
+        command: ['app', 'migrate', source, app.name],
       };
     case 'drill':
-      return { method: 'Drill', request: { app: app.name }, command: ['drill', app.name] };
+      return { method: 'Drill', request: { app: app.name }, command: ['debug', 'drill', app.name] };
     case 'stop':
     case 'start':
     case 'restart': {
@@ -152,25 +152,25 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
       return { method, request: { app: app.name, services }, command: [action.kind, app.name, ...services] };
     }
     case 'snapshot':
-      return { method: 'Snapshot', request: { app: app.name }, command: ['snapshot', app.name] };
+      return { method: 'Snapshot', request: { app: app.name }, command: ['snapshot', 'create', app.name] };
     case 'back-up':
-      return { method: 'Backup', request: { app: app.name }, command: ['backup', app.name] };
+      return { method: 'Backup', request: { app: app.name }, command: ['backup', 'create', app.name] };
     case 'maintenance':
       return {
         method: 'Maintenance',
         request: { app: app.name, on: !app.maintenance },
-        command: ['maintenance', app.maintenance ? 'off' : 'on', app.name],
+        command: ['app', 'maintenance', app.maintenance ? 'off' : 'on', app.name],
       };
     case 'follow': {
       const off = Boolean(app.following);
       return {
         method: 'Follow',
         request: { app: app.name, off },
-        command: ['follow', app.name, ...(off ? ['--off'] : [])],
+        command: ['app', 'follow', off ? 'off' : 'on', app.name],
       };
     }
     case 'destroy':
-      return { method: 'Destroy', request: origin, command: ['destroy', app.name] };
+      return { method: 'Destroy', request: origin, command: ['app', 'destroy', app.name] };
     case 'rollback': {
       const to = action.release.deployId;
       const only = { all: {}, code: { codeOnly: true }, data: { dataOnly: true } }[data];
@@ -186,7 +186,7 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
       return {
         method: 'Restore',
         request: { app: app.name, fromBackup: true, at },
-        command: ['restore', app.name, '--from-backup', '--at', at],
+        command: ['backup', 'restore', app.name, '--at', at],
       };
     }
     case 'restore': {
@@ -194,7 +194,7 @@ export function buildActionCall(action: UiAction, fields: ActionFields): ActionC
       return {
         method: 'Restore',
         request: { app: app.name, snapshots: names },
-        command: ['restore', app.name, ...names.flatMap((name) => ['--snapshot', name])],
+        command: ['snapshot', 'restore', app.name, ...names.flatMap((name) => ['--snapshot', name])],
       };
     }
   }

@@ -8,7 +8,7 @@ import { appLinkOf, linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { UiAction } from '../operations/actions.ts';
 
-/** The checks of `covey doctor` that fail if a node's disk is full. */
+/** The checks of `covey node doctor` that fail if a node's disk is full. */
 const DISK_CHECKS = ['store space', 'host disk'];
 
 /** Returns the action that can fix a problem, or undefined if the web UI has none. */

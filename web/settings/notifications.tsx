@@ -104,7 +104,7 @@ function TestDialog({ onClose }: { onClose: () => void }) {
       title={t('Send a test message')}
       submitLabel={t('Send')}
       description={t('Each selected node sends one message to every receiver.')}
-      command={['test-notification', ...(node ? [node] : [])]}
+      command={['debug', 'test-notification', ...(node ? [node] : [])]}
       onSubmit={send}
       onClose={onClose}
     >

@@ -51,7 +51,7 @@ export function ReceiverDialog({
       submitLabel={t('Save')}
       description={t('covey encrypts these fields, and shows only the host afterwards.')}
       isIncomplete={!name || nameError !== undefined || !isReceiverUrl(form)}
-      command={['config', 'set', `webhooks.${name || 'NAME'}`, '--file', 'receiver.yml']}
+      command={['cluster', 'config', 'set', `webhooks.${name || 'NAME'}`, '--file', 'receiver.yml']}
       onSubmit={() => save({ set: { [`webhooks.${name}`]: serializeReceiver(form) } })}
       onClose={onClose}
     >

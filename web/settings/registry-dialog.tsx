@@ -33,7 +33,7 @@ export function RegistryDialog({
         'The nodes use this login to pull private images. It replaces an earlier login for the same registry.',
       )}
       isIncomplete={!host || !user || !password || Boolean(hostError || userError)}
-      command={['config', 'set', `registry.${host || 'HOST'}`, '--user', user || 'USER']}
+      command={['cluster', 'config', 'set', `registry.${host || 'HOST'}`, '--user', user || 'USER']}
       onSubmit={() => save({ set: { [`registry.${host}`]: `${user}:${password}` } })}
       onClose={onClose}
     >

@@ -84,7 +84,7 @@ export function UnsetDialog({ title, setting: { key, secret }, save, onClose }: 
           ? t('Deletes this secret from the cluster. You cannot undo this.')
           : t('Removes the value from the cluster, so that the default applies.')
       }
-      command={['config', 'unset', key]}
+      command={['cluster', 'config', 'remove', key]}
       onSubmit={() => save({ unset: [key] })}
       onClose={onClose}
     >

@@ -90,7 +90,7 @@ function ManagedDns({ zones, nodes }: DnsReply) {
     return (
       <Empty icon={Globe} title={t('covey manages no DNS zone.')}>
         {isAdmin && (
-          <Command command="covey dns set example.com --provider cloudflare --name '*.apps.example.com' < dns.env" />
+          <Command command="covey cluster dns set example.com --provider cloudflare --name '*.apps.example.com' < dns.env" />
         )}
       </Empty>
     );
@@ -124,7 +124,7 @@ function FloatingIp({ addresses, holder, standby, device, hook, by }: FloatingIp
   if (addresses.length === 0)
     return (
       <Empty icon={Network} title={t('The cluster has no floating IP.')}>
-        {isAdmin && <Command command={['floating-ip', 'set', '192.0.2.10']} />}
+        {isAdmin && <Command command={['cluster', 'floating-ip', 'set', '192.0.2.10']} />}
       </Empty>
     );
   return (

@@ -38,5 +38,5 @@ export function configSetCommand(
     .filter((each) => each !== input && !each.secret)
     .map(({ key, value }) => `${key}=${value}`);
   const file = input && describeSetting(input.key).isMultiline ? ['--file', 'FILE'] : [];
-  return ['config', 'set', ...pairs, ...(input ? [input.key] : []), ...file];
+  return ['cluster', 'config', 'set', ...pairs, ...(input ? [input.key] : []), ...file];
 }

@@ -106,7 +106,7 @@ function TokenForm({ isPrimary }: { isPrimary: boolean }) {
         label={t('Your token')}
         hint={rich(
           'An admin of the cluster can create a token for you: {}',
-          <code class="nowrap">covey token add NAME</code>,
+          <code class="nowrap">covey user token add NAME</code>,
         )}
       >
         {(attributes) => (

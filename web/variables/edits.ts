@@ -50,7 +50,7 @@ export const variableChangesOf = (edits: readonly VariableEdit[]) => ({
 export function variablesCall(app: string, edits: readonly VariableEdit[]): OperationCall {
   const variables = variableChangesOf(edits);
   const set = [...namesOf(edits, 'set'), ...variables.generate.flatMap((name) => ['--generate', name])];
-  const command = Object.entries({ set, unset: variables.unset })
+  const command = Object.entries({ set, remove: variables.unset })
     .filter(([, names]) => names.length > 0)
     .map(([verb, names]) => ['covey', 'env', verb, app, ...names].map(shellQuote).join(' '))
     .join(' && ');

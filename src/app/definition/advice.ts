@@ -134,7 +134,7 @@ export function unusedSettingWarnings(extension: CoveyExtension): Problem[] {
     createWarning('setting-unused', {
       subject: 'x-covey',
       message: `Only \`covey up\` applies these keys of \`x-covey\`: ${keys.map((key) => `\`${key}\``).join(', ')}.`,
-      fix: 'Deploy a new app with `covey up`, or convert an existing one with `covey adopt APP`.',
+      fix: 'Deploy a new app with `covey up`, or convert an existing one with `covey app adopt APP`.',
     }),
   ];
 }

@@ -23,7 +23,7 @@ export function changedCredentialWarnings(config: ComposeConfig, before: unknown
     return createWarning('variables-differ', {
       subject: service,
       message: `This release changes ${changed.join(', ')} of service ${service}. An existing database ignores that and keeps its users and passwords, so clients with the new values cannot log in.`,
-      fix: `Make the same change in the database, for example with \`covey exec APP --service ${service} -- sh\` and \`ALTER USER\`, or deploy the earlier values again.`,
+      fix: `Make the same change in the database, for example with \`covey exec APP ${service} -- sh\` and \`ALTER USER\`, or deploy the earlier values again.`,
     });
   });
 }

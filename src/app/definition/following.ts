@@ -61,8 +61,8 @@ interface RecordFields {
 
 /**
  * Returns the follow state that the compose file declares, which runs as the user who last deployed
- * the app. Returns undefined if the app does not follow its branch. A setting made with `covey
- * follow` takes precedence.
+ * the app. Returns undefined if the app does not follow its branch. A setting made with
+ * `covey app follow` takes precedence.
  */
 export function declaredFollow(
   before: Follow | undefined,

@@ -158,7 +158,7 @@ export function failoverWarnings(
   const schedules = schedulesOf(volumes);
   const needsSlave = createWarning('failover-no-slave', {
     message: 'Automatic failover is not possible, because the app has no slave.',
-    fix: 'Deploy with `--slave NODE`.',
+    fix: 'Deploy with `--replica NODE`.',
   });
   const slaveWarnings = slave === null ? [needsSlave] : [];
   const volumeWarnings = volumes.flatMap(({ full: volume, replicated, labels }) => {

@@ -55,7 +55,7 @@ function nameDifferences(project: ChangedProject): SummaryDifference[] {
       'container-name',
       servicesWhere(project, (now, { container_name: name }) => name && now.container_name !== name),
       (list) => `The \`container_name\` of ${list} is only a host name.`,
-      `For \`docker\` commands, get the real name from \`covey app ${context.app}\`.`,
+      `For \`docker\` commands, get the real name from \`covey app show ${context.app}\`.`,
     ),
     ...differenceFor(
       'volume-name',
@@ -233,7 +233,7 @@ function runtimeDifferences(project: ChangedProject): SummaryDifference[] {
       'docker-api',
       servicesWhere(project, ({ volumes }) => volumes?.some(({ source }) => isDockerSocket(source))),
       (list) => `Docker's API shows ${list} pinned image names, and covey's labels and links.`,
-      `Update images with \`covey update ${context.app}\`.`,
+      `Update images with \`covey app update ${context.app}\`.`,
     ),
     ...forProject(context.owner !== undefined, {
       id: 'tenant-limits',

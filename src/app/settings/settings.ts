@@ -70,7 +70,7 @@ const variablesSchema = z.looseObject({
 export type VariablesReference = z.output<typeof variablesSchema>;
 
 /**
- * The settings of an app that `covey up` created or `covey adopt` converted. They are a field of
+ * The settings of an app that `covey up` created or `covey app adopt` converted. They are a field of
  * the record, so each release and each backup has its own copy.
  */
 export const appSettingsSchema = z.looseObject({
@@ -103,10 +103,10 @@ export const appSettingsSchema = z.looseObject({
    */
   finds_data_files: z.boolean().optional(),
   variables: variablesSchema.optional(),
-  /** True if `covey adopt` converted the app. Its volumes then keep the names that they had. */
+  /** True if `covey app adopt` converted the app. Its volumes then keep the names that they had. */
   adopted: z.boolean().optional(),
   /**
-   * True after a rollback to a release from before `covey adopt`. The data stays in its volumes, and
+   * True after a rollback to a release from before `covey app adopt`. The data stays in its volumes, and
    * everything else is as in an app without settings.
    */
   data_only: z.boolean().optional(),

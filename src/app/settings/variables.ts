@@ -139,7 +139,7 @@ function assertWithinLimits(variables: readonly AppVariable[]): void {
   const bytesOf = (value: unknown) => Buffer.byteLength(JSON.stringify(value));
   const refuse = (message: string) =>
     new CoveyError('invalid', message, {
-      hint: 'Remove unused variables from the env files, or with `covey env unset APP NAME`.',
+      hint: 'Remove unused variables from the env files, or with `covey env remove APP NAME`.',
     });
   if (variables.length > MAX_VARIABLES)
     throw refuse(`The app would have ${variables.length} variables, and the limit is ${MAX_VARIABLES}.`);

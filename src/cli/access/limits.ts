@@ -24,7 +24,7 @@ export function addLimitOptions(command: Command): Command {
     .optionsGroup('Tenant limits:')
     .option(
       '--repo <pattern>',
-      'allow deploys from these repositories, such as "git.example.com/agency/*"; "covey:*" allows uploads with `covey up` and `covey push` (repeatable)',
+      'allow deploys from these repositories, such as "git.example.com/agency/*"; "covey:*" allows uploads with `covey up` and `covey app push` (repeatable)',
       collectRepeatedOption,
     )
     .option(

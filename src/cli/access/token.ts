@@ -16,17 +16,17 @@ Anyone who has the token has that user's permissions, unless the token is
 limited to deploying one app.
 
 Example:
-  covey token add agency --note CI --for 90d > token`;
+  covey user token add agency --note CI --for 90d > token`;
 
 const addHelp = `
-With \`--deploy\`, the token can run \`covey up\`, \`covey push\` and \`covey deploy\`
-for one existing app. It cannot destroy, restore, exec, read variables or change
-who has access. Deployed code can still read the app's data. Unless a tenant
-owns the app, that code can also become root on the node.
+With \`--deploy\`, the token can run \`covey up\`, \`covey app push\` and
+\`covey app deploy\` for one existing app. It cannot destroy, restore, exec, read
+variables or change who has access. Deployed code can still read the app's data.
+Unless a tenant owns the app, that code can also become root on the node.
 
 Examples:
-  covey token add anna --note laptop --for 90d > token
-  covey token add ci --deploy shop --for 90d > token`;
+  covey user token add anna --note laptop --for 90d > token
+  covey user token add ci --deploy shop --for 90d > token`;
 
 interface AddOptions {
   note?: string;
@@ -49,7 +49,7 @@ export function tokenCommand(): Command {
       // An unset shell variable must not result in an unlimited token.
       if (options.deploy === '')
         throw new CoveyError('invalid', '`--deploy` needs the name of an app.', {
-          hint: 'Run `covey apps` to list the apps.',
+          hint: 'Run `covey app list` to list the apps.',
         });
       await withPeer(subcommand, async (session) => {
         const deployApp = await resolveAppName(options.deploy ?? '', session);
@@ -64,7 +64,7 @@ export function tokenCommand(): Command {
   command
     .command('list')
     .description('list tokens, without their secret values')
-    .addHelpText('after', '\nExample:\n  covey token list agency')
+    .addHelpText('after', '\nExample:\n  covey user token list agency')
     .argument('[user]', 'user whose tokens to list (default: all users)')
     .action(async (user = '', _: object, subcommand: Command) => {
       await callAndPrint(subcommand, clusterMethods.Tokens, { user }, tokensText);
@@ -72,8 +72,8 @@ export function tokenCommand(): Command {
   command
     .command('remove')
     .description('revoke a token on all nodes immediately')
-    .addHelpText('after', '\nExample:\n  covey token remove 3f2a90c1d477')
-    .argument('<id>', 'ID of the token, as listed by `covey token list`')
+    .addHelpText('after', '\nExample:\n  covey user token remove 3f2a90c1d477')
+    .argument('<id>', 'ID of the token, as listed by `covey user token list`')
     .action(async (id: string, _: object, subcommand: Command) => {
       const text = `Revoked token ${id}.`;
       await callAndPrint(subcommand, clusterMethods.RemoveToken, { id }, () => text);

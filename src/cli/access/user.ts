@@ -39,9 +39,7 @@ Example:
   covey user set agency --apps 10 --disk none`;
 
 export function userCommand(): Command {
-  const command = new Command('user')
-    .description('manage users, roles and tenant limits')
-    .addHelpText('after', help);
+  const command = new Command('user').description('manage users and their tokens').addHelpText('after', help);
   addLimitOptions(
     command
       .command('add')

@@ -8,7 +8,7 @@ import { alignLabeledRows, limitRows } from './limits.ts';
 export function whoamiCommand(): Command {
   return new Command('whoami')
     .description('show your user name, role and limits')
-    .addHelpText('after', '\nExample:\n  covey whoami')
+    .addHelpText('after', '\nExample:\n  covey user whoami')
     .action(async (_: object, command: Command) => {
       await callAndPrint(command, clusterMethods.WhoAmI, {}, whoAmIText);
     });

@@ -102,7 +102,7 @@ function caddyModuleProblems(config: unknown, { customCaddy }: CheckOptions): st
 /** The problems with ports 80 and 443 and with variables, which `covey up` does not have. */
 const SOLVED_BY_UP = /reserved on every node|is missing a value|env file .* not found/;
 
-/** Whether a project that was checked for `covey deploy` has no routes written for covey. */
+/** Whether a project that was checked for `covey app deploy` has no routes written for covey. */
 export function isOrdinaryProject(result: ProjectCheckResult): boolean {
   const { mode, release, problems, warningDetails, caddyfiles } = result;
   if (mode === 'up' || caddyfiles.length > 0) return false;

@@ -38,7 +38,9 @@ export async function assertCurrentCompose(symptom: string, signal: AbortSignal)
   throw new CoveyError(
     'unavailable',
     `The local Docker Compose ${version} is older than version ${NODE_COMPOSE} on the nodes, and ${symptom}.`,
-    { hint: `Install Docker Compose ${NODE_COMPOSE} or later, or run \`covey deploy REPO BRANCH --plan\`.` },
+    {
+      hint: `Install Docker Compose ${NODE_COMPOSE} or later, or run \`covey app deploy REPO BRANCH --plan\`.`,
+    },
   );
 }
 

@@ -25,7 +25,7 @@ import { ignoredFilesWarning } from './ignored-files.ts';
 /** The result of `covey check`. With `--json`, it is printed unchanged. */
 export interface ProjectCheckResult extends Omit<ReleaseValidation, 'warnings'>, WarningFields {
   dir: string;
-  /** The command whose behavior was checked. `deploy` also stands for `covey push`. */
+  /** The command whose behavior was checked. `deploy` also stands for `covey app push`. */
   mode: 'up' | 'deploy';
   /** The app's name. In the mode `deploy`, only if the repository and the branch were specified. */
   name?: string;

@@ -75,12 +75,12 @@ function detailLines(result: ProjectCheckResult): string[] {
   ];
 }
 
-/** Returns the advice for a project that was checked for `covey deploy` but not written for it. */
+/** Returns the advice for a project that was checked for `covey app deploy` but not written for it. */
 export function upAdviceText(dir: string, cwd: string): string {
   const path = relative(cwd, dir);
   const argument = path === '' ? '' : ` ${shellQuote(/^[.-]/.test(path) ? dir : path)}`;
   return [
-    'This result applies to `covey push` and `covey deploy`. `covey up` serves the project at a domain,',
+    'This result applies to `covey app push` and `covey app deploy`. `covey up` serves the project at a domain,',
     'protects its data and stores its .env, without changes to its files. Check that, then deploy:',
     `  covey check${argument} --domain app.example.com`,
     `  covey up${argument} --domain app.example.com`,

@@ -15,7 +15,7 @@ command requires \`docker compose\` 2.20 or later, but no Docker Engine.
 
 With \`--up\`, with any flag that \`covey up\` also has, or with settings under
 \`x-covey\`, the result is that of a first \`covey up\`. Otherwise it is that of
-\`covey push\` and \`covey deploy\`.
+\`covey app push\` and \`covey app deploy\`.
 
 With \`--as tenant\`, limits that you do not specify are not enforced, and
 \`--domain\` means \`--allow-domain\` unless you also pass \`--up\`.

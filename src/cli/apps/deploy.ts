@@ -3,23 +3,23 @@ import { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
+import { PLAN_HELP, REQUEST_ID_HELP, replicaOption, WAIT_HELP } from '../options.ts';
 
 const help = `
 A failed deploy is undone. If \`--master\` differs from the current master, the
 app moves there with its replicated volumes. If you specify \`--master\` without
-\`--slave\`, the app has no slave afterwards, unless covey rebuilds its replica.
+\`--replica\`, the app has no slave afterwards, unless covey rebuilds its replica.
 
 A failover (takeover) with \`--from-replica\` loses the writes since the last
 replication.
 
 Examples:
-  covey deploy https://git.example.com/shop master --master node1 --slave node2
-  covey deploy https://git.example.com/shop master
-  covey deploy https://git.example.com/shop master --master node2 --from-replica`;
+  covey app deploy https://git.example.com/shop master --master node1 --replica node2
+  covey app deploy https://git.example.com/shop master
+  covey app deploy https://git.example.com/shop master --master node2 --from-replica`;
 
 /**
- * `covey deploy`. A failover from the replicas shows the age of the data and asks for confirmation.
+ * `covey app deploy`. A failover from the replicas shows the age of the data and asks for confirmation.
  */
 export function deployCommand(): Command {
   return new Command('deploy')
@@ -30,7 +30,7 @@ export function deployCommand(): Command {
       '--master <node>',
       'run the app on this node; required for a new app (default: its current master and slave)',
     )
-    .option('--slave <node>', 'replicate the volumes to this node')
+    .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node'))
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--update', "run the release's update.sh before starting the app")
     .option('--wait', WAIT_HELP)

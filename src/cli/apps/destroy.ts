@@ -9,12 +9,12 @@ import type { CliSession } from '../session.ts';
 
 const help = `
 covey saves the replicated volumes as safety snapshots, which stay until you run
-\`covey snapshot delete\`. Backups stay too. The data in all other volumes is
+\`covey snapshot remove\`. Backups stay too. The data in all other volumes is
 lost, and so is all data of a preview.
 
 Examples:
-  covey destroy shop
-  covey destroy ssh://git@git.example.com/shop.git master --yes`;
+  covey app destroy shop
+  covey app destroy ssh://git@git.example.com/shop.git master --yes`;
 
 export function destroyCommand(): Command {
   return new Command('destroy')

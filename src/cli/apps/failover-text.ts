@@ -43,6 +43,6 @@ function costLines(app: string, { intervalMs, unreplicated }: FailoverSettings):
       ? [`After a failover, the app runs WITHOUT the data in ${unreplicated.join(', ')}.`]
       : []),
     'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.',
-    `To opt out, run \`covey failover ${app} off\`.`,
+    `To opt out, run \`covey failover off ${app}\`.`,
   ];
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { Argument, Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { FailoverReply__Output as FailoverReply } from '../../generated/covey/v1/FailoverReply.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp, resolveAppName } from '../names/resolve.ts';
 import { runOperationCommand, runOperationOnPeer } from '../operate.ts';
@@ -12,20 +12,23 @@ import { showOperationProgress } from '../show-progress.ts';
 import { failoverTestLines } from './failover-test-text.ts';
 import { failoverLines } from './failover-text.ts';
 
-const help = `
-With \`on\`, the slave starts the app if the master is lost, and covey replaces a
-missing replica. A failover loses the writes since the last replication, and the
-app stops while its master reaches neither its slave nor a majority of the
-nodes. It takes effect in a cluster of three or more nodes. No container is
-restarted.
+const switchHelp = {
+  on: `
+The slave starts the app if the master is lost, and covey replaces a missing
+replica. A failover loses the writes since the last replication, and the app
+stops while its master reaches neither its slave nor a majority of the nodes.
+It takes effect in a cluster of three or more nodes. No container is restarted.
 
 Examples:
-  covey failover shop
-  covey failover shop on
-  covey failover shop on --after 1m --max-age 5m
-  covey failover shop off
-  covey failover test shop
-  covey failover now shop`;
+  covey failover on shop
+  covey failover on shop --after 1m --max-age 5m`,
+  off: `
+If the master is lost, the app is then down until you run
+\`covey failover now APP\`. No container is restarted.
+
+Example:
+  covey failover off shop`,
+};
 
 const testHelp = `
 The slave starts an isolated copy of the app from its newest replica, waits
@@ -57,11 +60,21 @@ interface Options {
   yes?: boolean;
 }
 
-export function failoverCommand(): Command {
-  return new Command('failover')
-    .description("show, configure, test or start an app's failover")
+export function showFailoverCommand(): Command {
+  return new Command('show')
+    .description("show an app's failover settings and its last test")
     .argument('<app>', APP_HELP)
-    .addArgument(new Argument('[state]', 'whether the app fails over automatically').choices(['on', 'off']))
+    .addOption(new Option('--wait').hideHelp()) // released, but without an effect
+    .addHelpText('after', '\nExample:\n  covey failover show shop')
+    .action((name: string, options: Options, command: Command) =>
+      showOrConfigure(name, undefined, options, command),
+    );
+}
+
+export function setFailoverCommand(state: 'on' | 'off'): Command {
+  return new Command(state)
+    .description(`turn an app's automatic failover ${state}`)
+    .argument('<app>', APP_HELP)
     .option(
       '--after <duration>',
       'fail over when the master has been lost for this long (default and minimum: 10s)',
@@ -74,73 +87,30 @@ export function failoverCommand(): Command {
     .option('--no-rebuild', 'leave the choice of a new slave to the operator')
     .option('--plan', PLAN_HELP)
     .option('--wait', WAIT_HELP)
-    .addHelpText('after', help)
-    .addCommand(
-      actionCommand('test', testFailover)
-        .description('start a copy of an app from its replica, check it, and remove it')
-        .option('--every <interval>', 'schedule a test at this interval, such as 7d, or `off`')
-        .addHelpText('after', testHelp),
-    )
-    .addCommand(
-      actionCommand('now', failOverNow)
-        .description('fail an app over to its slave, because its master is lost')
-        .option('--yes', 'skip the confirmation')
-        .option('--plan', PLAN_HELP)
-        .option('--wait', WAIT_HELP)
-        .addHelpText('after', nowHelp),
-    )
-    .action(showOrConfigure);
+    .addHelpText('after', switchHelp[state])
+    .action((name: string, options: Options, command: Command) =>
+      showOrConfigure(name, state, options, command),
+    );
 }
 
-/**
- * Returns a subcommand that takes an app. Its name is also a valid app name, so
- * `covey failover test` and `covey failover test on` still refer to an app named `test`.
- */
-function actionCommand(
-  word: string,
-  run: (app: string, options: Options, command: Command) => Promise<void>,
-): Command {
-  return new Command(word)
-    .usage('[options] <app>')
-    .argument('[app]', APP_HELP)
-    .action(async (name: string | undefined, own: Options, command: Command) => {
-      // The parent consumes the flags that it declares, even after the subcommand.
-      const options: Options = { ...command.parent?.opts(), ...own };
-      const reject = (allowed: readonly string[]) => {
-        const flags = [...command.options, ...(command.parent?.options ?? [])];
-        const given = flags.find(
-          (flag) => flag.attributeName() in options && !allowed.includes(flag.long ?? ''),
-        );
-        if (given) command.error(`error: unknown option '${given.long}'`);
-      };
-      const flagsOf = (owner: Command | null) => (owner?.options ?? []).map(({ long = '' }) => long);
-      const isState = name === 'on' || name === 'off';
-      if (name !== undefined && (!isState || (await isOnlyApp(name, word, command)))) {
-        reject(flagsOf(command));
-        return run(name, options, command);
-      }
-      if (name === undefined && !(await withPeer(command, (session) => findApp(word, session))))
-        command.error("error: missing required argument 'app'");
-      reject(flagsOf(command.parent));
-      return showOrConfigure(word, name, options, command);
-    });
+export function testFailoverCommand(): Command {
+  return new Command('test')
+    .description('start a copy of an app from its replica, check it, and remove it')
+    .argument('<app>', APP_HELP)
+    .option('--every <interval>', 'schedule a test at this interval, such as 7d, or `off`')
+    .addHelpText('after', testHelp)
+    .action(testFailover);
 }
 
-/** Returns whether an app has exactly this name, and `other` refers to no app. */
-const isOnlyApp = (name: string, other: string, command: Command): Promise<boolean> =>
-  withPeer(
-    command,
-    async (session) => !(await findApp(other, session)) && (await findApp(name, session)) === name,
-  );
-
-/** Returns the full name of the app that `typed` refers to, or undefined if there is none. */
-async function findApp(typed: string, session: CliSession): Promise<string | undefined> {
-  try {
-    return (await findDeployedApp(typed, session)).name;
-  } catch (thrown) {
-    if (asCoveyError(thrown).code !== 'not-found') throw thrown;
-    return undefined;
-  }
+export function failoverNowCommand(): Command {
+  return new Command('now')
+    .description('fail an app over to its slave, because its master is lost')
+    .argument('<app>', APP_HELP)
+    .option('--yes', 'skip the confirmation')
+    .option('--plan', PLAN_HELP)
+    .option('--wait', WAIT_HELP)
+    .addHelpText('after', nowHelp)
+    .action(failOverNow);
 }
 
 async function showOrConfigure(
@@ -150,8 +120,6 @@ async function showOrConfigure(
   command: Command,
 ): Promise<void> {
   const { after = '', maxAge = '', rebuild, plan = false, wait = false } = options;
-  if (state === undefined && (after || maxAge || rebuild !== undefined || plan))
-    command.error('error: these options require `on` or `off`');
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
     const app = await resolveAppName(name, session);
@@ -204,7 +172,7 @@ function failOverNow(name: string, options: Options, command: Command): Promise<
     const { name: app, repo, branch, master, slave } = await findDeployedApp(name, session);
     if (slave === '')
       throw new CoveyError('refused', `${app} cannot fail over, because it has no slave.`, {
-        hint: `If its master ${master} is lost, start that node, or run \`covey snapshots ${app}\` to look for a replica on another node.`,
+        hint: `If its master ${master} is lost, start that node, or run \`covey snapshot list ${app}\` to look for a replica on another node.`,
       });
     target = slave;
     const { wait = false } = options;

@@ -1,9 +1,9 @@
-import { Command } from 'commander';
+import { Argument, Command } from 'commander';
 import type { FollowReply__Output as FollowReply } from '../../generated/covey/v1/FollowReply.ts';
 import { readWarnings } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
-import { APP_HELP, addFormerOption } from '../options.ts';
+import { APP_HELP } from '../options.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 
 const help = `
@@ -12,14 +12,15 @@ commit of the branch. With \`--webhook\`, the git server notifies covey of each
 push.
 
 With \`--preview\`, each merge request that the webhook reports gets a preview
-with a copy of the app's data, as with \`covey preview\`. covey removes the
+with a copy of the app's data, as with \`covey app preview\`. covey removes the
 preview when it expires or when the request is closed or merged. Merge requests
 from forks get no preview.
 
 Examples:
-  covey follow shop
-  covey follow shop --not-between 08:00-18:00
-  covey follow shop --webhook --preview 7d`;
+  covey app follow on shop
+  covey app follow on shop --not-between 08:00-18:00
+  covey app follow on shop --webhook --preview 7d
+  covey app follow off shop`;
 
 interface Options {
   notBetween?: string;
@@ -28,13 +29,13 @@ interface Options {
   report?: string;
   reportOtherHost?: boolean;
   preview?: string;
-  off?: boolean;
   asDeclared?: boolean;
 }
 
 export function followCommand(): Command {
-  const definition = new Command('follow')
+  return new Command('follow')
     .description("deploy new commits of an app's branch automatically")
+    .addArgument(new Argument('<state>', 'whether to deploy new commits').choices(['on', 'off']))
     .argument('<app>', APP_HELP)
     .option(
       '--not-between <hours>',
@@ -54,11 +55,11 @@ export function followCommand(): Command {
       '--preview <time>',
       'create a preview with this lifetime, such as 7d, for each merge request; `none` disables previews',
     )
-    .option('--off', 'disable automatic deploys')
     .option('--as-declared', 'use the `x-covey.follow` settings from the compose file')
     .addHelpText('after', help)
-    .action(async (app: string, options: Options, command: Command) => {
-      const { notBetween = '', webhook = false, report = '', off = false, asDeclared = false } = options;
+    .action(async (state: 'on' | 'off', app: string, options: Options, command: Command) => {
+      const off = state === 'off';
+      const { notBetween = '', webhook = false, report = '', asDeclared = false } = options;
       const { preview: previewLifetime = '', reportOtherHost = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       const request = {
@@ -76,7 +77,6 @@ export function followCommand(): Command {
         isMessage: true,
       });
     });
-  return addFormerOption(definition, '--try', '--preview');
 }
 
 const disabledText = ({ app, branch }: FollowReply): string =>

@@ -50,7 +50,7 @@ export const ignoredFilesWarning = (files: readonly string[]): Problem =>
 
 /**
  * Returns `.env`, the compose files, and the existing files that those name. It searches their
- * text, because `covey push` does not need compose, and compose does not list these files.
+ * text, because `covey app push` does not need compose, and compose does not list these files.
  */
 async function composeInputs(dir: string): Promise<string[]> {
   const candidates = new Set(

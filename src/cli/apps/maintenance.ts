@@ -10,8 +10,8 @@ In maintenance mode, the app's sites respond with status 503 and the maintenance
 page. Its containers keep running.
 
 Examples:
-  covey maintenance on shop
-  covey maintenance off shop`;
+  covey app maintenance on shop
+  covey app maintenance off shop`;
 
 export function maintenanceCommand(): Command {
   return new Command('maintenance')

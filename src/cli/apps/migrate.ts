@@ -16,8 +16,8 @@ VOLUME@TIME@+before-migrate.
 Before the target starts, covey runs its post_migrate.sh and then its update.sh.
 
 Examples:
-  covey migrate shop_master shop_staging --plan
-  covey migrate https://git.example.com/shop#master shop_staging`;
+  covey app migrate shop_master shop_staging --plan
+  covey app migrate https://git.example.com/shop#master shop_staging`;
 
 export function migrateCommand(): Command {
   return new Command('migrate')

@@ -6,12 +6,12 @@ import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
+import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, replicaOption, WAIT_HELP } from '../options.ts';
 import type { CliSession } from '../session.ts';
 
 interface Options extends Omit<DeployRequest, 'slave'>, ConfirmationOptions {
   to: string;
-  /** False with --no-slave. */
+  /** False with --no-replica. */
   slave?: string | boolean;
 }
 
@@ -23,26 +23,26 @@ it is healthy on the new master.
 
 By default, the app keeps its slave. If you move the app to its slave, the old
 master becomes the slave. To change only the slave, pass the current master to
-\`--to\`, with \`--slave\` or \`--no-slave\`. That does not restart the app.
+\`--to\`, with \`--replica\` or \`--no-replica\`. That does not restart the app.
 
 If the master is lost, \`--from-replica\` fails over (takeover): the running
 commit starts from the replicas on the new master. This loses the writes since
-the last replication. Pass \`--slave\` to replicate to another node afterwards.
+the last replication. Pass \`--replica\` to replicate to another node afterwards.
 \`covey failover now\` is the short form for a failover to the slave.
 
 Examples:
   covey move shop --to node2 --plan
   covey move shop --to node2 --same-commit
-  covey move shop --to node3 --slave node1
-  covey move shop --to node2 --from-replica --slave node3`;
+  covey move shop --to node3 --replica node1
+  covey move shop --to node2 --from-replica --replica node3`;
 
 export function moveCommand(): Command {
   return new Command('move')
     .description('move an app and its data to another node')
     .argument('<app>', APP_HELP)
     .requiredOption('--to <node>', 'move the app to this node')
-    .option('--slave <node>', 'replicate the volumes to this node after the move')
-    .option('--no-slave', 'leave the app without a slave')
+    .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node after the move'))
+    .addOption(replicaOption('--no-replica', 'leave the app without a replica'))
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--from-replica', 'fail over from a lost master: start the app from the replicas on the new node')
     .option('--yes', 'skip the confirmation of `--from-replica` and of unprotected writes')
@@ -87,7 +87,7 @@ async function assertRepeated(
       return;
   }
   throw new CoveyError('invalid', `${app.name} is already on ${app.master}.`, {
-    hint: 'Choose another node with `--to`. To change only the slave, add `--slave NODE`.',
+    hint: 'Choose another node with `--to`. To change only the slave, add `--replica NODE`.',
   });
 }
 

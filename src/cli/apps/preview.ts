@@ -29,9 +29,9 @@ covey removes the preview and its data when it expires or its branch is deleted.
 To change its lifetime, run the command again for the same branch.
 
 Examples:
-  covey preview shop cart
-  covey preview shop feature/new-cart --name cart --for 2d
-  covey preview shop cart --password`;
+  covey app preview shop cart
+  covey app preview shop feature/new-cart --name cart --for 2d
+  covey app preview shop cart --password`;
 
 interface Options extends SiteAccessFlags {
   public?: boolean;
@@ -43,7 +43,7 @@ interface Options extends SiteAccessFlags {
   wait?: boolean;
 }
 
-/** `covey preview`: deploys the branch, follows it, and copies the app's data. */
+/** `covey app preview`: deploys the branch, follows it, and copies the app's data. */
 export function preview(): Command {
   return addSiteAccessFlags(new Command('preview'))
     .description('deploy a branch as a temporary copy of an app')
@@ -128,7 +128,7 @@ async function confirmProtection(
     printSiteLogin({ access: protection.method, password }, options, session);
   } else if (access !== '' && access !== 'public')
     throw new CoveyError('refused', `The preview ${name} is public, because the peer cannot protect sites.`, {
-      hint: `No data was copied. Run \`covey destroy ${name}\`, and finish the upgrade of the cluster.`,
+      hint: `No data was copied. Run \`covey app destroy ${name}\`, and finish the upgrade of the cluster.`,
     });
 }
 
@@ -147,6 +147,6 @@ async function printPreview(name: string, session: CliSession): Promise<void> {
   print(
     until
       ? `The preview and its data will be removed at ${formatUtcTime(until)}.`
-      : `The preview does not expire. Run \`covey destroy ${name}\` to remove it and its data.`,
+      : `The preview does not expire. Run \`covey app destroy ${name}\` to remove it and its data.`,
   );
 }

@@ -6,7 +6,7 @@ import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callPush, type PushResult } from '../../rpc/push-call.ts';
 import { runOperationCommand } from '../operate.ts';
-import { WAIT_HELP } from '../options.ts';
+import { replicaOption, WAIT_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { inspectLocalCheckout, type LocalCheckout } from './checkout.ts';
@@ -27,14 +27,14 @@ const MAX_LISTED_FILES = 5;
 const help = `
 Sends the branch's commits to the cluster, which stores them, and deploys the
 newest one. Uncommitted changes are not deployed. If you specify \`--master\`
-without \`--slave\`, the app has no slave afterwards, unless covey rebuilds its
+without \`--replica\`, the app has no slave afterwards, unless covey rebuilds its
 replica.
 
 Examples:
-  covey push --master node1 --slave node2
-  covey push`;
+  covey app push --master node1 --replica node2
+  covey app push`;
 
-/** `covey push`: sends the commits to the cluster, then deploys from the cluster's copy. */
+/** `covey app push`: sends the commits to the cluster, then deploys from the cluster's copy. */
 export function pushCommand(): Command {
   return new Command('push')
     .description('deploy the local git repository, without a git server')
@@ -42,7 +42,7 @@ export function pushCommand(): Command {
       '--master <node>',
       'run the app on this node; required for a new app (default: its current master and slave)',
     )
-    .option('--slave <node>', 'replicate the volumes to this node')
+    .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node'))
     .option(
       '--name <name>',
       "set the app's name (default: the name from the last push, or the repository's directory name)",

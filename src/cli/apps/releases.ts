@@ -9,7 +9,7 @@ const help = `
 The oldest release is listed first. Times are in UTC.
 
 Example:
-  covey releases shop`;
+  covey app releases shop`;
 
 export function releasesCommand(): Command {
   return new Command('releases')

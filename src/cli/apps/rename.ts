@@ -12,9 +12,9 @@ history stay with the app, and the old name becomes free.
 The app keeps its domains, including the default domain OLD-NAME.BASE.
 
 Examples:
-  covey rename shop store
-  covey rename shop store --new-domain
-  covey rename shop_master.1a2b3 shop --plan`;
+  covey app rename shop store
+  covey app rename shop store --new-domain
+  covey app rename shop_master.1a2b3 shop --plan`;
 
 export function renameCommand(): Command {
   return new Command('rename')

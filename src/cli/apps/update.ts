@@ -13,8 +13,8 @@ app's own images on the newest base images. Images pinned by digest do not
 change. If the app fails to start, the update is undone.
 
 Examples:
-  covey outdated shop
-  covey update shop`;
+  covey app outdated shop
+  covey app update shop`;
 
 export function updateCommand(): Command {
   return new Command('update')

@@ -12,8 +12,8 @@ certificates. The app keeps running. If you interrupt a backup, the next one
 resumes it.
 
 Examples:
-  covey backup shop
-  covey backup --consul`;
+  covey backup create shop
+  covey backup create --consul`;
 
 interface Options {
   wait?: boolean;
@@ -21,7 +21,7 @@ interface Options {
 }
 
 export function backupCommand(): Command {
-  return new Command('backup')
+  return new Command('create')
     .description('back up an app to the backup store now')
     .argument('[app]', APP_HELP)
     .option('--consul', 'back up the cluster data in Consul instead: users, tokens, secrets and records')

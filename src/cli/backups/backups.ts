@@ -15,11 +15,11 @@ backups, oldest first. "earlier app" marks the backups of a destroyed app whose
 name has been reused. They never expire.
 
 Examples:
-  covey backups
-  covey backups shop`;
+  covey backup list
+  covey backup list shop`;
 
 export function backupsCommand(): Command {
-  return new Command('backups')
+  return new Command('list')
     .description('list backups')
     .argument('[app]', `${APP_HELP}; it may be a removed app`)
     .addHelpText('after', help)

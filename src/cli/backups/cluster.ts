@@ -82,12 +82,7 @@ function planText({ at, node, parts }: RestoreClusterReply, overwrite: boolean):
       ? ['Entries that differ from the backup are not changed. Pass `--overwrite` to replace them.']
       : []),
     ...(apps.length > 0
-      ? [
-          formatTitledList(
-            'These apps are missing. Restore them with `covey restore --all --from-backup`:',
-            apps,
-          ),
-        ]
+      ? [formatTitledList('These apps are missing. Restore them with `covey backup restore --all`:', apps)]
       : []),
   ].join('\n');
 }

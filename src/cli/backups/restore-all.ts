@@ -50,7 +50,7 @@ function planRestores(
     const node = master || (appCounts.has(uploader) ? uploader : leastLoaded);
     if (node === undefined)
       throw new CoveyError('refused', 'Cannot restore the apps: no node is alive.', {
-        hint: 'Run `covey nodes` to see the state of the nodes.',
+        hint: 'Run `covey node list` to see the state of the nodes.',
       });
     appCounts.set(node, (appCounts.get(node) ?? 0) + 1);
     return { app, at, bytes, node };
@@ -72,7 +72,7 @@ export async function restoreAllApps(command: Command, options: Options): Promis
     if (json) printJson({ coming: restores });
     else
       print(
-        `${restoresText(restores)}\nTo restore users, tokens and secrets, run \`covey restore --consul --from-backup\`.`,
+        `${restoresText(restores)}\nTo restore users, tokens and secrets, run \`covey backup restore --consul\`.`,
       );
     if (
       plan ||

@@ -5,7 +5,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { readHiddenInput } from '../hidden-input.ts';
 import { askForConfirmation } from '../operate.ts';
-import { addFormerOption, parsePositiveIntegerOption } from '../options.ts';
+import { parsePositiveIntegerOption } from '../options.ts';
 import { formatUtcTime } from '../output.ts';
 import { parseCredentialLines } from '../secrets/credentials.ts';
 import { readSecretValue } from '../secrets/value.ts';
@@ -22,6 +22,7 @@ interface Options {
   between?: string;
   zone?: string;
   adopt?: boolean;
+  remove?: boolean;
   yes?: boolean;
 }
 
@@ -33,7 +34,7 @@ The URL is a directory or a restic location: \`sftp:USER@HOST:/PATH\`,
 \`s3:https://HOST/BUCKET\`. covey tests the store before it saves the setting, and
 creates a restic repository if there is none.
 
-\`off\` removes the store with its password from the cluster. The existing
+\`--remove\` removes the store with its password from the cluster. The existing
 backups stay in the store.
 
 The command prompts for the password and credentials. It can also read them from
@@ -47,17 +48,17 @@ standard input, as NAME=VALUE lines:
 Store the password outside the cluster. Backups cannot be read without it.
 
 Examples:
-  covey backup-store
-  covey backup-store sftp:backup@vault.example.com:/srv/covey --every 1d --keep 1d:1w:4w:1y
-  covey backup-store s3:https://s3.example.com/covey < store.env
-  covey backup-store --every 1d --between 22:00-06:00
-  covey backup-store --every 6h --verify 7d
-  covey backup-store off`;
+  covey backup store
+  covey backup store sftp:backup@vault.example.com:/srv/covey --every 1d --keep 1d:1w:4w:1y
+  covey backup store s3:https://s3.example.com/covey < store.env
+  covey backup store --every 1d --between 22:00-06:00
+  covey backup store --every 6h --verify 7d
+  covey backup store --remove`;
 
 export function backupStoreCommand(): Command {
-  const store = new Command('backup-store')
+  return new Command('store')
     .description('configure or show the backup store and schedule')
-    .argument('[url]', 'location of the store, or `off` to remove it (default: the current store)')
+    .argument('[url]', 'location of the store (default: the current store)')
     .option(
       '--every <interval>',
       'back up each app at this interval, such as 6h or 1d; `off` disables scheduled backups',
@@ -81,9 +82,12 @@ export function backupStoreCommand(): Command {
       "set the time zone of `--between`, such as Europe/Berlin (default: this machine's)",
     )
     .option('--adopt', 'use a store that contains the backups of another cluster')
+    .option('--remove', 'stop all backups, and remove the store from the cluster')
     .option('--yes', 'remove the store without asking for confirmation')
     .addHelpText('after', help)
-    .action(async (url: string | undefined, { yes = false, ...options }: Options, command: Command) => {
+    .action(async (typed: string | undefined, { yes = false, ...options }: Options, command: Command) => {
+      if (options.remove && typed !== undefined) command.error('error: `--remove` cannot be used with a URL');
+      const url = options.remove ? 'off' : typed;
       const { every = '', verify: prove = '', keep = '', limitUpload, between = '', adopt = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       if (url === undefined && Object.keys(options).length === 0)
@@ -97,13 +101,12 @@ export function backupStoreCommand(): Command {
         deadline: STORE_TEST_TIMEOUT_MS,
       });
     });
-  return addFormerOption(store, '--prove', '--verify');
 }
 
 async function confirmRemoval(command: Command): Promise<boolean> {
   if (!process.stdin.isTTY)
     throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
-      hint: 'Run `covey backup-store off --yes`. It deletes the password of the backups from the cluster.',
+      hint: 'Run `covey backup store --remove --yes`. It deletes the password of the backups from the cluster.',
     });
   const question =
     'Stop all backups, and delete their password from the cluster? They cannot be read without it.';
@@ -128,7 +131,7 @@ const CREDENTIAL_PROMPTS: Record<string, readonly [name: string, question: strin
 
 async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
   if (!process.stdin.isTTY) {
-    const hint = 'Pipe in the encryption password and the credentials. See `covey backup-store --help`.';
+    const hint = 'Pipe in the encryption password and the credentials. See `covey backup store --help`.';
     return parseStoreSecrets((await readSecretValue('', { trim: false, hint }, signal)).toString());
   }
   const password = await readHiddenInput('Backup encryption password: ', signal);
@@ -155,10 +158,10 @@ function storeText(reply: BackupStoreReply): string {
 }
 
 function settingsText({ url, every, prove, keep, limit, between, changed, by }: BackupStoreReply): string {
-  if (url === '') return 'No backup store is configured. Run `covey backup-store URL` to set one.';
+  if (url === '') return 'No backup store is configured. Run `covey backup store URL` to set one.';
   const schedule =
     every === 'off'
-      ? 'only when you run `covey backup APP`'
+      ? 'only when you run `covey backup create APP`'
       : `every ${every}${between && ` during ${between}`}`;
   const speed = limit === 0 ? '' : `, at up to ${limit} KiB/s per node`;
   const verification =

@@ -8,10 +8,10 @@ import { showOperationProgress } from '../show-progress.ts';
 const help = `
 A node with enough free space restores the backup into an isolated copy of the
 app, waits until the copy responds, and removes it. The live app is not
-affected. \`covey status\` and \`covey backups\` show the result.
+affected. \`covey status\` and \`covey backup list\` show the result.
 
 Example:
-  covey verify shop`;
+  covey backup verify shop`;
 
 export function verifyCommand(): Command {
   return new Command('verify')

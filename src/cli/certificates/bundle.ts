@@ -37,7 +37,7 @@ const nodeEnv = z.object({
   CERTIFICATES: z.enum(['', 'acme', 'internal']).default(''),
 });
 
-/** The files from `covey ca issue` that a node stores in `/etc/covey/tls`. */
+/** The files from `covey cluster ca issue` that a node stores in `/etc/covey/tls`. */
 const TLS_FILES = ['ca.pem', 'node.pem', 'node.key'];
 
 /**

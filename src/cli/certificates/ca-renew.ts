@@ -10,7 +10,7 @@ const kvExportSchema = z.array(
 );
 
 const example =
-  'ssh root@node1 docker exec covey-consul consul kv export covey/certificates/ | covey ca renew --dir ~/covey-ca |\n' +
+  'ssh root@node1 docker exec covey-consul consul kv export covey/certificates/ | covey cluster ca renew --dir ~/covey-ca |\n' +
   '    ssh root@node1 docker exec -i covey-consul consul kv import -';
 
 const help = `
@@ -19,11 +19,11 @@ renewed certificates for \`consul kv import\`. After the import, each node loads
 its new certificate within a minute.
 
 Examples:
-  covey ca renew --dir ~/covey-ca < certificates.json > renewed.json
+  covey cluster ca renew --dir ~/covey-ca < certificates.json > renewed.json
   ${example}`;
 
 /**
- * `covey ca renew`: a filter between `consul kv export` and `consul kv import`. This way the CA key
+ * `covey cluster ca renew`: a filter between `consul kv export` and `consul kv import`. This way the CA key
  * never leaves the machine, and renewal works even after all certificates have expired.
  */
 export function caRenewCommand(): Command {

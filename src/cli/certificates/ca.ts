@@ -15,14 +15,14 @@ export function caCommand(): Command {
     .description("manage the cluster's CA and certificates")
     .addHelpText(
       'after',
-      '\nExamples:\n  covey ca init --dir ~/covey-ca\n  covey ca issue alice --role operator --dir ~/covey-ca',
+      '\nExamples:\n  covey cluster ca init --dir ~/covey-ca\n  covey cluster ca issue alice --role operator --dir ~/covey-ca',
     );
   command
     .command('init')
     .description('create the CA: ca.pem for every node, and the private key ca.key')
     .option('--dir <dir>', 'write the files to this directory', '.')
     .option('--force', 'overwrite existing files')
-    .addHelpText('after', '\nExample:\n  covey ca init --dir ~/covey-ca')
+    .addHelpText('after', '\nExample:\n  covey cluster ca init --dir ~/covey-ca')
     .action(async ({ dir, force }: { dir: string; force?: boolean }, subcommand: Command) => {
       const json = isJson(subcommand);
       const { initCa } = await importCaModule();
@@ -52,8 +52,8 @@ export function caCommand(): Command {
     .option('--force', 'overwrite existing files')
     .addHelpText(
       'after',
-      '\nExamples:\n  covey ca issue node1 --dir ~/covey-ca --out node1-tls --san 10.0.0.1' +
-        '\n  covey ca issue alice --role operator --dir ~/covey-ca --out ~/.covey',
+      '\nExamples:\n  covey cluster ca issue node1 --dir ~/covey-ca --out node1-tls --san 10.0.0.1' +
+        '\n  covey cluster ca issue alice --role operator --dir ~/covey-ca --out ~/.covey',
     )
     .action(
       async (name: string, options: Omit<IssueCertificateOptions, 'name' | 'now'>, subcommand: Command) => {
@@ -78,7 +78,7 @@ export function caCommand(): Command {
     .option('--force', 'overwrite existing files')
     .addHelpText(
       'after',
-      '\nExample:\n  covey ca bundle node4 --address 10.0.0.4 --like node1.env --dir ~/covey-ca',
+      '\nExample:\n  covey cluster ca bundle node4 --address 10.0.0.4 --like node1.env --dir ~/covey-ca',
     )
     .action(async (name: string, options: Omit<JoinBundleOptions, 'name'>, subcommand: Command) => {
       const json = isJson(subcommand);
@@ -96,7 +96,7 @@ export function caCommand(): Command {
 function rootCommand(): Command {
   return new Command('root')
     .description("print the root certificate of the sites' internal certificates")
-    .addHelpText('after', '\nExample:\n  covey ca root > cluster-root.pem')
+    .addHelpText('after', '\nExample:\n  covey cluster ca root > cluster-root.pem')
     .action(async (_: object, command: Command) => {
       await callAndPrint(command, clusterMethods.RootCertificate, {}, (root) => root.certificate.trimEnd());
     });

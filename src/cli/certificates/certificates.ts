@@ -12,8 +12,8 @@ one is missing. covey orders a certificate once the host's DNS records lead to
 the cluster.
 
 Examples:
-  covey certificates
-  covey certificates shop --retry`;
+  covey domain certificates
+  covey domain certificates shop --retry`;
 
 /** Longer than the peer waits for a master. */
 const LIST_TIMEOUT_MS = 60_000;
@@ -59,7 +59,7 @@ export function certificatesText({ certificates }: ListReply): string {
 
 function retryText({ hosts, rateLimited }: RetryReply): string {
   const lines = [
-    ...hosts.map((host) => `Retrying ${host}. Run \`covey certificates\` to see the result.`),
+    ...hosts.map((host) => `Retrying ${host}. Run \`covey domain certificates\` to see the result.`),
     ...rateLimited.map((host) => `Cannot retry ${host} before its rate limit expires.`),
   ];
   return lines.join('\n') || 'No order is waiting for a retry.';

@@ -113,7 +113,7 @@ export const unreachableApiProblem = (candidateAddresses: readonly string[]): st
   `The CLI cannot reach the API port ${DEFAULT_PEER_PORT} at ${candidateAddresses.join(' or ')}. ` +
   'Open the port in the firewalls, connect through a VPN, or run the command from a machine in the same network that will not be a node.';
 
-/** `covey doctor` always reports a smaller store as too full, except on a witness. */
+/** `covey node doctor` always reports a smaller store as too full, except on a witness. */
 const MIN_STORE_BYTES = 2 * 1024 ** 3;
 
 /** Parses a size such as `200G` into bytes, as `truncate` does. Errors: `invalid`. */
@@ -158,7 +158,7 @@ export function findClusterConflicts(
     problems.push(clusterExistsProblem(cluster, existingCa));
   if (action === 'upgrade' && !isNode)
     problems.push(
-      `The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add root@NODE\`.`,
+      `The machine is not a node of the cluster ${cluster}. Add it with \`covey node add root@NODE\`.`,
     );
   // The package would overwrite the clone.
   if (isNode && facts.files === 'other' && (action === 'upgrade' || !isRunningNode(facts)))
@@ -172,5 +172,5 @@ const clusterExistsProblem = (
   cluster: string,
   { firstNodeAddress, dir }: Pick<ClusterCa, 'firstNodeAddress' | 'dir'>,
 ) =>
-  `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey cluster add root@NODE\`, or create another cluster with \`--cluster NAME\`. ` +
+  `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey node add root@NODE\`, or create another cluster with \`--cluster NAME\`. ` +
   `If the node at ${firstNodeAddress} was never used, move ${dir} to another path. Do not delete it: it contains the only copy of the CA key.`;

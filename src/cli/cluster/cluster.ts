@@ -13,21 +13,20 @@ import type { UninstallOptions } from './uninstall.ts';
 /** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
 export function clusterCommand(): Command {
   return new Command('cluster')
-    .description('set up and upgrade nodes, recover and switch clusters')
-    .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster add root@server2')
+    .description('create, configure, upgrade, watch and recover a cluster')
+    .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster upgrade')
     .addCommand(withSshSession(initCommand()))
-    .addCommand(withSshSession(addNodeCommand()))
+    .addCommand(listCommand())
+    .addCommand(useCommand())
     .addCommand(withSshSession(upgradeCommand()))
     .addCommand(withSshSession(rebootCommand()))
-    .addCommand(handOverCommand())
-    .addCommand(withSshSession(secureCommand()))
     .addCommand(withSshSession(growCommand()))
     .addCommand(withSshSession(firewallCommand()))
+    .addCommand(withSshSession(secureCommand()))
+    .addCommand(handOverCommand())
     .addCommand(recoverCommand())
     .addCommand(rejoinCommand())
-    .addCommand(withSshSession(uninstallCommand()))
-    .addCommand(useCommand())
-    .addCommand(listCommand());
+    .addCommand(withSshSession(uninstallCommand()));
 }
 
 /** Makes a command use the cluster's SSH keys, and one connection for each machine. */
@@ -55,16 +54,16 @@ function initCommand(): Command {
     .addHelpText(
       'after',
       '\nExamples:\n  covey cluster init admin@server1 admin@server2 admin@server3' +
-        '\n  covey cluster init root@server1 --address 10.0.0.1 --dry-run',
+        '\n  covey cluster init root@server1 --address 10.0.0.1 --plan',
     );
 }
 
-function addNodeCommand(): Command {
-  return addNewNodeOptions(machineCommand('add', 'add machines to the cluster as nodes'))
+export function addNodeCommand(): Command {
+  return addNewNodeOptions(withSshSession(machineCommand('add', 'add machines to the cluster as nodes')))
     .option('--witness', 'add a small node that votes in Consul, but gets no apps and no traffic')
     .addHelpText(
       'after',
-      '\nExamples:\n  covey cluster add root@server2 --zone rack2\n  covey cluster add root@server3 --witness',
+      '\nExamples:\n  covey node add root@server2 --zone rack2\n  covey node add root@server3 --witness',
     );
 }
 
@@ -175,7 +174,7 @@ function machineCommand(action: 'init' | 'add', description: string): Command {
       '<machines...>',
       'SSH destinations with root or passwordless sudo, such as admin@server1 or ssh://root@server1:2222',
     )
-    .option('--dry-run', 'inspect the machines and print the steps without changing anything')
+    .option('--plan', 'inspect the machines and print the steps without changing anything')
     .action(async (targets: string[], _: object, command: Command) => {
       const options = command.optsWithGlobals<NodeSetupOptions>();
       const { setUpNodes } = await import('./set-up.ts');

@@ -59,7 +59,7 @@ export async function fetchClusterNodes(
 }
 
 /**
- * Waits until each check of `covey doctor` has passed on a node, which usually takes a few seconds.
+ * Waits until each check of `covey node doctor` has passed on a node, which usually takes a few seconds.
  * A check only has to pass once, because on a machine that is busy starting, some check is always
  * late.
  * @throws CoveyError `timeout` with the last findings, or with the reason why the node is
@@ -110,13 +110,13 @@ function unhealthyError(
 ): CoveyError {
   if (typeof result === 'string') {
     return new CoveyError('timeout', `Cannot reach ${name} at ${address}:${port}: ${result}`, {
-      hint: `Check that the firewall lets this machine reach that port. If it does, run \`covey doctor\` and \`docker logs covey-peer\` on ${name}.`,
+      hint: `Check that the firewall lets this machine reach that port. If it does, run \`covey node doctor\` and \`docker logs covey-peer\` on ${name}.`,
     });
   }
   const errors = result.map(
     (each) => `${each.check}: ${joinSentences([singleLine(each.found)])} Fix: ${each.hint}`,
   );
   return new CoveyError('timeout', `${name} is running but unhealthy:\n  ${errors.join('\n  ')}`, {
-    hint: `Run \`covey doctor\` on ${name} to see its current state.`,
+    hint: `Run \`covey node doctor\` on ${name} to see its current state.`,
   });
 }

@@ -42,7 +42,7 @@ const WITNESS_DOCKER_SPACE_BYTES = 3 * GIB;
 export const WITNESS_STORE_BYTES = GIB / 4;
 /** With this much free space, the volume store gets at least 2 GiB. */
 const MIN_FREE_BYTES = 10 * GIB;
-/** The same limit that `covey doctor` applies to the clocks of nodes. */
+/** The same limit that `covey node doctor` applies to the clocks of nodes. */
 const MAX_CLOCK_SKEW_SECONDS = 30;
 const NODE_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 

@@ -62,5 +62,5 @@ const planLines = ({ survivors, lost, responding, apps }: RecoveryReply): string
 const resultLines = ({ survivors, apps, backupDirectory }: RecoveryReply): string[] => [
   `Recovered the cluster on ${survivors.join(', ')}. Consul's previous data is in ${backupDirectory} there.`,
   ...apps.filter(({ fix }) => fix).map(({ app, fix }) => `  ${app}: ${fix}`),
-  'Replace the lost nodes with `covey cluster add root@NODE`. If one returns, run `covey cluster rejoin` on it.',
+  'Replace the lost nodes with `covey node add root@NODE`. If one returns, run `covey cluster rejoin` on it.',
 ];

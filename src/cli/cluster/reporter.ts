@@ -7,7 +7,7 @@ import { publicAddressWarning } from './public-address.ts';
 /** Receives the progress messages of a running step. */
 export type SetupProgressListener = (line: string) => void;
 
-/** A step of `covey cluster`. With `--dry-run --json`, it is printed unchanged. */
+/** A step of `covey cluster`. With `--plan --json`, it is printed unchanged. */
 export interface PlannedSetupStep {
   name: string;
   /** A description that fits after "would". */
@@ -42,7 +42,7 @@ export function createSetupReporter(json: boolean, node?: string): SetupReporter
     note: (message) => emit(sanitizeLine(message), { detail: sanitizeLine(message) }),
     machine: ({ title, arch, free, containers }, { name, address, isNode, publicAddress, warnings }) => {
       if (json) {
-        // Scripts parse the output of `--dry-run --json` as one object.
+        // Scripts parse the output of `--plan --json` as one object.
         for (const each of warnings) process.stderr.write(`warning: ${sanitizeLine(`${name}: ${each}`)}\n`);
         return;
       }

@@ -104,7 +104,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
   const queried = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];
   if (!queried) return ['No machine was specified.'];
   const argv = [COVEY_PATH, 'nodes', '--json'];
-  const output = await queried.machine.run(argv, { label: '`covey nodes`', signal });
+  const output = await queried.machine.run(argv, { label: '`covey node list`', signal });
   const members = membersSchema.parse(JSON.parse(output)).nodes.filter(({ state }) => state !== 'left');
   const names = nodes.map(({ facts }) => facts.node.name);
   const problems = [
@@ -118,7 +118,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
       ),
     ...members
       .filter(({ state }) => state !== 'alive')
-      .map(({ name }) => `${name} is not alive. Start it, or remove it with \`covey remove ${name}\`.`),
+      .map(({ name }) => `${name} is not alive. Start it, or remove it with \`covey node remove ${name}\`.`),
   ];
   if (problems.length > 0) return problems;
   // The running peers must be recent enough to send the token once Consul requires it.
@@ -135,9 +135,9 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
 }
 
 async function runDoctor(machine: SshMachine, signal: AbortSignal) {
-  // `covey doctor` exits with 1 if it finds an error.
+  // `covey node doctor` exits with 1 if it finds an error.
   const argv = ['sh', '-c', `${COVEY_PATH} doctor --json || [ $? = 1 ]`];
-  const output = await machine.run(argv, { label: '`covey doctor`', signal });
+  const output = await machine.run(argv, { label: '`covey node doctor`', signal });
   return doctorSchema.parse(JSON.parse(output)).findings;
 }
 

@@ -37,7 +37,7 @@ export interface NodeSetupOptions {
   certificates?: 'acme' | 'internal';
   acmeEmail?: string;
   cluster?: string;
-  dryRun?: boolean;
+  plan?: boolean;
   json: boolean;
 }
 
@@ -93,7 +93,7 @@ export async function setUpNodes(
   };
   const firewall = await findClusterFirewall(
     context.members.map(({ machine }) => machine),
-    // Scripts parse the output of `--dry-run --json` as one object.
+    // Scripts parse the output of `--plan --json` as one object.
     (message) => process.stderr.write(`warning: ${sanitizeLine(message)}\n`),
     signal,
   );
@@ -109,7 +109,7 @@ export async function setUpNodes(
   };
   for (const [index, machine] of machines.entries()) {
     machine.reporter.machine(machine.facts, machine);
-    if (!options.dryRun) continue;
+    if (!options.plan) continue;
     if (machine.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
     const steps = [...(index === 0 ? [createCaStep] : []), ...machine.steps];
     machine.reporter.plan(
@@ -117,7 +117,7 @@ export async function setUpNodes(
       machine.problems,
     );
   }
-  if (options.dryRun) return;
+  if (options.plan) return;
   assertNoProblems(action, machines);
   if (firewall) {
     // The machines cannot test the nodes' ports until they are admitted, which expires if they do not join.
@@ -191,7 +191,7 @@ async function inspectAll(
     nodes,
     isWitness: options.witness,
     caDigest: existingCa?.digest,
-    onWait: options.dryRun ? undefined : createSetupReporter(options.json).note,
+    onWait: options.plan ? undefined : createSetupReporter(options.json).note,
   };
   const inspected = await onAllMachines(requests, ({ machine, ...request }) =>
     inspectCandidate(machine, { ...common, ...request }, signal),

@@ -114,7 +114,7 @@ export function planNodeSetup({
     },
     {
       name: 'health',
-      about: 'wait until `covey doctor` reports no errors',
+      about: 'wait until `covey node doctor` reports no errors',
       isDone: false,
       run: async (ca) => waitUntilNodeHealthy({ ...node, address: cliAddress }, await ca.operator(), signal),
     },

@@ -98,7 +98,7 @@ async function planRemoval(
   const members = nodes.filter(({ state }) => state !== 'left');
   if (targets.length === 0) {
     const hint =
-      'To use other SSH destinations, list all nodes in the command. Remove a lost node with `covey remove NODE` first.';
+      'To use other SSH destinations, list all nodes in the command. Remove a lost node with `covey node remove NODE` first.';
     return {
       machines: await onAllMachines(members, (node) => inspectNode(client, node, hint, signal)),
       isWholeCluster: true,
@@ -110,7 +110,7 @@ async function planRemoval(
   if (member === undefined || listed.length === members.length)
     return { machines, isWholeCluster: member !== undefined };
   throw new CoveyError('refused', `${member.name} is still a member of the cluster ${client.cluster}.`, {
-    hint: `Run \`covey drain ${member.name} --replicas\` and \`covey leave ${member.name}\` first. To remove the whole cluster, list all nodes or none.`,
+    hint: `Run \`covey node drain ${member.name} --replicas\` and \`covey node leave ${member.name}\` first. To remove the whole cluster, list all nodes or none.`,
   });
 }
 

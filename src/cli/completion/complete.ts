@@ -1,4 +1,5 @@
 import { type Argument, Command, type Option } from 'commander';
+import { translateLine } from '../old-spellings.ts';
 import { print, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { type Candidate, listNames, type NameQuery } from './names.ts';
@@ -79,7 +80,7 @@ const kinds: Readonly<Record<string, Kind>> = {
 
 /** Returns the completions for the word at the cursor, given the words before it. */
 export function findCompletions(program: Command, before: readonly string[], current: string): Completions {
-  const { command, operands, pendingOption } = parseWords(program, before);
+  const { command, operands, pendingOption } = parseWords(program, currentSpelling(program, before));
   const app = operands[command.registeredArguments.findIndex((each) => each.name() === 'app')];
   if (pendingOption) return { ...valuesOf(pendingOption), app, typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
@@ -93,9 +94,8 @@ export function findCompletions(program: Command, before: readonly string[], cur
   const rest = { typed: current, prefix: '' };
   if (current.startsWith('-'))
     return { words: optionsOf(command).map(optionCandidate), kind: undefined, ...rest };
+  if (command.commands.length > 0) return { words: subcommandsOf(command), kind: undefined, ...rest };
   const parameters = command.registeredArguments;
-  if (command.commands.length > 0 && (parameters.length === 0 || operands.length === 0))
-    return { words: subcommandsOf(command), kind: parameters[0] && valuesOf(parameters[0]).kind, ...rest };
   const last = parameters.at(-1);
   const argument = parameters[operands.length] ?? (last?.variadic ? last : undefined);
   const values = argument ? valuesOf(argument) : noValues;
@@ -112,6 +112,17 @@ function copyPathCompletions(current: string): Completions {
 }
 
 const noValues = { words: [], kind: undefined };
+
+/** Translates the words, so that the arguments of an old spelling are completed too. */
+function currentSpelling(program: Command, before: readonly string[]): readonly string[] {
+  const needsValue = (word = ''): boolean => findOption(program, word)?.required ?? false;
+  // A global option is left only if the cursor is at its value.
+  if (needsValue(before.at(-1))) return before.slice(-1);
+  const line = before.filter(
+    (word, at) => !findOption(program, word.replace(/=.*/, '')) && !needsValue(before[at - 1]),
+  );
+  return translateLine(line[0] === 'help' ? line.slice(1) : line).line;
+}
 
 /**
  * Returns the command that the words select, its arguments so far, and the option that still needs
@@ -131,9 +142,7 @@ function parseWords(
       const option = findOption(command, word);
       if (option && takesValue(option)) pendingOption = option;
     } else {
-      const subcommand = command.commands.find(
-        (each) => each.name() === word || each.aliases().includes(word),
-      );
+      const subcommand = command.commands.find((each) => each.name() === word);
       if (subcommand) command = subcommand;
       else operands.push(word);
     }

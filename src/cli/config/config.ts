@@ -20,36 +20,36 @@ Settings apply on every node without a restart. A node's own covey.yml
 overrides them.
 
 Examples:
-  covey config set acme.email ops@example.com
-  covey config list --all`;
+  covey cluster config set acme.email ops@example.com
+  covey cluster config list --all`;
 
 const SET_HELP = `
 A key without a value reads it from standard input or from --file. Secrets must
 be set this way: git.key, login.secret, registry.HOST and webhooks.NAME.
-\`covey config list --all\` lists the other keys.
+\`covey cluster config list --all\` lists the other keys.
 
 Examples:
-  covey config set acme.email ops@example.com
-  covey config set baseDomain=apps.example.com edge.trusted=192.0.2.0/24
-  covey config set git.key --file deploy_key
-  covey config set registry.ghcr.io --user anna
-  covey config set webhooks.chat --file chat.yml`;
+  covey cluster config set acme.email ops@example.com
+  covey cluster config set baseDomain=apps.example.com edge.trusted=192.0.2.0/24
+  covey cluster config set git.key --file deploy_key
+  covey cluster config set registry.ghcr.io --user anna
+  covey cluster config set webhooks.chat --file chat.yml`;
 
 export function configCommand(): Command {
   return new Command('config')
     .description('show or change the settings of all nodes')
     .addHelpText('after', CONFIG_HELP)
     .addCommand(listCommand())
-    .addCommand(getCommand())
+    .addCommand(showCommand())
     .addCommand(setCommand())
-    .addCommand(unsetCommand());
+    .addCommand(removeCommand());
 }
 
 function listCommand(): Command {
   return new Command('list')
     .description('list the settings and the source of each value')
     .option('--all', 'include the settings that are not set')
-    .addHelpText('after', '\nExamples:\n  covey config list\n  covey config list --all')
+    .addHelpText('after', '\nExamples:\n  covey cluster config list\n  covey cluster config list --all')
     .action(async ({ all = false }: { all?: boolean }, command: Command) => {
       const format = (reply: ConfigReply): string => formatSettingsList(reply, all);
       await callAndPrint(command, clusterMethods.Config, {}, format, {
@@ -59,11 +59,14 @@ function listCommand(): Command {
     });
 }
 
-function getCommand(): Command {
-  return new Command('get')
+function showCommand(): Command {
+  return new Command('show')
     .description("print the cluster's value of a setting, or the public part of a secret")
     .argument('<key>', 'setting to print')
-    .addHelpText('after', '\nExamples:\n  covey config get acme.email\n  covey config get git.key')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  covey cluster config show acme.email\n  covey cluster config show git.key',
+    )
     .action(async (name: string, _options: unknown, command: Command) => {
       const key = parseSettingKey(name);
       await withPeer(command, async ({ connection, signal, json }) => {
@@ -73,7 +76,7 @@ function getCommand(): Command {
         if (!json) for (const note of notes) printAdvice(note);
         if (setting === undefined || (setting.source === 'default' && setting.value === ''))
           throw new CoveyError('not-found', `The cluster has no value for \`${key}\`.`, {
-            hint: `Run \`covey config set ${key}\` to set it.`,
+            hint: `Run \`covey cluster config set ${key}\` to set it.`,
           });
         if (json) printJson(setting);
         else printVerbatim(sanitizeText(setting.value) || '(secret)');
@@ -104,13 +107,13 @@ function setCommand(): Command {
     });
 }
 
-function unsetCommand(): Command {
-  return new Command('unset')
+function removeCommand(): Command {
+  return new Command('remove')
     .description('remove settings, so that their defaults apply')
     .argument('<keys...>', 'settings to remove')
     .addHelpText(
       'after',
-      '\nExamples:\n  covey config unset webhooks.chat\n  covey config unset acme.ca acme.caRoot',
+      '\nExamples:\n  covey cluster config remove webhooks.chat\n  covey cluster config remove acme.ca acme.caRoot',
     )
     .action(async (names: string[], _options: unknown, command: Command) => {
       const unset = names.map(parseSettingKey);

@@ -46,7 +46,7 @@ export function formatSettingsList(reply: ConfigReply, withDefaults: boolean): s
       nodeRows.set(id, [key, cell, earlier ? `${earlier}, ${node}` : `${source} on ${node}`]);
     }
   const rows = [...clusterRows, ...nodeRows.values()].toSorted(([a = ''], [b = '']) => a.localeCompare(b));
-  const empty = 'The cluster has no settings. Run `covey config list --all` to see the defaults.';
+  const empty = 'The cluster has no settings. Run `covey cluster config list --all` to see the defaults.';
   const states = nodeStateLines(reply);
   return [
     formatTable(['KEY', 'VALUE', 'SOURCE'], rows, empty),

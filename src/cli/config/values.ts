@@ -17,7 +17,7 @@ export interface SettingInputOptions {
 }
 
 const usageError = (message: string): CoveyError =>
-  new CoveyError('invalid', message, { hint: 'Run `covey config set --help` for examples.' });
+  new CoveyError('invalid', message, { hint: 'Run `covey cluster config set --help` for examples.' });
 
 /**
  * Parses `KEY VALUE`, or any number of `KEY=VALUE` followed by at most one `KEY`, whose value comes
@@ -40,7 +40,7 @@ export function parseSettingArguments(
     else if (!isSecretSetting(key)) values[key] = value.join('=');
     else
       throw new CoveyError('invalid', `The value of \`${key}\` is a secret, so it cannot be an argument.`, {
-        hint: `Run \`covey config set ${key}\` with the value on standard input, or with \`--file\`.`,
+        hint: `Run \`covey cluster config set ${key}\` with the value on standard input, or with \`--file\`.`,
       });
   }
   if (file !== undefined && inputKey === undefined)
@@ -58,7 +58,7 @@ export async function readSettingInput(
 ): Promise<string> {
   const prefix = user === undefined ? '' : `${user}:`;
   if (file !== undefined) return `${prefix}${await readValueFile(file, signal)}`;
-  const hint = `Run \`covey config set ${key} < FILE\`.`;
+  const hint = `Run \`covey cluster config set ${key} < FILE\`.`;
   if (process.stdin.isTTY && MULTILINE_KEYS.includes(key))
     throw new CoveyError('invalid', `The value of \`${key}\` must come from a file or a pipe.`, { hint });
   const prompt = `${user === undefined ? 'Value of' : 'Password for'} ${key}: `;
@@ -66,7 +66,7 @@ export async function readSettingInput(
 }
 
 async function readValueFile(file: string, signal: AbortSignal): Promise<string> {
-  assertSeesLocalFiles('config set --file');
+  assertSeesLocalFiles('cluster config set --file');
   try {
     return await text(createReadStream(file, { end: MAX_FILE_BYTES, signal }));
   } catch (cause) {

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { APP_HELP } from '../options.ts';
 import { withPositionalService } from './exec-service.ts';
@@ -16,8 +16,8 @@ before the command does, it closes the command's input. With \`--tty\`, it also
 sends Ctrl-C and Ctrl-D. A command that ignores these keeps running.
 
 If the app's only service has the name of a program in its container, such as
-\`php\`, the word runs that program unless another program follows \`--\`. With
-\`--service\`, the first word is always the program.
+\`php\`, the word runs that program unless another program follows \`--\`. A word
+after \`--\` is never the service.
 
 Examples:
   covey exec shop db -- pg_dump -U shop shop > shop.sql
@@ -30,7 +30,7 @@ export function execCommand(): Command {
     .argument('<app>', APP_HELP)
     .argument('[service]', 'use a container of this service; optional if the app has only one service')
     .argument('[command...]', 'program and arguments, after `--`; no shell interprets them')
-    .option('--service <name>', 'the same as the argument `service`')
+    .addOption(new Option('--service <name>', 'the same as the argument `service`').hideHelp())
     .option('--container <name>', 'use this container')
     .option(
       '--node <node>',

@@ -36,7 +36,7 @@ export function logsCommand(): Command {
     .description("show the logs of an app's containers")
     .argument('<app>', APP_HELP)
     .argument('[service...]', 'show only these services')
-    .option('--service <name>', 'the same as the argument `service`')
+    .addOption(new Option('--service <name>', 'the same as the argument `service`').hideHelp())
     .option('--container <name>', 'show only this container')
     .option(
       '--node <node>',

@@ -73,7 +73,7 @@ export function createCopyReporter({ json, quiet }: { json: boolean; quiet: bool
     },
     snapshot(app, name) {
       clear();
-      const restore = `covey restore ${app} --snapshot ${name}`;
+      const restore = `covey snapshot restore ${app} --snapshot ${name}`;
       if (json) return printJson({ snapshot: name, restore });
       print(`Saved snapshot ${sanitizeLine(name)}. To return the entire volume to that state, run:`);
       print(`  ${pastableCommand(sanitizeLine(restore))}`);

@@ -81,7 +81,7 @@ async function openSource(
 function explainInterruption(error: CoveyError, app: string, isComplete: boolean): CoveyError {
   if (!['cancelled', 'unavailable', 'timeout'].includes(error.code)) return error;
   const state = isComplete ? 'The copy may have been completed.' : 'No file was changed.';
-  const hint = isComplete ? `Run \`covey history ${app}\` to see the outcome.` : 'Run the command again.';
+  const hint = isComplete ? `Run \`covey app history ${app}\` to see the outcome.` : 'Run the command again.';
   const message = error.message.endsWith('No file was changed.')
     ? error.message
     : joinSentences([error.message, state]);

@@ -16,7 +16,7 @@ import { type DrillDriver, moveBackAfterDrill, runDrill } from '../../workflows/
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { askForConfirmation, assertCanConfirm } from '../operate.ts';
-import { APP_HELP, addFormerOption, PLAN_HELP, parsePositiveIntegerOption, YES_HELP } from '../options.ts';
+import { APP_HELP, PLAN_HELP, parsePositiveIntegerOption, YES_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { showOperationProgress } from '../show-progress.ts';
@@ -54,12 +54,12 @@ Ctrl-C stops the load and undoes the running operation. If a drill fails, covey
 moves the app back. If it cannot, or after Ctrl-C, it prints the command to run.
 
 Examples:
-  covey drill shop --plan
-  covey drill shop --to node3 --rate 200 --path /up
-  covey drill shop --redeploy-only --expect 'Our shop' --yes`;
+  covey debug drill shop --plan
+  covey debug drill shop --to node3 --rate 200 --path /up
+  covey debug drill shop --redeploy-only --expect 'Our shop' --yes`;
 
 export function drill(): Command {
-  const drillCommand = new Command('drill')
+  return new Command('drill')
     .description('count failed requests during a test redeploy and move')
     .argument('<app>', APP_HELP)
     .option('--to <node>', 'move the app to this node (default: its slave, or else another live node)')
@@ -107,7 +107,6 @@ export function drill(): Command {
         });
       });
     });
-  return addFormerOption(drillCommand, '--longest', '--timeout');
 }
 
 const createCliDriver = (name: string, shortName: string, session: CliSession): DrillDriver => ({

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { assertSeesLocalFiles } from '../local-files.ts';
-import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
+import { collectRepeatedOption, replicaOption, SHARE_HELP } from '../options.ts';
 import { addSettingsFlags } from '../up/flags.ts';
 import type { ImportFlags } from './flags.ts';
 
@@ -15,9 +15,9 @@ restarted. To resume an interrupted import, run the same command again.
 The SSH user needs access to Docker. covey uses your SSH configuration and keys.
 
 Examples:
-  covey import deploy@old.example.com:/srv/shop --rehearse
-  covey import deploy@old.example.com:/srv/shop --domain shop.example.com
-  covey import ssh://root@old.example.com:2222/srv/shop --master node2 --yes`;
+  covey app import deploy@old.example.com:/srv/shop --rehearse
+  covey app import deploy@old.example.com:/srv/shop --domain shop.example.com
+  covey app import ssh://root@old.example.com:2222/srv/shop --master node2 --yes`;
 
 export function importCommand(): Command {
   const command = new Command('import')
@@ -35,8 +35,10 @@ export function importCommand(): Command {
     .option('-i, --identity <file>', 'use this private key for SSH');
   return addSettingsFlags(command)
     .option('--master <node>', 'run the app on this node (default: chosen by covey)')
-    .option('--slave <node>', 'replicate the data to this node (default: chosen by covey)')
-    .option('--no-slave', 'run the app without a replica')
+    .addOption(
+      replicaOption('--replica <node>', 'replicate the data to this node (default: chosen by covey)'),
+    )
+    .addOption(replicaOption('--no-replica', 'run the app without a replica'))
     .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
     .option(
       '--no-failover',
@@ -47,7 +49,7 @@ export function importCommand(): Command {
     .addHelpText('after', help)
     .action(async (location: string, flags: ImportFlags) => {
       if (flags.pause && !flags.rehearse) command.error('error: `--pause` requires `--rehearse`');
-      assertSeesLocalFiles('import');
+      assertSeesLocalFiles('app import');
       // Imported on demand: the app validator is as large as the rest of the CLI.
       const { runImport } = await import('./run-import.ts');
       await runImport(command, location, flags);

@@ -73,7 +73,7 @@ function rehearsalLines({ host }: ImportContext, { app, isConsistent }: ImportRe
   return [
     `${app} is a copy of the app, which still runs on ${host.name}.`,
     ...(isConsistent ? [] : [INCONSISTENT_COPY]),
-    `Remove the copy with \`covey destroy ${app}\`. For the real import, omit \`--rehearse\` and the flags that were meant for the copy.`,
+    `Remove the copy with \`covey app destroy ${app}\`. For the real import, omit \`--rehearse\` and the flags that were meant for the copy.`,
   ];
 }
 

@@ -22,7 +22,7 @@ import { MAX_PAUSE_SECONDS } from './transfer/pause.ts';
 import type { Reconnect } from './transfer/start-outcome.ts';
 import { copyAfterStop, createDataRounds, createImportedApp } from './transfer/transfer.ts';
 
-/** Runs `covey import`. */
+/** Runs `covey app import`. */
 export async function runImport(command: Command, typed: string, flags: ImportFlags): Promise<void> {
   const { destination, directory } = parseImportLocation(typed);
   assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });

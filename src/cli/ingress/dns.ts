@@ -22,8 +22,8 @@ const ZONE_HELP = 'zone at the DNS provider, such as example.com';
 
 const help = `
 Examples:
-  covey dns set example.com --provider cloudflare --name '*.apps.example.com' < dns.env
-  covey dns show`;
+  covey cluster dns set example.com --provider cloudflare --name '*.apps.example.com' < dns.env
+  covey cluster dns show`;
 
 const setHelp = `
 covey keeps the A and AAAA records of each name equal to the addresses of the
@@ -38,16 +38,16 @@ NAME=VALUE lines. It tests them, and stores them encrypted.
 - hook: any variables that the program needs
 
 Examples:
-  covey dns set example.com --provider cloudflare --name '*.apps.example.com' < dns.env
-  covey dns set example.com --provider rfc2136 --server ns1.example.com --ttl 10 < tsig.env
-  covey dns set example.com --name www.example.com --adopt`;
+  covey cluster dns set example.com --provider cloudflare --name '*.apps.example.com' < dns.env
+  covey cluster dns set example.com --provider rfc2136 --server ns1.example.com --ttl 10 < tsig.env
+  covey cluster dns set example.com --name www.example.com --adopt`;
 
-const offHelp = `
+const removeHelp = `
 The A and AAAA records stay as they are. The credentials are deleted, so covey
 can no longer renew wildcard certificates in the zone.
 
 Example:
-  covey dns off example.com`;
+  covey cluster dns remove example.com`;
 
 export function dnsCommand(): Command {
   return new Command('dns')
@@ -55,7 +55,7 @@ export function dnsCommand(): Command {
     .addHelpText('after', help)
     .addCommand(setCommand())
     .addCommand(showCommand())
-    .addCommand(offCommand());
+    .addCommand(removeCommand());
 }
 
 function setCommand(): Command {
@@ -92,15 +92,15 @@ function setCommand(): Command {
 function showCommand(): Command {
   return new Command('show')
     .description('show the zones and the published nodes')
-    .addHelpText('after', '\nExample:\n  covey dns show')
+    .addHelpText('after', '\nExample:\n  covey cluster dns show')
     .action((_: object, command: Command) => callAndPrint(command, clusterMethods.Dns, {}, dnsText));
 }
 
-function offCommand(): Command {
-  return new Command('off')
+function removeCommand(): Command {
+  return new Command('remove')
     .description('stop managing a zone')
     .argument('<zone>', ZONE_HELP)
-    .addHelpText('after', offHelp)
+    .addHelpText('after', removeHelp)
     .action(async (zone: string, _: object, command: Command) => {
       const text = (reply: DnsReply): string =>
         withFindings(
@@ -130,7 +130,7 @@ function dnsText(reply: DnsReply): string {
     ].join('\n');
   });
   return withFindings(
-    zones.join('\n\n') || 'No DNS zone is configured. Run `covey dns set ZONE` to add one.',
+    zones.join('\n\n') || 'No DNS zone is configured. Run `covey cluster dns set ZONE` to add one.',
     reply,
   );
 }

@@ -13,16 +13,19 @@ a hook assigns the address at a cloud provider. With \`--hook\`, the command rea
 the hook's credentials from standard input as NAME=VALUE lines.
 
 Examples:
-  covey floating-ip set 192.0.2.10 2001:db8::10
-  covey floating-ip set 192.0.2.10 --hook /etc/covey/floating-ip-hook < cloud.env`;
+  covey cluster floating-ip set 192.0.2.10 2001:db8::10
+  covey cluster floating-ip set 192.0.2.10 --hook /etc/covey/floating-ip-hook < cloud.env`;
 
 export function floatingIpCommand(): Command {
   return new Command('floating-ip')
     .description('keep a floating IP on one serving node')
-    .addHelpText('after', '\nExamples:\n  covey floating-ip set 192.0.2.10\n  covey floating-ip show')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  covey cluster floating-ip set 192.0.2.10\n  covey cluster floating-ip show',
+    )
     .addCommand(setCommand())
     .addCommand(showCommand())
-    .addCommand(offCommand());
+    .addCommand(removeCommand());
 }
 
 function setCommand(): Command {
@@ -54,18 +57,18 @@ function setCommand(): Command {
 function showCommand(): Command {
   return new Command('show')
     .description('show the floating IP and its holder')
-    .addHelpText('after', '\nExample:\n  covey floating-ip show')
+    .addHelpText('after', '\nExample:\n  covey cluster floating-ip show')
     .action((_: object, command: Command) =>
       callAndPrint(command, clusterMethods.FloatingIp, {}, floatingIpText),
     );
 }
 
-function offCommand(): Command {
-  return new Command('off')
+function removeCommand(): Command {
+  return new Command('remove')
     .description('remove the floating IP from the nodes')
     .addHelpText(
       'after',
-      '\nClients can no longer reach the address afterwards.\n\nExample:\n  covey floating-ip off',
+      '\nClients can no longer reach the address afterwards.\n\nExample:\n  covey cluster floating-ip remove',
     )
     .action((_: object, command: Command) =>
       callAndPrint(command, clusterMethods.SetFloatingIp, { remove: true }, floatingIpText),

@@ -5,7 +5,7 @@ import { BACKUP_STORE_TIMEOUT_MS } from '../backups/timeout.ts';
 import type { CliSession } from '../session.ts';
 import { isFullName, matchName, matchPrefix, type NamedApp, type PrefixRule } from './match.ts';
 
-/** Returns the full names of apps that `covey apps` may not list. */
+/** Returns the full names of apps that `covey app list` may not list. */
 type AppSource = (session: CliSession) => Promise<readonly string[]>;
 
 /** How a command resolves the app name that the user typed. */
@@ -113,6 +113,6 @@ function unknownApp(typed: string, apps: readonly NamedApp[]): CoveyError {
   return new CoveyError('not-found', `There is no app ${typed}.`, {
     hint: isListed
       ? `Check the name against these apps: ${suggestions.join(', ')}.`
-      : 'Run `covey apps` to list the apps.',
+      : 'Run `covey app list` to list the apps.',
   });
 }

@@ -5,17 +5,17 @@ import { callAndPrint } from '../call-and-print.ts';
 const cordonHelp = `
 The node keeps its apps, its replicas and its traffic. Apps still fail over to
 it, and a command that names the node still uses it. To move the apps away, use
-\`covey drain\`.
+\`covey node drain\`.
 
 Example:
-  covey cordon node3`;
+  covey node cordon node3`;
 
 const uncordonHelp = `
 After a drain, this also returns the node to the DNS records that covey manages.
 No app is moved back.
 
 Example:
-  covey uncordon node3`;
+  covey node uncordon node3`;
 
 export function cordonCommand(): Command {
   return new Command('cordon')

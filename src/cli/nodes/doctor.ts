@@ -14,7 +14,10 @@ export function doctorCommand(): Command {
     .description("diagnose a node's problems and suggest fixes")
     .argument('[node]', 'node to check (default: the node that the CLI connects to)')
     .option('--all', 'check all nodes')
-    .addHelpText('after', '\nExamples:\n  covey doctor\n  covey doctor node2\n  covey doctor --all')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  covey node doctor\n  covey node doctor node2\n  covey node doctor --all',
+    )
     .action(async (node: string | undefined, { all = false }: { all?: boolean }, command: Command) => {
       await callAndPrint(command, clusterMethods.Doctor, { node: node ?? '', all }, doctorText, {
         hasProblems: ({ findings }) => findings.some(({ state }) => state === 'error'),

@@ -43,7 +43,7 @@ interface DrainReport {
 
 const help = `
 Cordons the node, removes it from the DNS records that covey manages, and waits
-for their TTL. Both last until you run \`covey uncordon\`.
+for their TTL. Both last until you run \`covey node uncordon\`.
 
 Then moves the apps one at a time, as \`covey move\` does. Each app moves to its
 slave if the slave can run it. Otherwise it moves to the \`--to\` node, or to a
@@ -60,9 +60,9 @@ result list their apps. covey moves nothing if a service with the \`covey.quorum
 label would have too few members without the node.
 
 Examples:
-  covey drain node1 --plan
-  covey drain node1 --same-commit
-  covey drain node1 --replicas --yes`;
+  covey node drain node1 --plan
+  covey node drain node1 --same-commit
+  covey node drain node1 --replicas --yes`;
 
 export function drain(): Command {
   return new Command('drain')

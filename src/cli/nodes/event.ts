@@ -17,15 +17,15 @@ interface Options {
 const help = `
 Validates the event and then fires it, as \`consul event\` does. One peer runs the
 operation, after any earlier events for the same app. The printed ID is also the
-operation's ID in \`covey history --json\`.
+operation's ID in \`covey app history --json\`.
 
-The payload is limited to about 400 bytes. "Consul keys" in docs/reference/files.md describes
-its fields.
+The payload is limited to about 400 bytes. "Consul keys" in
+docs/reference/files.md describes its fields.
 
 Examples:
-  covey event deploy '{"repo": "ssh://git@git.example.com/shop.git", "branch": "master", "master": "node1"}' --wait
-  covey event migrate '{"repo": "https://git.example.com/shop", "branch": "master", "target": {"branch": "staging"}}'
-  covey event --list`;
+  covey debug event deploy '{"repo": "ssh://git@git.example.com/shop.git", "branch": "master", "master": "node1"}' --wait
+  covey debug event migrate '{"repo": "https://git.example.com/shop", "branch": "master", "target": {"branch": "staging"}}'
+  covey debug event --list`;
 
 export function eventCommand(): Command {
   return new Command('event')

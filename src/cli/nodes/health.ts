@@ -10,7 +10,7 @@ import { checkPeerHealth, interruptible } from '../session.ts';
 export function healthCommand(): Command {
   return new Command('health')
     .description('check whether each configured peer is serving')
-    .addHelpText('after', '\nExample:\n  covey health --peer node1:7700 --peer node2:7700')
+    .addHelpText('after', '\nExample:\n  covey debug health --peer node1:7700 --peer node2:7700')
     .action(async (_: object, command: Command) => {
       const json = isJson(command);
       const { peers, tls } = await loadPeerAccess(command);

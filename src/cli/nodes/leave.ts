@@ -10,7 +10,7 @@ const LEAVE_TIMEOUT_MS = 24 * HOUR_MS;
 
 const help = `
 The node must not be the master or slave of any app, so first run
-\`covey drain NODE --replicas\`. You can run this command on any node.
+\`covey node drain NODE --replicas\`. You can run this command on any node.
 
 If the node has the only copy of retained snapshots, the command waits until
 covey has copied them to another node.
@@ -21,7 +21,7 @@ Remove the node from DNS, then run \`docker compose down\` in /opt/covey on the
 node. After \`docker compose up -d\`, it rejoins as an empty node.
 
 Example:
-  covey drain node4 --replicas --yes && covey leave node4`;
+  covey node drain node4 --replicas --yes && covey node leave node4`;
 
 function leftText({ node, remainingSnapshots }: LeaveReply): string {
   const left = `${sanitizeLine(node)} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;

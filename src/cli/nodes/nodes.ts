@@ -10,9 +10,9 @@ import { formatTable } from '../output.ts';
 const TITLES = ['NODE', 'ADDRESS', 'STATE', 'VERSION', 'MASTER OF', 'SLAVE OF', 'SERVICES OF'];
 
 export function nodesCommand(): Command {
-  return new Command('nodes')
+  return new Command('list')
     .description('list the nodes with their state, version and load')
-    .addHelpText('after', '\nExample:\n  covey nodes')
+    .addHelpText('after', '\nExample:\n  covey node list')
     .action(async (_: object, command: Command) => {
       await callAndPrint(command, clusterMethods.Nodes, {}, nodesText);
     });

@@ -8,15 +8,15 @@ const REMOVE_TIMEOUT_MS = 30_000;
 const help = `
 The node must be down and must not be the master or slave of any app. First fail
 over its apps with \`covey failover now\`, or remove them with
-\`covey destroy --lost\`. Assign another slave to the apps that replicated to it.
-Make sure that the machine stays off, or it will rejoin as an empty node.
+\`covey app destroy --lost\`. Assign another slave to the apps that replicated to
+it. Make sure that the machine stays off, or it will rejoin as an empty node.
 
-After \`covey leave\`, this command removes the node's name from the member list
-of every node. If some nodes are unreachable, the error names them. Run the
+After \`covey node leave\`, this command removes the node's name from the member
+list of every node. If some nodes are unreachable, the error names them. Run the
 command again when they are back.
 
 Example:
-  covey remove node4`;
+  covey node remove node4`;
 
 export function removeCommand(): Command {
   return new Command('remove')

@@ -12,7 +12,10 @@ export function testNotificationCommand(): Command {
   return new Command('test-notification')
     .description('send a test message by webhook and email')
     .argument('[node]', 'node that sends the message (default: every node)')
-    .addHelpText('after', '\nExamples:\n  covey test-notification\n  covey test-notification node2')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  covey debug test-notification\n  covey debug test-notification node2',
+    )
     .action(async (node: string | undefined, _options: unknown, command: Command) => {
       await callAndPrint(command, clusterMethods.TestNotification, { node: node ?? '' }, resultsText, {
         hasProblems: ({ results }) => results.some(({ error }) => error !== ''),

@@ -24,7 +24,7 @@ Examples:
 
 export function secretCommand(): Command {
   return new Command('secret')
-    .description('manage the secrets of apps, such as passwords and keys')
+    .description("set, list and remove an app's secrets")
     .addHelpText('after', help)
     .addCommand(setCommand())
     .addCommand(listCommand())
@@ -120,7 +120,7 @@ function appSelector(app: string, command: Command): { app: string } | { repo: s
   if (isUrl && branch !== undefined) return { repo: app, branch };
   if (!isUrl && branch === undefined) return { app };
   throw new CoveyError('invalid', 'A repository URL and `--branch` must be used together.', {
-    hint: 'Specify only the app name from `covey apps`, or both, such as `https://git.example.com/shop.git --branch master`.',
+    hint: 'Specify only the app name from `covey app list`, or both, such as `https://git.example.com/shop.git --branch master`.',
   });
 }
 
@@ -132,7 +132,7 @@ function setText(name: string, { app, services, repo, branch }: SetSecretReply):
   // This address only identifies an app that `covey up` created.
   if (repo.startsWith('covey://apps/'))
     return `${saved} The next \`covey restart\` or \`covey up\` passes it to ${services.join(', ')}.`;
-  const deployLine = `covey deploy ${shellQuote(sanitizeLine(repo))} ${shellQuote(sanitizeLine(branch))} --same-commit`;
+  const deployLine = `covey app deploy ${shellQuote(sanitizeLine(repo))} ${shellQuote(sanitizeLine(branch))} --same-commit`;
   return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${pastableCommand(deployLine)}`;
 }
 

@@ -4,10 +4,10 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { CliSession } from '../session.ts';
 
-/** A line of `covey app`. It is omitted if the value is empty. */
+/** A line of `covey app show`. It is omitted if the value is empty. */
 export type AppField = readonly [title: string, value: string];
 
-/** The call needs Consul, and `covey app` is also used while Consul is down. */
+/** The call needs Consul, and `covey app show` is also used while Consul is down. */
 const SETTINGS_TIMEOUT_MS = 3_000;
 
 /** If an app has a source, its repository and branch only identify it. */

@@ -20,10 +20,10 @@ import { describePastOperation, describePastOutcome } from './history.ts';
 import { problemsText } from './problems.ts';
 
 export function appCommand(): Command {
-  return new Command('app')
+  return new Command('show')
     .description("show an app's settings, containers, volumes, releases and problems")
     .argument('<app>', APP_HELP)
-    .addHelpText('after', '\nExample:\n  covey app shop')
+    .addHelpText('after', '\nExample:\n  covey app show shop')
     .action(async (name: string, _: object, command: Command) => {
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;

@@ -9,9 +9,9 @@ import { callAndPrint } from '../call-and-print.ts';
 import { formatDeployTime, formatTable, formatUtcTime } from '../output.ts';
 
 export function appsCommand(): Command {
-  return new Command('apps')
+  return new Command('list')
     .description('list the apps with their nodes, state and URLs')
-    .addHelpText('after', '\nExamples:\n  covey apps\n  covey apps --json | jq -r ".apps[].name"')
+    .addHelpText('after', '\nExamples:\n  covey app list\n  covey app list --json | jq -r ".apps[].name"')
     .action(async (_: object, command: Command) => {
       await callAndPrint(command, clusterMethods.Apps, {}, appsText);
     });

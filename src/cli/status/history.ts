@@ -12,8 +12,8 @@ const help = `
 The newest operation is listed last. Times are in UTC.
 
 Examples:
-  covey history
-  covey history shop --limit 5`;
+  covey app history
+  covey app history shop --limit 5`;
 
 export function historyCommand(): Command {
   return new Command('history')

@@ -9,11 +9,11 @@ import { pastableCommand } from '../suggestions.ts';
 
 const help = `
 covey checks each image at most once every four hours. To deploy the newer
-images, run \`covey update\`.
+images, run \`covey app update\`.
 
 Examples:
-  covey outdated
-  covey outdated shop`;
+  covey app outdated
+  covey app outdated shop`;
 
 /** Covers all registries, some of which may not respond. */
 const REGISTRIES_TIMEOUT_MS = 60_000;
@@ -46,7 +46,7 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
       : [
           formatTitledList(
             'To deploy the newer images, run:',
-            apps.map((app) => pastableCommand(`covey update ${app}`)),
+            apps.map((app) => pastableCommand(`covey app update ${app}`)),
           ),
         ]),
     ...(problems.length === 0 ? [] : [formatTitledList('Problems:', problems)]),

@@ -4,7 +4,7 @@ import { sanitizeLine } from '../output.ts';
 
 type Printed = Pick<Problem, 'message' | 'fix'>;
 
-/** Returns the last section of `covey status` and `covey app`. */
+/** Returns the last section of `covey status` and `covey app show`. */
 export function problemsText(reply: { problems: readonly string[]; details: readonly Problem[] }): string {
   const problems = select('error', reply.details, reply.problems);
   return problems.length === 0 ? 'All is well.' : section('Problems:', problems);

@@ -24,9 +24,9 @@ The nodes use the last known records until you resolve it:
   covey stops managing the app and leaves its containers and data in place.
 
 Examples:
-  covey records
-  covey records restore
-  covey records accept shop --plan`;
+  covey cluster records
+  covey cluster records restore
+  covey cluster records accept shop --plan`;
 
 export function recordsCommand(): Command {
   return new Command('records')
@@ -125,14 +125,14 @@ export function describeResolution(resolution: Resolution, record: DisputedRecor
   const absent = volumes.filter(({ live }) => !live);
   const missing = absent.filter(({ newest }) => newest === '');
   if (missing.length > 0)
-    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${volumeList(missing)}. To move the data there, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master} --same-commit\`.`;
+    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${volumeList(missing)}. To move the data there, run \`covey cluster records restore ${app}\`, then \`covey move ${app} --to ${master} --same-commit\`.`;
   const removalNote = `${lastKnown.master} will remove its copy of the app, and data that is not replicated will be lost.`;
   if (absent.length === 0)
     return `${app}: The app will run on ${master} with the data on that node. ${removalNote}`;
   const volumeFlags =
     absent.length === volumes.length ? '' : absent.map((each) => ` --volume ${each.volume}`).join('');
   const snapshotNames = absent.map(({ newest }) => newest).join(', ');
-  return `${app}: The app will be down until you run \`covey restore ${app}${volumeFlags}\`, because ${master} has only snapshots of ${volumeList(absent)} (${snapshotNames}). ${removalNote}`;
+  return `${app}: The app will be down until you run \`covey snapshot restore ${app}${volumeFlags}\`, because ${master} has only snapshots of ${volumeList(absent)} (${snapshotNames}). ${removalNote}`;
 }
 
 const volumeList = (volumes: DisputedRecord['volumes']) =>

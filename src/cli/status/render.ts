@@ -8,7 +8,7 @@ const help = `
 Renders the HAProxy and Caddy configuration from the app records.
 
 Example:
-  covey render --app shop --node node2 --diff`;
+  covey debug render --app shop --node node2 --diff`;
 
 export function renderCommand(): Command {
   return new Command('render')

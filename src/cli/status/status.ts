@@ -23,7 +23,7 @@ export function statusCommand(): Command {
         return await callAndPrint(command, clusterMethods.Status, {}, (reply) => statusText(reply, all));
       if (ifLost === '')
         throw new CoveyError('invalid', '`--if-lost` needs the name of a node.', {
-          hint: 'Run `covey nodes` to list the nodes.',
+          hint: 'Run `covey node list` to list the nodes.',
         });
       await callAndPrint(
         command,

@@ -18,9 +18,9 @@ a description. The first event, \`watch.begun\`, marks the start of the stream.
 "Add a webhook" in docs/guides/monitoring.md lists the kinds.
 
 Examples:
-  covey watch
-  covey watch shop --kind container --kind operation.failed
-  covey watch --json | jq -r 'select(.kind == "node.lost") | .node'`;
+  covey cluster watch
+  covey cluster watch shop --kind container --kind operation.failed
+  covey cluster watch --json | jq -r 'select(.kind == "node.lost") | .node'`;
 
 export function watchCommand(): Command {
   return new Command('watch')

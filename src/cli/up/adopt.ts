@@ -12,17 +12,17 @@ import { addRouteAndPathFlags, type SettingsFlags } from './flags.ts';
 import { routeAndPathChangesOf } from './request.ts';
 
 const help = `
-Converts an app that \`covey deploy\` or \`covey push\` created, so that \`covey up\`,
-\`covey domain\` and \`covey env\` work for it. The app keeps its name, its nodes
-and its running commit. Data that is not replicated yet is copied to replicated
-volumes while the app is stopped.
+Converts an app that \`covey app deploy\` or \`covey app push\` created, so that
+\`covey up\`, \`covey domain\` and \`covey env\` work for it. The app keeps its name,
+its nodes and its running commit. Data that is not replicated yet is copied to
+replicated volumes while the app is stopped.
 
 The command shows the summary and the plan, and asks for confirmation.
 \`covey rollback\` undoes the conversion.
 
 Examples:
-  covey adopt shop --plan
-  covey adopt shop --data /srv/uploads --cache thumbnails`;
+  covey app adopt shop --plan
+  covey app adopt shop --data /srv/uploads --cache thumbnails`;
 
 export function adoptCommand(): Command {
   const command = new Command('adopt')

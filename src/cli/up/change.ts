@@ -39,8 +39,8 @@ export async function runSettingsChange(
 const noSettingsError = (app: string): CoveyError =>
   new CoveyError(
     'refused',
-    `${app} has no settings, because \`covey deploy\` or \`covey push\` created it.`,
+    `${app} has no settings, because \`covey app deploy\` or \`covey app push\` created it.`,
     {
-      hint: `Run \`covey adopt ${app}\` to convert it with its data, or edit its compose file.`,
+      hint: `Run \`covey app adopt ${app}\` to convert it with its data, or edit its compose file.`,
     },
   );

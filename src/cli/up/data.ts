@@ -4,44 +4,35 @@ import type { PathUse } from '../../app/settings/settings.ts';
 import { APP_HELP } from '../options.ts';
 import { addUpOperationFlags, runSettingsChange } from './change.ts';
 
-const help = `
-\`covey status\` reports the files that an app writes into its release directory.
-These commands deploy the running commit with a decision about such a path. They
-have the effect of \`covey up --data\` and \`covey up --release-path\`, and work
-from any directory.
-
-Examples:
-  covey data add shop ./db.sqlite3 ./public/uploads
-  covey data ignore shop ./public/thumbnails`;
-
 const addHelp = `
 Stops the app, copies the current content of each path into a replicated volume,
 and starts the app again. Later deploys leave that data unchanged.
 
+\`covey status\` reports the files that an app writes into its release directory.
+This command deploys the running commit as \`covey up --data\` would, and works
+from any directory.
+
 Example:
-  covey data add shop ./db.sqlite3 ./public/uploads`;
+  covey volume add shop ./db.sqlite3 ./public/uploads`;
 
 const ignoreHelp = `
 Each deploy, move and failover then replaces the paths with the source's
-version, without a question. This command does so too.
+version, without a question. This command does so too. It has the effect of
+\`covey up --release-path\`, and works from any directory.
 
 Example:
-  covey data ignore shop ./public/thumbnails`;
+  covey volume ignore shop ./public/thumbnails`;
 
-export function dataCommand(): Command {
-  return new Command('data')
-    .description('protect or ignore the files that an app writes next to its code')
-    .addHelpText('after', help)
-    .addCommand(
-      pathsCommand('add', 'data')
-        .description('store files or directories in replicated volumes')
-        .addHelpText('after', addHelp),
-    )
-    .addCommand(
-      pathsCommand('ignore', 'release')
-        .description('mark files or directories as disposable')
-        .addHelpText('after', ignoreHelp),
-    );
+export function addDataCommand(): Command {
+  return pathsCommand('add', 'data')
+    .description("store files or directories next to an app's code in replicated volumes")
+    .addHelpText('after', addHelp);
+}
+
+export function ignoreDataCommand(): Command {
+  return pathsCommand('ignore', 'release')
+    .description("mark files or directories next to an app's code as disposable")
+    .addHelpText('after', ignoreHelp);
 }
 
 function pathsCommand(name: string, use: PathUse): Command {

@@ -52,7 +52,7 @@ Examples:
 
 export function domainCommand(): Command {
   return new Command('domain')
-    .description('manage the domains of apps')
+    .description('add, check and protect domains, and list their certificates')
     .addHelpText('after', help)
     .addCommand(addCommand())
     .addCommand(removeCommand())

@@ -30,12 +30,12 @@ Examples:
   covey env set shop SMTP_PASSWORD
   covey env set shop --generate SESSION_KEY`;
 
-const unsetHelp = `
+const removeHelp = `
 Deploys the app's running commit without these variables. The next \`covey up\`
 sets a variable again if it is still in a local env file.
 
 Example:
-  covey env unset shop LOG_LEVEL`;
+  covey env remove shop LOG_LEVEL`;
 
 const importHelp = `
 Sets each variable of the file, as \`covey env set\` does, and deploys the app's
@@ -46,12 +46,12 @@ Example:
 
 export function envCommand(): Command {
   return new Command('env')
-    .description('manage the variables of apps')
+    .description("set, list and remove an app's variables")
     .addHelpText('after', help)
     .addCommand(setCommand())
-    .addCommand(unsetCommand())
     .addCommand(listCommand())
-    .addCommand(importCommand());
+    .addCommand(importCommand())
+    .addCommand(removeCommand());
 }
 
 function setCommand(): Command {
@@ -88,12 +88,12 @@ async function readValue(name: string, signal: AbortSignal): Promise<string> {
   return (await readSecretValue(`Value of ${name}: `, { trim: true, hint }, signal)).toString();
 }
 
-function unsetCommand(): Command {
-  return addUpOperationFlags(new Command('unset'))
+function removeCommand(): Command {
+  return addUpOperationFlags(new Command('remove'))
     .description('remove variables')
     .argument('<app>', APP_HELP)
     .argument('<names...>', 'names of the variables')
-    .addHelpText('after', unsetHelp)
+    .addHelpText('after', removeHelp)
     .action(async (app: string, unset: string[], _: object, command: Command) => {
       await runSettingsChange(command, app, () => ({ variables: { unset } }));
     });

@@ -33,7 +33,7 @@ import { uploadPathsOf } from './upload-selection.ts';
 
 /**
  * `covey up [DIR]`: analyzes the directory, uploads it, and deploys the upload.
- * @param isSourceChange true if the user has asked for another directory, with `covey source`
+ * @param isSourceChange true if the user has asked for another directory, with `covey app source`
  */
 export async function upFromDirectory(
   command: Command,

@@ -4,7 +4,7 @@ import { queryGit } from './query-git.ts';
 import type { SourceHistory } from './target.ts';
 
 /**
- * Returns the repository under which `covey push` or `covey deploy` would deploy a directory.
+ * Returns the repository under which `covey app push` or `covey app deploy` would deploy a directory.
  * Both deploy only the root of a repository, so it is empty for any other directory.
  */
 export async function sourceHistoryOf(root: string, signal: AbortSignal): Promise<SourceHistory> {

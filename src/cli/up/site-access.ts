@@ -60,7 +60,7 @@ export function printSiteLogin(
   if (isGenerated)
     print(`Password:  ${password}\ncovey stores only a hash, so it cannot show the password again.`);
   else if (access === 'password') print("Password:  the site's password");
-  else print('Password:  your covey token (an admin creates one with `covey token add USER`)');
+  else print('Password:  your covey token (an admin creates one with `covey user token add USER`)');
 }
 
 /** Example: `all sites (sign-in), shop.example.com/admin (password)`. */

@@ -35,14 +35,14 @@ With only an app, shows where its code comes from. Otherwise deploys the app
 from the new source, and undoes the change if that deploy fails. The app keeps
 its name, data, snapshots, secrets, backups and history.
 
-A directory and \`--path\` need an app from \`covey up\` or \`covey adopt\`.
+A directory and \`--path\` need an app from \`covey up\` or \`covey app adopt\`.
 
 Examples:
-  covey source shop
-  covey source shop --branch main
-  covey source shop https://git.example.com/team/shop.git --plan
-  covey source shop --path deploy
-  covey source shop ./shop`;
+  covey app source shop
+  covey app source shop --branch main
+  covey app source shop https://git.example.com/team/shop.git --plan
+  covey app source shop --path deploy
+  covey app source shop ./shop`;
 
 export function sourceCommand(): Command {
   return new Command('source')
@@ -118,7 +118,7 @@ async function changeToDirectory(
 ): Promise<void> {
   if (flags.branch !== undefined)
     command.error('error: `--branch` requires a repository URL; a directory is deployed as it is');
-  assertSeesLocalFiles('source APP DIRECTORY');
+  assertSeesLocalFiles('app source APP DIRECTORY');
   let name = app;
   await withPeer(command, async (session) => {
     ({ name } = await findDeployedApp(app, session));
@@ -126,7 +126,7 @@ async function changeToDirectory(
     const { hasSettings } = await connection.call(clusterMethods.Settings, { app: name }, { signal });
     if (!hasSettings)
       throw new CoveyError('refused', `${name} has no settings, so it cannot run an uploaded directory.`, {
-        hint: `Run \`covey adopt ${name}\` first, which converts the app with its data.`,
+        hint: `Run \`covey app adopt ${name}\` first, which converts the app with its data.`,
       });
   });
   const { upFromDirectory } = await import('./from-directory.ts');

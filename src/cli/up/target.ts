@@ -20,7 +20,7 @@ export interface UpTarget {
   existing?: { app: App; stored: SettingsReply };
 }
 
-/** What is known about the apps that `covey push` or `covey deploy` created from a source. */
+/** What is known about the apps that `covey app push` or `covey app deploy` created from a source. */
 export interface SourceHistory {
   /** The repository of those apps, such as `covey:shop`. */
   repo?: string | undefined;
@@ -92,16 +92,16 @@ export async function findUpTarget(
   if (others.length > 0) {
     const names = [app, ...others].map((each) => `\`${each.name}\``).join(', ');
     throw new CoveyError('conflict', `Several existing apps match the name ${name}: ${names}.`, {
-      hint: 'Choose one with `--name`, after converting it with `covey adopt NAME`. For a new app, choose another name.',
+      hint: 'Choose one with `--name`, after converting it with `covey app adopt NAME`. For a new app, choose another name.',
     });
   }
   const stored = await connection.call(clusterMethods.Settings, { app: app.name }, { signal });
   if (stored.hasSettings) return { name: app.name, existing: { app, stored } };
   throw new CoveyError(
     'conflict',
-    `This project seems to run already as ${app.name}, which \`covey push\` or \`covey deploy\` created. A new app would start without its data.`,
+    `This project seems to run already as ${app.name}, which \`covey app push\` or \`covey app deploy\` created. A new app would start without its data.`,
     {
-      hint: `Run \`covey adopt ${app.name}\` to convert it with its data, then \`covey up\` again. For a separate app, choose another name with \`--name\`.`,
+      hint: `Run \`covey app adopt ${app.name}\` to convert it with its data, then \`covey up\` again. For a separate app, choose another name with \`--name\`.`,
     },
   );
 }

@@ -4,7 +4,7 @@ import type { SettingsFlags } from './flags.ts';
 export interface UpFlags extends SettingsFlags, UpOperationFlags {
   branch?: string;
   master?: string;
-  /** False with `--no-slave`. */
+  /** False with `--no-replica`. */
   slave?: string | false;
   failover?: boolean;
   share?: string[];

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { addFormerOption, collectRepeatedOption, SHARE_HELP } from '../options.ts';
+import { collectRepeatedOption, replicaOption, SHARE_HELP } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
 import { addSettingsFlags } from './flags.ts';
 import type { UpFlags } from './up-flags.ts';
@@ -39,8 +39,10 @@ export function upCommand(): Command {
       "deploy this branch or tag of the URL (default: the repository's default branch)",
     )
     .option('--master <node>', 'run the app on this node (default: chosen by covey)')
-    .option('--slave <node>', 'replicate the data to this node; also `--replica` (default: chosen by covey)')
-    .option('--no-slave', 'run the app without a replica')
+    .addOption(
+      replicaOption('--replica <node>', 'replicate the data to this node (default: chosen by covey)'),
+    )
+    .addOption(replicaOption('--no-replica', 'run the app without a replica'))
     .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
     .option(
       '--no-failover',
@@ -50,7 +52,7 @@ export function upCommand(): Command {
     .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')
     .option('--no-start', 'leave the app stopped, or stop it, so that setup commands can run first');
-  return addUpOperationFlags(addFormerOption(command, '--replica', '--slave'))
+  return addUpOperationFlags(command)
     .addHelpText('after', help)
     .action(async (source: string | undefined, flags: UpFlags) => {
       // Imported on demand: the app validator is as large as the rest of the CLI.

@@ -8,7 +8,7 @@ const help = `
 Creates a writable copy on the app's master. The new volume must not exist yet.
 
 Example:
-  covey clone shop --volume data --to shop-copy`;
+  covey volume clone shop --volume data --to shop-copy`;
 
 export function cloneCommand(): Command {
   return new Command('clone')

@@ -14,11 +14,11 @@ Lists the entries of a directory, or writes a file to standard output. The
 command changes nothing and does not follow symbolic links.
 
 Examples:
-  covey files shop data
-  covey files shop data/uploads/menu.pdf > menu.pdf
-  covey files shop data/uploads/menu.pdf --from-backup --at 2026-03-01 > menu.pdf`;
+  covey volume files shop data
+  covey volume files shop data/uploads/menu.pdf > menu.pdf
+  covey volume files shop data/uploads/menu.pdf --from-backup --at 2026-03-01 > menu.pdf`;
 
-/** `covey files`: reads from a live volume, a snapshot or a backup. */
+/** `covey volume files`: reads from a live volume, a snapshot or a backup. */
 export function filesCommand(): Command {
   return new Command('files')
     .description('list or download files from a volume, snapshot or backup')
@@ -27,7 +27,7 @@ export function filesCommand(): Command {
       '<path>',
       'short or full name of a volume, optionally followed by a path in it, such as data/uploads',
     )
-    .option('--snapshot <name>', 'read from this snapshot, as listed by `covey snapshots`')
+    .option('--snapshot <name>', 'read from this snapshot, as listed by `covey snapshot list`')
     .option('--from-backup', 'read from a backup')
     .option(
       '--at <time>',

@@ -14,7 +14,7 @@ interface RestoreIntoFlags extends ConfirmationOptions {
   snapshot?: string[];
 }
 
-/** `covey restore APP --from OTHER`. */
+/** `covey snapshot restore APP --from OTHER`. */
 export async function runRestoreInto(
   command: Command,
   { app, from }: { app: string; from: string },

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { RestoreRequest } from '../../generated/covey/v1/RestoreRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { runClusterRestore } from '../backups/cluster.ts';
@@ -22,40 +22,71 @@ interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Confir
   snapshot?: string[];
 }
 
-const help = `
+const snapshotHelp = `
 Stops the app, restores its replicated volumes and starts it again. By default,
 covey uses the newest snapshots on the app's master. With \`--at\` or
 \`--snapshot\`, it fetches them from any live node. It saves the current data as
 snapshots named VOLUME@TIME@+before-restore.
 
 With \`--from\`, the data comes from another app, which may be destroyed. Volumes
-are matched by their key or data path. If the app does not exist yet,
-\`--from-backup\` creates it from the other app's backup.
+are matched by their key or data path.
 
 Examples:
-  covey restore shop
-  covey restore shop --at 2026-03-01T10:00:00Z
-  covey restore shop --volume data --to shop-rescue
-  covey restore shop --from-backup --at 2026-03-01
-  covey restore shop --from old-shop
-  covey restore shop --from old-shop --volume db=postgres
-  covey restore shop-copy --from shop --from-backup
-  covey restore --all --from-backup
-  covey restore --consul --from-backup`;
+  covey snapshot restore shop
+  covey snapshot restore shop --at 2026-03-01T10:00:00Z
+  covey snapshot restore shop --volume data --to shop-rescue
+  covey snapshot restore shop --from old-shop
+  covey snapshot restore shop --from old-shop --volume db=postgres`;
 
-export function restoreCommand(): Command {
-  return new Command('restore')
-    .description("restore an app's data from snapshots or a backup")
-    .argument('[app]', `${APP_HELP}; with \`--from-backup\`, it may be a removed app`)
-    .option(
-      '--all',
-      'restore every backed-up app that is missing from the cluster (requires `--from-backup`)',
-    )
-    .option(
-      '--consul',
-      'restore the cluster data in Consul, such as users, tokens and secrets (requires `--from-backup`)',
-    )
-    .option('--overwrite', 'also replace existing entries that differ from the backup (requires `--consul`)')
+const backupHelp = `
+Stops the app, restores its replicated volumes from the backup store and starts
+it again. It saves the current data as snapshots named
+VOLUME@TIME@+before-restore. A removed app is also deployed again.
+
+With \`--from\`, the data comes from the backup of another app. Volumes are
+matched by their key or data path. If the app does not exist yet, covey creates
+it from that backup.
+
+Examples:
+  covey backup restore shop --at 2026-03-01
+  covey backup restore shop-copy --from shop
+  covey backup restore --all
+  covey backup restore --consul`;
+
+export function snapshotRestoreCommand(): Command {
+  const command = new Command('restore')
+    .description("restore an app's data from snapshots")
+    .usage('[options] <app>')
+    .argument('[app]', APP_HELP);
+  // The released spelling of this command accepts these flags even without a backup.
+  for (const option of backupOptions()) command.addOption(option.hideHelp());
+  return addRestoreOptions(command).addHelpText('after', snapshotHelp).action(restore);
+}
+
+export function backupRestoreCommand(): Command {
+  const command = new Command('restore')
+    .description("restore an app's data, all apps or the cluster data from backups")
+    .argument('[app]', `${APP_HELP}; it may be a removed app`)
+    .addOption(new Option('--from-backup').default(true).hideHelp());
+  for (const option of backupOptions()) command.addOption(option);
+  return addRestoreOptions(command).addHelpText('after', backupHelp).action(restore);
+}
+
+const backupOptions = (): Option[] => [
+  new Option('--all', 'restore every backed-up app that is missing from the cluster'),
+  new Option('--consul', 'restore the cluster data in Consul, such as users, tokens and secrets'),
+  new Option(
+    '--overwrite',
+    'also replace existing entries that differ from the backup (requires `--consul`)',
+  ),
+  new Option(
+    '--master <node>',
+    'run a removed app on this node (default: the node that uploaded the backup)',
+  ),
+];
+
+function addRestoreOptions(command: Command): Command {
+  return command
     .option(
       '--volume <name>',
       'restore only this volume (short or full name; repeatable); with `--from`, also NAME=TARGET',
@@ -67,48 +98,45 @@ export function restoreCommand(): Command {
     )
     .option(
       '--snapshot <name>',
-      'restore this snapshot, as listed by `covey snapshots` (repeatable, once per volume)',
+      'restore this snapshot, as listed by `covey snapshot list` (repeatable, once per volume)',
       collectRepeatedOption,
     )
     .option('--to <volume>', 'restore into this Docker volume, which no app may use; the app keeps running')
     .option('--from <app>', 'restore the data of this other app, which may be destroyed')
-    .option('--from-backup', 'restore from the backup store; a removed app is also deployed again')
-    .option('--master <node>', 'run a removed app on this node (default: the node that uploaded the backup)')
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
-    .option('--yes', YES_HELP)
-    .addHelpText('after', help)
-    .action(async (app: string | undefined, options: Options, command: Command) => {
-      const { all = false, consul = false, overwrite, fromBackup, volume, snapshot, to } = options;
-      if ([app !== undefined, all, consul].filter(Boolean).length !== 1)
-        command.error('error: specify exactly one of an app, `--all` and `--consul`');
-      const hasSingleAppOption = volume || snapshot || to;
-      if (all && (!fromBackup || hasSingleAppOption))
-        command.error(
-          'error: `--all` requires `--from-backup` and cannot be used with `--volume`, `--snapshot` or `--to`',
-        );
-      if (consul && (!fromBackup || hasSingleAppOption || options.master))
-        command.error(
-          'error: `--consul` requires `--from-backup` and cannot be used with `--volume`, `--snapshot`, `--to` or `--master`',
-        );
-      if (overwrite && !consul) command.error('error: `--overwrite` requires `--consul`');
-      const { from } = options;
-      if (from !== undefined) {
-        if (app === undefined || to)
-          return command.error('error: `--from` requires an app and cannot be used with `--to`');
-        return await runRestoreInto(command, { app, from }, options);
-      }
-      if (consul) return await runClusterRestore(command, options);
-      if (all) return await restoreAllApps(command, options);
-      // The name of a removed app must not select a deployed app of the same repository.
-      const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
-      const request = (session: CliSession) =>
-        withFullAppName({ ...options, app, volumes: volume, snapshots: snapshot }, session, sources);
-      await runOperationCommand(command, clusterMethods.Restore, request, {
-        ...options,
-        question: 'Restore the data?',
-        // The plan for a removed app names no snapshots, so there is nothing to pin.
-        pinToPlan: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
-      });
-    });
+    .option('--yes', YES_HELP);
+}
+
+async function restore(app: string | undefined, options: Options, command: Command): Promise<void> {
+  const { all = false, consul = false, overwrite, fromBackup, volume, snapshot, to } = options;
+  if (!fromBackup && (all || consul))
+    command.error('error: `--all` and `--consul` require `covey backup restore`');
+  if (!fromBackup && app === undefined) command.error("error: missing required argument 'app'");
+  if ([app !== undefined, all, consul].filter(Boolean).length !== 1)
+    command.error('error: specify exactly one of an app, `--all` and `--consul`');
+  const hasSingleAppOption = volume || snapshot || to;
+  if (all && hasSingleAppOption)
+    command.error('error: `--all` cannot be used with `--volume`, `--snapshot` or `--to`');
+  if (consul && (hasSingleAppOption || options.master))
+    command.error('error: `--consul` cannot be used with `--volume`, `--snapshot`, `--to` or `--master`');
+  if (overwrite && !consul) command.error('error: `--overwrite` requires `--consul`');
+  const { from } = options;
+  if (from !== undefined) {
+    if (app === undefined || to)
+      return command.error('error: `--from` requires an app and cannot be used with `--to`');
+    return await runRestoreInto(command, { app, from }, options);
+  }
+  if (consul) return await runClusterRestore(command, options);
+  if (all) return await restoreAllApps(command, options);
+  // The name of a removed app must not select a deployed app of the same repository.
+  const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
+  const request = (session: CliSession) =>
+    withFullAppName({ ...options, app, volumes: volume, snapshots: snapshot }, session, sources);
+  await runOperationCommand(command, clusterMethods.Restore, request, {
+    ...options,
+    question: 'Restore the data?',
+    // The plan for a removed app names no snapshots, so there is nothing to pin.
+    pinToPlan: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
+  });
 }

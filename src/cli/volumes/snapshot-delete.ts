@@ -3,8 +3,7 @@ import type { DeleteSnapshotsReply__Output as DeleteSnapshotsReply } from '../..
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
-import { matchName } from '../names/match.ts';
-import { appsInHistory, listApps, resolveAppName } from '../names/resolve.ts';
+import { appsInHistory, resolveAppName } from '../names/resolve.ts';
 import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, WAIT_HELP, YES_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
@@ -23,35 +22,32 @@ interface Options extends ConfirmationOptions {
 const help = `
 Deletes the snapshots on every node that has them. This cannot be undone. A
 snapshot that replication, a rollback or an unfinished operation needs is never
-deleted. Exits with 1 if a node is unreachable.
+deleted.
 
 \`--all\` selects the snapshots that never expire: safety snapshots, and all
 snapshots of volumes that no app uses, such as those of a destroyed app.
 
 Examples:
-  covey snapshot delete shop_data@2026-03-01T09:42:50.589793@+undone
-  covey snapshot delete shop --all --plan
-  covey snapshot delete --all --volume oldshop_data`;
+  covey snapshot remove shop_data@2026-03-01T09:42:50.589793@+undone
+  covey snapshot remove shop --all --plan
+  covey snapshot remove --all --volume oldshop_data`;
 
-/** @param snapshotApp runs `covey snapshot APP`, which was released before this subcommand */
-export function snapshotDeleteCommand(snapshotApp: (app: string) => Promise<void>): Command {
-  return new Command('delete')
+export function snapshotRemoveCommand(): Command {
+  return new Command('remove')
     .description('delete snapshots, such as safety snapshots or those of a destroyed app')
     .argument('[app]', `${APP_HELP}; it may be a destroyed app, and is optional before full snapshot names`)
-    .argument('[snapshots...]', 'names of the snapshots, as in `covey snapshots` or `covey status`')
+    .argument('[snapshots...]', 'names of the snapshots, as in `covey snapshot list` or `covey status`')
     .option('--all', 'delete all snapshots of the app or the volume that never expire')
     .option('--volume <name>', 'limit `--all` to this volume (repeatable)', collectRepeatedOption)
     .option('--wait', WAIT_HELP)
     .option('--plan', 'list the snapshots without deleting them')
     .option('--yes', YES_HELP)
     .addHelpText('after', help)
-    .action(async (first: string | undefined, rest: string[], _: object, command: Command) => {
-      // The parent command parses the options that it has too.
-      const options = command.optsWithGlobals<Options>();
-      if (first === undefined && !options.all) {
-        await withPeer(command, assertAppNamedDelete);
-        return snapshotApp('delete');
-      }
+    .action(async (first: string | undefined, rest: string[], options: Options, command: Command) => {
+      if (first === undefined && !options.all)
+        throw new CoveyError('invalid', 'No snapshot was specified.', {
+          hint: 'Name the snapshots, or use `--all` with an app or with `--volume`.',
+        });
       const isSnapshot = first !== undefined && /@\d{4}-\d\d-\d\dT/.test(first);
       const selection = isSnapshot
         ? { app: '', snapshots: [first, ...rest] }
@@ -59,13 +55,6 @@ export function snapshotDeleteCommand(snapshotApp: (app: string) => Promise<void
       assertCanConfirm({ plan: options.plan ?? false, yes: options.yes ?? false });
       await withPeer(command, (session) => deleteSnapshots(session, selection, options));
     });
-}
-
-async function assertAppNamedDelete(session: CliSession): Promise<void> {
-  if (matchName('delete', await listApps(session)).length > 0) return;
-  throw new CoveyError('invalid', 'No snapshot was specified.', {
-    hint: 'Name the snapshots, or use `--all` with an app or with `--volume`.',
-  });
 }
 
 async function deleteSnapshots(

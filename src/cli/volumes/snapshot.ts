@@ -3,7 +3,8 @@ import type { SnapshotRequest } from '../../generated/covey/v1/SnapshotRequest.t
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP } from '../options.ts';
-import { snapshotDeleteCommand } from './snapshot-delete.ts';
+
+type Options = SnapshotRequest & ConfirmationOptions & { volume?: string[] };
 
 const help = `
 Takes the snapshots on the app's master, in one operation. A snapshot of a
@@ -12,12 +13,12 @@ databases can recover from it. With \`--stop\`, the app is briefly down, and all
 snapshots show the same moment.
 
 Examples:
-  covey snapshot shop
-  covey snapshot shop --volume data --stop`;
+  covey snapshot create shop
+  covey snapshot create shop --volume data --stop`;
 
 export function snapshotCommand(): Command {
-  const command: Command = new Command('snapshot')
-    .description("snapshot an app's replicated volumes, or delete snapshots")
+  return new Command('create')
+    .description("snapshot an app's replicated volumes")
     .argument('<app>', APP_HELP)
     .option(
       '--volume <name>',
@@ -28,15 +29,8 @@ export function snapshotCommand(): Command {
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .addHelpText('after', help)
-    .action(createSnapshots);
-  return command.addCommand(snapshotDeleteCommand((app) => createSnapshots(app, command.opts(), command)));
-}
-
-async function createSnapshots(
-  app: string,
-  options: SnapshotRequest & ConfirmationOptions & { volume?: string[] },
-  command: Command,
-): Promise<void> {
-  const request = { ...options, app, volumes: options.volume };
-  await runOperationCommand(command, clusterMethods.Snapshot, request, options);
+    .action(async (app: string, options: Options, command: Command) => {
+      const request = { ...options, app, volumes: options.volume };
+      await runOperationCommand(command, clusterMethods.Snapshot, request, options);
+    });
 }

@@ -10,13 +10,13 @@ const help = `
 The oldest snapshot is listed first. Times are in UTC.
 
 Example:
-  covey snapshots shop`;
+  covey snapshot list shop`;
 
 /**
- * `covey snapshots`: lists the snapshots to restore from. Exits with 1 if a node is unreachable.
+ * `covey snapshot list`: lists the snapshots to restore from. Exits with 1 if a node is unreachable.
  */
 export function snapshotsCommand(): Command {
-  return new Command('snapshots')
+  return new Command('list')
     .description("list an app's snapshots on all nodes")
     .argument('<app>', `${APP_HELP}; it may be a destroyed app`)
     .option('--node <node>', 'list only the snapshots on this node')

@@ -9,11 +9,11 @@ import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
 Examples:
-  covey volumes
-  covey volumes shop --retention`;
+  covey volume list
+  covey volume list shop --retention`;
 
 export function volumesCommand(): Command {
-  return new Command('volumes')
+  return new Command('list')
     .description('list replicated volumes and their replication status')
     .argument('[app]', `${APP_HELP} (default: all apps)`)
     .option('--retention', 'show which snapshots a purge would delete on each node, without deleting them')

@@ -15,7 +15,7 @@ export function assertNoWitness(
     const node = requested[role];
     if (node === current?.[role] || !nodes.some(({ name, witness }) => name === node && witness)) continue;
     throw new CoveyError('refused', `Cannot use ${node} as the ${role}: it is a witness.`, {
-      hint: 'A witness receives no apps or replicas. Run `covey nodes`, and specify another node.',
+      hint: 'A witness receives no apps or replicas. Run `covey node list`, and specify another node.',
     });
   }
 }

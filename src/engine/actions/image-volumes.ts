@@ -119,6 +119,6 @@ async function importedImageId(
   const id = await engine.imageId(name, { signal });
   if (id !== undefined) return id;
   throw new CoveyError('not-found', `${node} has not received the imported image of service ${service}.`, {
-    hint: 'Run the same `covey import` again, which sends the image.',
+    hint: 'Run the same `covey app import` again, which sends the image.',
   });
 }

@@ -255,7 +255,7 @@ const newerImageWarning = (app: string, { name, services }: ImageGroup): Problem
   createWarning('image-not-updated', {
     subject: name,
     message: `Service ${services.join(', ')} keeps its running image. Compose would use the newer ${name} that another app or release has left on the node.`,
-    fix: `Run \`covey update ${shellQuote(app)}\` to pull the newest image, or set \`pull_policy: never\` to use that of the node.`,
+    fix: `Run \`covey app update ${shellQuote(app)}\` to pull the newest image, or set \`pull_policy: never\` to use that of the node.`,
   });
 
 const pullFailedWarning = ({ name, services }: ImageGroup, { message }: CoveyError): Problem =>

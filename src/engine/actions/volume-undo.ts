@@ -60,7 +60,7 @@ async function checkUsersBeforeUndo(
 /**
  * Reverts volumes to snapshots, after saving the data written since. Returns remarks for the user.
  * Errors: `refused` while another container writes to one of the volumes.
- * @param app the app, if this node is its master, so that `covey restore` can use the saved data
+ * @param app the app, if this node is its master, so that `covey snapshot restore` can use the saved data
  */
 export async function revertVolumes(
   deps: VolumeDeps,

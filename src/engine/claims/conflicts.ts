@@ -88,7 +88,7 @@ function assertNoNamesUnderProject(app: NamedRecord, others: readonly NamedRecor
     'conflict',
     `The app name ${app.name} is not available, because the app would own these names: ${names.join(', ')}.`,
     {
-      hint: 'Choose another name with `--name`. To convert the existing app instead, run `covey adopt NAME`.',
+      hint: 'Choose another name with `--name`. To convert the existing app instead, run `covey app adopt NAME`.',
     },
   );
 }

@@ -70,10 +70,10 @@ function hintFor(
   if (oldMaster === master)
     return `Move the app before you add this host: run \`covey move ${name} --to ${theirs} --same-commit\`.`;
   const commands = [
-    ...forEach((other) => `covey maintenance on ${other}`),
+    ...forEach((other) => `covey app maintenance on ${other}`),
     `covey move ${name} --to ${master} --same-commit`,
     ...forEach((other) => `covey move ${other} --to ${master} --same-commit`),
-    ...forEach((other) => `covey maintenance off ${other}`),
+    ...forEach((other) => `covey app maintenance off ${other}`),
   ];
   return `To move the apps together, run \`${commands.join(' && ')}\`.`;
 }

@@ -125,7 +125,7 @@ function lostLockError(app: string): CoveyError {
     'refused',
     `This operation lost its lock, and another operation on ${app} has started since.`,
     {
-      hint: `Check the app with \`covey app ${app}\`, then run the command again.`,
+      hint: `Check the app with \`covey app show ${app}\`, then run the command again.`,
     },
   );
 }

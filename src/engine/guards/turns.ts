@@ -58,6 +58,6 @@ export function createStepTurns(): StepTurns {
 
 function supersededError(app: string): CoveyError {
   const message = `Cancelled: the operation on ${app} is being undone, or another operation now holds the lock.`;
-  const hint = `Check the app with \`covey app ${app}\`, then run the command again.`;
+  const hint = `Check the app with \`covey app show ${app}\`, then run the command again.`;
   return new CoveyError('cancelled', message, { hint });
 }

@@ -10,7 +10,7 @@ import { updateHistory } from './log.ts';
 /** A finished call that concerns an app, but is not an operation and holds no lock. */
 export interface AppCall {
   app: string;
-  /** The command's name in `covey history`, such as `run` or `cp`. */
+  /** The command's name in `covey app history`, such as `run` or `cp`. */
   operation: string;
   /** The caller's name. */
   by: string;

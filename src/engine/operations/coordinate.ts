@@ -235,7 +235,7 @@ function commitConflictError(app: string): CoveyError {
     'conflict',
     `The record ${APP_PREFIX}${app} changed during the operation, or the operation lost its lock.`,
     {
-      hint: `Check the app with \`covey app ${app}\`, then run the command again.`,
+      hint: `Check the app with \`covey app show ${app}\`, then run the command again.`,
     },
   );
 }

@@ -141,7 +141,7 @@ export function createRequestHold(
         const problems = describeUnconfirmedNodes(await findUnconfirmed(index, masters, masters, signal));
         if (problems === '') return;
         throw new CoveyError('unavailable', `Cannot hold the requests for ${app}: ${problems}`, {
-          hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
+          hint: 'Run `covey node doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
         });
       };
       // The new master must be ready to receive, and the old one to forward, before requests are

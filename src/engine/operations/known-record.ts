@@ -169,7 +169,7 @@ export function recordChangedError(app: string): CoveyError {
     'conflict',
     `The record of ${app} in Consul changed during the operation, or the operation lost its lock.`,
     {
-      hint: 'Run `covey records` to check the record, then run the command again.',
+      hint: 'Run `covey cluster records` to check the record, then run the command again.',
     },
   );
 }

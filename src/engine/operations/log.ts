@@ -22,7 +22,7 @@ import type { OperationRequest } from './request.ts';
  * - The journal, `covey/journal/APP` in Consul, lists each step before it starts. The next holder
  *   of the lock uses it to undo or finish the operation (`recoverOperation`). It is deleted once
  *   nothing remains to be done.
- * - The history, `covey/history/APP` in Consul, stores the outcome for `covey history`. If the
+ * - The history, `covey/history/APP` in Consul, stores the outcome for `covey app history`. If the
  *   coordinator dies, the recovering peer writes the entry from the draft in the journal.
  * - Events at the start and the end notify this peer's observers: metrics and webhooks.
  */

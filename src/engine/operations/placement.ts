@@ -19,7 +19,7 @@ export function liveMember(role: 'master' | 'slave', name: string, members: read
   }
   if (member.state !== 'alive') {
     const message = `Cannot use ${name} as the ${role}: Consul reports the node as "${member.state}".`;
-    const hint = 'Bring the node back, or choose a live one. Run `covey nodes` to list the nodes.';
+    const hint = 'Bring the node back, or choose a live one. Run `covey node list` to list the nodes.';
     throw new CoveyError('refused', message, { hint });
   }
   return member;
@@ -43,7 +43,7 @@ export function resolvePlacement(
   const current = !requestedMaster && !fromReplica ? existing?.record : undefined;
   const master = current?.master ?? requestedMaster;
   if (noSlave && requestedSlave)
-    throw new CoveyError('invalid', '`--slave` and `--no-slave` cannot be used together.', {
+    throw new CoveyError('invalid', '`--replica` and `--no-replica` cannot be used together.', {
       hint: 'Remove one of them.',
     });
   // A script that names only the master must not drop the slave that covey has chosen.
@@ -52,7 +52,7 @@ export function resolvePlacement(
   const slave = requestedSlave || (keepsSlave && !noSlave ? (oldSlave ?? '') : '');
   if (!master)
     throw new CoveyError('invalid', 'No master was specified.', {
-      hint: 'Choose the node that runs the app with `--master NODE`. Run `covey nodes` to list the nodes.',
+      hint: 'Choose the node that runs the app with `--master NODE`. Run `covey node list` to list the nodes.',
     });
   if (slave === master)
     throw new CoveyError('invalid', `${master} cannot be both the master and the slave.`, {

@@ -14,7 +14,7 @@ export interface HeldStep {
 type Explanation = Pick<RequestWait, 'reason' | 'cause' | 'fix'>;
 
 const HEALTHCHECK_FIX =
-  'Shorten the startup. For an app from `covey deploy` or `covey push`, also shorten the `interval` of the health check, or set `start_interval: 1s` and a `start_period`.';
+  'Shorten the startup. For an app from `covey app deploy` or `covey app push`, also shorten the `interval` of the health check, or set `start_interval: 1s` and a `start_period`.';
 
 const APP_DELAYS: Record<AppDelay['reason'], { cause: (services: string) => string; fix: string }> = {
   'stop-signal-ignored': {

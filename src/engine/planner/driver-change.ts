@@ -86,7 +86,7 @@ export function assertVolumeDrivers(input: DeployInput): void {
       'refused',
       `The preview's volume ${shared.full} has \`driver_opts\` that may point to live data.`,
       {
-        hint: `Run \`covey destroy ${identity.name}\` to delete the preview, then create it again.`,
+        hint: `Run \`covey app destroy ${identity.name}\` to delete the preview, then create it again.`,
       },
     );
 }

@@ -201,5 +201,5 @@ function skippedNodeWarnings(input: LifecycleInput, effect: string): Problem[] {
 const maintenanceWarning = (app: string): Problem =>
   createWarning('maintenance-stays-on', {
     message: `${app} is in maintenance mode, so its sites keep showing the maintenance page.`,
-    fix: `To end it, run \`covey maintenance off ${app}\`.`,
+    fix: `To end it, run \`covey app maintenance off ${app}\`.`,
   });

@@ -214,5 +214,5 @@ export function volumeRestoredWarning({ volume, snapshot }: SnapshotChoice, now:
 export const safetySnapshotWarning = (app: string, label: string): Problem =>
   createWarning('safety-snapshot', {
     message: `The current data is saved as safety snapshots named VOLUME@TIME@+${label}. covey never restores them automatically.`,
-    fix: `To get that data back, run \`covey restore ${app} --snapshot NAME\`.`,
+    fix: `To get that data back, run \`covey snapshot restore ${app} --snapshot NAME\`.`,
   });

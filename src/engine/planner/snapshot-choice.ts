@@ -56,7 +56,7 @@ export function chooseNewestSnapshots(
       'not-found',
       `No live node has a snapshot of ${formatVolumeList(without)}${timeLimit}.`,
       {
-        hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
+        hint: 'Run `covey snapshot list APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
       },
     );
   }
@@ -78,11 +78,11 @@ export function chooseNamedSnapshots(
     const snapshot = assertSnapshotName(name);
     if (!isAllowed(snapshot.volume))
       throw new CoveyError('refused', `Snapshot ${name} does not belong to a replicated volume of the app.`, {
-        hint: "Run `covey snapshots APP` to list the app's snapshots. To restore a volume that the app no longer declares, add `--to`.",
+        hint: "Run `covey snapshot list APP` to list the app's snapshots. To restore a volume that the app no longer declares, add `--to`.",
       });
     if (snapshot.kind === 'part') {
       const message = `Snapshot ${name} is incomplete: it is part of an initial transfer that was interrupted.`;
-      const hint = 'Choose another snapshot. Run `covey snapshots APP` to list them.';
+      const hint = 'Choose another snapshot. Run `covey snapshot list APP` to list them.';
       throw new CoveyError('refused', message, { hint });
     }
     if (available.unfinished.includes(name))
@@ -95,7 +95,7 @@ export function chooseNamedSnapshots(
       );
     if (!available.snapshots.includes(name))
       throw new CoveyError('not-found', `No live node has snapshot ${name}.`, {
-        hint: 'Run `covey snapshots APP` to list the snapshots on all nodes.',
+        hint: 'Run `covey snapshot list APP` to list the snapshots on all nodes.',
       });
     return { volume: snapshot.volume, snapshot };
   });

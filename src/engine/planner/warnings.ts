@@ -66,7 +66,7 @@ function slaveRemovedWarning(former: string, { master, volumes, protection_goal:
     message: `The app no longer has a slave (it was ${former}), so ${loss}.`,
     fix: goal?.replica
       ? 'covey creates a new replica as soon as another node can store it.'
-      : `To keep a slave, deploy with \`--slave ${former === master ? 'NODE' : former}\`.`,
+      : `To keep a slave, deploy with \`--replica ${former === master ? 'NODE' : former}\`.`,
   });
 }
 
@@ -201,7 +201,7 @@ function startsEmptyWarning(
     volume,
     message: `Volume ${volume} does not exist, so the release starts with an empty one.`,
     ...(snapshot !== undefined && {
-      fix: `To get its data back, run \`covey restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
+      fix: `To get its data back, run \`covey snapshot restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
     }),
   });
 }

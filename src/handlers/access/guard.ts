@@ -295,7 +295,7 @@ function findTargets(targets: readonly TargetApp[], records: AppRecords, { name 
   for (const { mayBeNew = false, ...app } of targets) {
     if (app.name === '' && app.repo === '' && app.branch === '') {
       throw new CoveyError('invalid', 'No app was specified.', {
-        hint: 'Run `covey apps` to list the apps.',
+        hint: 'Run `covey app list` to list the apps.',
       });
     }
     const previous = targeted.at(-1)?.record;

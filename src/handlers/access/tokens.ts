@@ -146,7 +146,7 @@ export function removeTokenHandler({
     const found = id === '' ? undefined : await loadToken(kv, id, signal);
     if (found === undefined) {
       throw new CoveyError('not-found', `There is no token ${id || '(no id given)'}.`, {
-        hint: 'Run `covey token list` to list the token IDs.',
+        hint: 'Run `covey user token list` to list the token IDs.',
       });
     }
     await kv.remove(`${TOKEN_PREFIX}${id}`, undefined, signal);

@@ -99,7 +99,7 @@ async function planDataRollback(
   const choices = releaseSnapshotChoices(target, record.volumes);
   if (choices.length === 0) {
     const message = `Release ${target.record.deploy_id} has no snapshot of any current volume of ${name}.`;
-    const hint = `Run \`covey snapshots ${name}\` to list all snapshots, and \`covey restore ${name} --snapshot NAME\` to restore one.`;
+    const hint = `Run \`covey snapshot list ${name}\` to list all snapshots, and \`covey snapshot restore ${name} --snapshot NAME\` to restore one.`;
     throw new CoveyError('refused', message, { hint });
   }
   const replaced = choices.map(({ volume }) => volume);

@@ -84,7 +84,7 @@ export function parseBackupState(entries: readonly KvEntry[]): BackupState {
         const app = key.slice(BACKUP_VERIFICATION_PREFIX.length);
         verifications.set(app, parseVerificationState(app, value));
       }
-    } catch {} // the next backup or verification rewrites its key; `covey backup-store` reports bad settings
+    } catch {} // the next backup or verification rewrites its key; `covey backup store` reports bad settings
   }
   return {
     every: intervalMs,

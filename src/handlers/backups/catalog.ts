@@ -62,7 +62,7 @@ export async function selectAppBackup(
   if (found) return found;
   const timeLimit = at === '' ? '' : ` from ${new Date(until).toISOString()} or earlier`;
   throw new CoveyError('not-found', `There is no backup of ${app}${timeLimit}.`, {
-    hint: 'Run `covey backups` to list the newest backup of each app, or `covey backups APP` to list all backups of one app.',
+    hint: 'Run `covey backup list` to list the newest backup of each app, or `covey backup list APP` to list all backups of one app.',
   });
 }
 

@@ -67,7 +67,7 @@ export interface RestorablePart extends ClusterPart {
   restore(signal: AbortSignal): Promise<boolean>;
 }
 
-/** Returns the settings of `covey config` in a backup that are missing from the cluster or differ. */
+/** Returns the settings of `covey cluster config` in a backup that are missing from the cluster or differ. */
 export type ListSettingParts = (
   data: ClusterData,
   by: string,
@@ -125,7 +125,7 @@ async function selectClusterBackup(
   throw new CoveyError('not-found', "There is no such backup of Consul's data.", {
     hint: first
       ? `The oldest backup is from ${new Date(first.at).toISOString()}.`
-      : 'Run `covey backup --consul` to create one, or schedule backups with `covey backup-store --every 1d`.',
+      : 'Run `covey backup create --consul` to create one, or schedule backups with `covey backup store --every 1d`.',
   });
 }
 
@@ -299,7 +299,7 @@ async function missingAppParts(
 ): Promise<ClusterPart[]> {
   const existing = new Set((await kv.list(APP_PREFIX, { signal, consistent: true })).map(({ key }) => key));
   const lost = entries.filter(({ key }) => key.startsWith(APP_PREFIX) && !existing.has(key));
-  const about = 'restore it with `covey restore --all --from-backup`';
+  const about = 'restore it with `covey backup restore --all`';
   return lost.map(({ key }) => ({ kind: 'app', name: key.slice(APP_PREFIX.length), differs: false, about }));
 }
 

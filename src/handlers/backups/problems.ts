@@ -44,8 +44,8 @@ export function backupProblems(
         ...(app ? { app } : { subject: 'consul' }),
         message: `The backup of ${app ?? "Consul's data"} is ${isFailing ? 'failing' : 'late'}. ${newest}${lastError(failed)}`,
         fix: app
-          ? `Run \`covey backup ${app}\` to retry now.`
-          : 'Run `covey backup-store` to check the backup store.',
+          ? `Run \`covey backup create ${app}\` to retry now.`
+          : 'Run `covey backup store` to check the backup store.',
       }),
     ];
   };
@@ -56,7 +56,7 @@ export function backupProblems(
       return statusProblem('backup-not-scheduled', {
         app: name,
         message: `${name} is configured for a backup every ${declared}, but the cluster has no backup schedule.`,
-        fix: `Run \`covey backup-store${configuredAt === 0 ? ' URL' : ''} --every 1d\`.`,
+        fix: `Run \`covey backup store${configuredAt === 0 ? ' URL' : ''} --every 1d\`.`,
       });
     }
     if (every === 0 || record.importing) return [];
@@ -108,7 +108,7 @@ export function verificationProblems(
     return statusProblem(failed ? 'verification-failed' : 'verification-late', {
       app: name,
       message: `The verification of the backup of ${name} ${failed ? 'failed' : 'is late'}. ${newest}${lastError(failed)}`,
-      fix: `Run \`covey verify ${name}\` to retry now.`,
+      fix: `Run \`covey backup verify ${name}\` to retry now.`,
     });
   });
 }

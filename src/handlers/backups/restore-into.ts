@@ -31,7 +31,7 @@ export function restoreIntoHandler(deps: BackupDeps): RpcHandlers['Cluster']['Re
 function assertValidRequest({ app, source, at, snapshots }: RestoreIntoRequest): void {
   if (app === '' || source === '')
     throw new CoveyError('invalid', 'The restore needs both a source app and a target app.', {
-      hint: 'Run `covey restore TARGET --from SOURCE`.',
+      hint: 'Run `covey snapshot restore TARGET --from SOURCE`.',
     });
   if (app === source)
     throw new CoveyError('invalid', `${app} is both the source and the target.`, {
@@ -55,9 +55,9 @@ async function* restoreBackupInto(
   // An older peer would download the backup under the names of the source.
   assertSupportedByAllNodes(
     {
-      subject: '`covey restore --from`',
+      subject: '`covey snapshot restore --from`',
       feature: 'restoring a backup into another app',
-      meanwhile: 'Until then, restore the app under its own name and use `covey migrate SOURCE TARGET`.',
+      meanwhile: 'Until then, restore the app under its own name and use `covey app migrate SOURCE TARGET`.',
     },
     reportedPeers(deps.gossip, members),
     records,
@@ -96,7 +96,7 @@ function pairBackupVolumes(
   );
   if (pairs.length === 0)
     throw new CoveyError('refused', `The backup of ${backup.app} contains no volumes.`, {
-      hint: `Run \`covey backups ${backup.app}\` to list its backups, and choose another with \`--at\`.`,
+      hint: `Run \`covey backup list ${backup.app}\` to list its backups, and choose another with \`--at\`.`,
     });
   const toSavedName = { from: backup.app, to: savedNameOf(backup) };
   return pairs.map((pair) => ({ ...pair, source: renamedVolume(toSavedName, pair.source) }));

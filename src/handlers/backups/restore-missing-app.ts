@@ -177,7 +177,7 @@ function unusedDataWarnings(
         volume,
         subject: snapshot.name,
         message: `${app} has no replicated volume ${volume}, so that data is only downloaded, as snapshot ${snapshot.name}.`,
-        fix: `To use it, run \`covey restore ${app} --snapshot ${snapshot.name} --to VOLUME\`.`,
+        fix: `To use it, run \`covey snapshot restore ${app} --snapshot ${snapshot.name} --to VOLUME\`.`,
       }),
     );
 }

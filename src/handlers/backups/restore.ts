@@ -94,7 +94,7 @@ function changedVariablesWarning({ name: app, record }: ExistingRecord): Problem
   // A tenant's app cannot be restored once it is destroyed.
   const completely = record.owner
     ? ''
-    : ` To also restore the backup's code, settings and variables, run \`covey destroy ${app}\` first.`;
+    : ` To also restore the backup's code, settings and variables, run \`covey app destroy ${app}\` first.`;
   return createWarning('variables-differ', {
     message: `The variables of ${app} have changed since the backup. The restore replaces only the data, which may need the earlier passwords.`,
     fix: `Set the earlier passwords with \`covey env set ${app} NAME=VALUE\`.${completely}`,

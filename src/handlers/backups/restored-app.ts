@@ -57,7 +57,7 @@ export function describeRestoredApp(input: RestoredAppInput): RestoredApp {
       'refused',
       `The backup of ${backup.app} is incomplete: its import had not finished.`,
       {
-        hint: `Run \`covey backups ${backup.app}\` to list its backups, and choose a later one with \`--at\`.`,
+        hint: `Run \`covey backup list ${backup.app}\` to list its backups, and choose a later one with \`--at\`.`,
       },
     );
   const { repo: repoUrl, branch, settings } = identifyingSource(input);
@@ -104,7 +104,7 @@ function identifyingSource({ app, backup, record, records }: RestoredAppInput) {
     'conflict',
     `Cannot create ${app} from the backup: ${other.name} is deployed from ${redactUrl(repo)} (${branch}), and only one app can be.`,
     {
-      hint: `Deploy another branch, or run \`covey preview ${other.name} BRANCH\`. Then restore the data into that app with \`covey restore TARGET --from ${backup.app} --from-backup\`.`,
+      hint: `Deploy another branch, or run \`covey app preview ${other.name} BRANCH\`. Then restore the data into that app with \`covey backup restore TARGET --from ${backup.app}\`.`,
     },
   );
 }

@@ -46,12 +46,12 @@ export function describeWaitingOrder(
   if (dns !== '')
     return {
       message: `${subject} is waiting for DNS: ${dns}.`,
-      fix: `Point the host's A and AAAA records at the cluster. If they are correct, run \`covey certificates ${app} --retry\`.`,
+      fix: `Point the host's A and AAAA records at the cluster. If they are correct, run \`covey domain certificates ${app} --retry\`.`,
     };
   if (error === '') return undefined;
   return {
     message: `${subject} is missing: the order at the CA failed.`,
-    fix: `Run \`covey certificates ${app}\` for details.`,
+    fix: `Run \`covey domain certificates ${app}\` for details.`,
   };
 }
 
@@ -106,7 +106,7 @@ export function wildcardCertificateProblems(orders: readonly WildcardOrder[]): P
   return orders.flatMap((order) => {
     const { app, master: node, host: subject } = order;
     const message = wildcardFailureText(order);
-    const fix = `Run \`covey certificates ${app}\` for details.`;
+    const fix = `Run \`covey domain certificates ${app}\` for details.`;
     return message ? [statusProblem('certificate-order-failed', { app, node, subject, message, fix })] : [];
   });
 }

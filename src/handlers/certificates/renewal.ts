@@ -29,7 +29,7 @@ export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): Certi
 /**
  * Keeps this peer's certificate from expiring, until the signal aborts. The peer publishes the
  * certificate in Consul and installs the renewal that it finds there. A renewal is written by a
- * peer that has `ca.key` next to its `ca.pem`, or by an operator with `covey ca renew`. This goes
+ * peer that has `ca.key` next to its `ca.pem`, or by an operator with `covey cluster ca renew`. This goes
  * through Consul because Consul still works when the peers no longer trust each other.
  */
 export async function runCertificateRenewal(

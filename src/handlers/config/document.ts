@@ -25,7 +25,7 @@ export const settingSecretId = (name: string): SecretId => ({ app: CLUSTER_APP_N
 
 /** Errors: `invalid`. */
 export function parseSettingsDocument(text: string): SettingsDocument {
-  const hint = `Run \`docker exec covey-consul consul kv delete ${CLUSTER_SETTINGS_KEY}\` on a node, then \`covey config list\`. The nodes retain their settings.`;
+  const hint = `Run \`docker exec covey-consul consul kv delete ${CLUSTER_SETTINGS_KEY}\` on a node, then \`covey cluster config list\`. The nodes retain their settings.`;
   return parseKeyValue(CLUSTER_SETTINGS_KEY, text, settingsDocumentSchema, hint);
 }
 
@@ -40,5 +40,5 @@ export async function loadSettingsDocument(
 
 export const missingSettingSecretError = (key: string): CoveyError =>
   new CoveyError('not-found', `The encrypted value of \`${key}\` or its encryption key is missing.`, {
-    hint: `Run \`covey config set ${key}\` or \`covey config unset ${key}\`.`,
+    hint: `Run \`covey cluster config set ${key}\` or \`covey cluster config remove ${key}\`.`,
   });

@@ -15,10 +15,10 @@ export interface ConfigFeature extends Feature {
   listSettingParts: ListSettingParts;
 }
 
-const CHECK_HINT = 'Run `covey config list` to see the settings of each node.';
+const CHECK_HINT = 'Run `covey cluster config list` to see the settings of each node.';
 
 /**
- * `covey config`: stores the cluster's settings, and applies them on this node.
+ * `covey cluster config`: stores the cluster's settings, and applies them on this node.
  * @param settings is opened with the core, because the proxies need it before any feature exists
  */
 export function configFeature(

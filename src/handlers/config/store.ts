@@ -84,7 +84,7 @@ export function createSettingsStore(deps: {
       const unknown = removed.find((key) => !CLUSTER_SETTING_KEYS.includes(key) && !(key in settings));
       if (unknown !== undefined)
         throw new CoveyError('not-found', `The cluster has no setting \`${unknown}\`.`, {
-          hint: 'Run `covey config list` to list the settings.',
+          hint: 'Run `covey cluster config list` to list the settings.',
         });
       const entries = Object.entries({ ...settings, ...added }).filter(([key]) => !removed.includes(key));
       const value = JSON.stringify(Object.fromEntries(entries), null, 2);
@@ -165,7 +165,7 @@ const tooLargeError = (): CoveyError =>
     'invalid',
     `A cluster can have at most ${MAX_SETTINGS} settings, with ${MAX_DOCUMENT_BYTES / 1024} KB in total.`,
     {
-      hint: 'Remove unused settings with `covey config unset KEY`.',
+      hint: 'Remove unused settings with `covey cluster config remove KEY`.',
     },
   );
 
@@ -174,6 +174,6 @@ const rejectedError = (failures: readonly { why: string }[]): CoveyError =>
     'failed',
     `Consul did not store the settings: ${failures.map(({ why }) => why).join('; ')}.`,
     {
-      hint: 'Run `covey doctor` to check Consul.',
+      hint: 'Run `covey node doctor` to check Consul.',
     },
   );

@@ -38,7 +38,7 @@ export async function findAppContainers(
   const all = listed.filter(({ temporaryOn }) => temporaryOn === undefined);
   if (all.length === 0) {
     throw new CoveyError('not-found', `${app} has no container on ${node}.`, {
-      hint: `Run \`covey app ${app}\` to see the app's state and problems.`,
+      hint: `Run \`covey app show ${app}\` to see the app's state and problems.`,
     });
   }
   const services = [...new Set(all.map((one) => one.service))];
@@ -75,7 +75,7 @@ export function resolveContainerNode(
     });
   } else if (!live.includes(node)) {
     throw new CoveyError('refused', `${node}, which runs services of ${name}, is down or unreachable.`, {
-      hint: `Choose another of the app's nodes: ${appNodes.join(', ')}. Run \`covey nodes\` to see which are alive.`,
+      hint: `Choose another of the app's nodes: ${appNodes.join(', ')}. Run \`covey node list\` to see which are alive.`,
     });
   }
   return node;

@@ -269,7 +269,7 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
 }
 
 function jobFinding(app: string, job: string, failure: string): AppFinding {
-  const hint = `Run \`covey history ${app}\` for details.`;
+  const hint = `Run \`covey app history ${app}\` for details.`;
   return job === UPDATE_JOB
     ? { app, reason: 'update-failed', ...errorFinding(`a scheduled job of ${app} failed: ${failure}`, hint) }
     : {

@@ -74,7 +74,7 @@ function chooseContainer(
   const services = [...new Set(found.map((one) => one.service))];
   if (services.length > 1 && service === '' && container === '') {
     throw new CoveyError('invalid', `${app} has several services: ${services.join(', ')}.`, {
-      hint: 'Choose one with `--service NAME`.',
+      hint: `Name one after the app: run \`covey exec ${app} SERVICE -- COMMAND\`.`,
     });
   }
   const running = found.find(({ state }) => state === 'running');
@@ -84,7 +84,7 @@ function chooseContainer(
     'refused',
     `Cannot run the command, because no matching container is running on ${node}: ${states}.`,
     {
-      hint: `Run \`covey logs ${app}\` to see the app's output, and \`covey app ${app}\` to see its problems.`,
+      hint: `Run \`covey logs ${app}\` to see the app's output, and \`covey app show ${app}\` to see its problems.`,
     },
   );
 }

@@ -11,7 +11,7 @@ export interface DoctorFeature extends Feature {
   allPeriodicChecks: () => Check[];
 }
 
-/** `covey doctor`: checks the machine and its programs, and runs the checks of all features. */
+/** `covey node doctor`: checks the machine and its programs, and runs the checks of all features. */
 export function doctorFeature(
   { config, consul, docker, store, peers: { tls }, watched, cluster, assembled }: Core,
   { compose }: ReleasesFeature,

@@ -66,11 +66,11 @@ async function checkNode(deps: DoctorDeps, node: string, signal: AbortSignal): P
       // The address lookup found no such node. Its message is reused.
       throw new CoveyError('not-found', error.message, {
         cause: thrown,
-        hint: 'Run `covey nodes` to list the nodes.',
+        hint: 'Run `covey node list` to list the nodes.',
       });
     }
     const found = `The peer is unreachable: ${error.message}`;
-    const hint = `Run \`docker start covey-peer\` on ${node}. If the peer does not start, run \`covey doctor\` on that node to see why.`;
+    const hint = `Run \`docker start covey-peer\` on ${node}. If the peer does not start, run \`covey node doctor\` on that node to see why.`;
     return [{ node, check: 'peer', state: 'error', found, hint }];
   }
 }

@@ -6,7 +6,7 @@ import { watchHandler } from './watch.ts';
 import { createWebhookLoader } from './webhooks/channels.ts';
 import { createWebhooks } from './webhooks/webhooks.ts';
 
-/** Detects cluster events, and sends them to `covey watch` and to the configured webhooks. */
+/** Detects cluster events, and sends them to `covey cluster watch` and to the configured webhooks. */
 export async function eventsFeature(
   { settings, gossip, proxies, cluster: { node, kv, memory, peer, logger } }: Core,
   { problemTimes }: StatusFeature,

@@ -17,7 +17,7 @@ export function testNotificationHandler(
     try {
       return (await peer(node).TestNotification({}, { signal, deadline: NODE_TIMEOUT_MS })).results;
     } catch (thrown) {
-      const hint = `Run \`covey nodes\` to check that the peer of ${node} is running and up to date.`;
+      const hint = `Run \`covey node list\` to check that the peer of ${node} is running and up to date.`;
       return [{ node, error: asCoveyError(thrown).message, hint }];
     }
   }
@@ -26,7 +26,7 @@ export function testNotificationHandler(
     const names = memory.nodes().flatMap(({ name = '' }) => (node === '' || name === node ? [name] : []));
     if (names.length === 0)
       throw new CoveyError('not-found', `There is no node ${node}.`, {
-        hint: 'Run `covey nodes` to list the nodes.',
+        hint: 'Run `covey node list` to list the nodes.',
       });
     return { results: (await Promise.all(names.map((name) => testNode(name, signal)))).flat() };
   };

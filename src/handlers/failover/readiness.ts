@@ -154,7 +154,7 @@ function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Pr
       statusProblem('failover-no-slave', {
         app,
         message: `${app} has automatic failover enabled, but no slave.`,
-        fix: 'Deploy the app with `--slave NODE`.',
+        fix: 'Deploy the app with `--replica NODE`.',
       }),
     );
   return automatic.length === 0 ? [] : [...majorityNotices(memory.members()), ...perApp];

@@ -39,8 +39,8 @@ export function replicaSource(deps: ReplicaSourceDeps, existing: NamedRecord): C
     term: 'failover test',
     origin: `The replica of ${app} on ${node}`,
     hints: {
-      release: `Run \`covey app ${app}\` to see why. If it reports no problem, deploy the app again.`,
-      variables: 'Restore them with `covey restore --consul --from-backup`.',
+      release: `Run \`covey app show ${app}\` to see why. If it reports no problem, deploy the app again.`,
+      variables: 'Restore them with `covey backup restore --consul`.',
       secret: (name) => `Run \`covey secret set ${app} ${name}\`.`,
       response:
         'A real failover would probably have the same fault, unless the app needs the internet, another app or a host path to start. ' +
@@ -88,7 +88,7 @@ async function cloneReplicas(
     const replica = replicas[volume];
     if (replica === undefined || isEarlierData(record, { volume, at: replica.at }))
       throw new CoveyError('not-found', `${node} has no replica of volume ${volume}.`, {
-        hint: `Run \`covey volumes ${app}\` to check the replication.`,
+        hint: `Run \`covey volume list ${app}\` to check the replication.`,
       });
     const source = store.snapshotPath(replica.snapshot);
     try {

@@ -42,7 +42,7 @@ async function findTestingNode(deps: TestFailoverDeps, { name, record }: NamedRe
   const refusal = (reason: string, hint: string) =>
     new CoveyError('refused', `Cannot test the failover of ${name}: ${reason}.`, { hint });
   if (slave === null)
-    throw refusal('it has no slave', `Add one with \`covey move ${name} --to ${master} --slave NODE\`.`);
+    throw refusal('it has no slave', `Add one with \`covey move ${name} --to ${master} --replica NODE\`.`);
   if (record.importing) throw refusal('its import has not finished', 'Try again after the import.');
   const members = await deps.members();
   if (!liveMemberNames(members).includes(slave))

@@ -73,7 +73,7 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
         });
       if (testedApps.has(name))
         throw new CoveyError('locked', `A failover test of ${name} is already running on ${node}.`, {
-          hint: `Run \`covey failover ${name}\` afterwards to see its result.`,
+          hint: `Run \`covey failover show ${name}\` afterwards to see its result.`,
         });
       testedApps.add(name);
       try {

@@ -49,7 +49,7 @@ export function filesHandler(
         'not-found',
         `${JSON.stringify(snapshot)} is not a snapshot of volume ${volume}.`,
         {
-          hint: `Run \`covey snapshots ${app}\` to list the snapshots.`,
+          hint: `Run \`covey snapshot list ${app}\` to list the snapshots.`,
         },
       );
     }

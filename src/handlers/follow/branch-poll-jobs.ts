@@ -120,7 +120,7 @@ export function branchPollJobs(deps: {
     signal: AbortSignal,
   ): ReturnType<ScheduledJob['run']> {
     if (polled.settings?.source?.kind === 'upload') {
-      const why = `the app was last uploaded from a directory. Run \`covey follow ${app} --off\`.`;
+      const why = `the app was last uploaded from a directory. Run \`covey app follow off ${app}\`.`;
       return storeWaiting(app, { commit: '', why, failed: true }, signal);
     }
     const { repo, branch } = gitSourceOf(polled);

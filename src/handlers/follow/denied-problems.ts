@@ -55,7 +55,7 @@ export function deniedAutomationProblems(
 
 /** The automation in a compose file runs as the last deployer, or always as the app's tenant. */
 function takeOverCommand({ name, record }: ExistingRecord, isEnabledByCommand: boolean): string | undefined {
-  if (isEnabledByCommand) return `covey follow ${shellQuote(name)}`;
+  if (isEnabledByCommand) return `covey app follow on ${shellQuote(name)}`;
   if (record.owner) return undefined;
   return `${deployCommandOf(record)} --same-commit`;
 }

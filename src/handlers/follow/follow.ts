@@ -63,9 +63,9 @@ export function followHandler({
       if (request.webhook || `${request.notBetween}${request.report}${request.trials}` !== '')
         throw new CoveyError(
           'invalid',
-          '`--off` cannot be combined with options that configure automatic deploys.',
+          '`off` cannot be combined with options that configure automatic deploys.',
           {
-            hint: 'Remove either `--off` or the other options.',
+            hint: 'Use `on`, or remove the other options.',
           },
         );
       // Without this marker, the compose file would enable automatic deploys again.
@@ -165,7 +165,7 @@ function overriddenWarning(app: string, hasWebhook: boolean): Problem {
   return createWarning('follow-overridden', {
     app,
     message: `This command overrides \`x-covey.follow\` in the compose file of ${app}. Later changes to that key have no effect.`,
-    fix: `To use the compose file's settings again, run \`covey follow ${app} --as-declared\`.${hasWebhook ? ' That also removes the webhook.' : ''}`,
+    fix: `To use the compose file's settings again, run \`covey app follow on ${app} --as-declared\`.${hasWebhook ? ' That also removes the webhook.' : ''}`,
   });
 }
 
@@ -201,7 +201,7 @@ export async function deriveWebhookSecret(
   return (await vault.derive(webhookKeyPurpose(webhook.app ?? app, webhook.id), webhook.key, signal)).secret;
 }
 
-/** Applies the compose file's `x-covey.follow`, unless `covey follow` has overridden it. */
+/** Applies the compose file's `x-covey.follow`, unless `covey app follow` has overridden it. */
 export async function followAsDeclared(
   kv: Pick<Kv, 'get' | 'cas' | 'remove'>,
   { name: app, record }: Pick<ExistingRecord, 'name' | 'record'>,

@@ -41,7 +41,7 @@ const RETRY_MS = { first: 10_000, longest: 5 * 60_000 };
 
 /**
  * Deploys a preview of each open merge request that the git server has reported. The app's master
- * does this as `covey preview` would, with the permissions of the user who enabled following. The
+ * does this as `covey app preview` would, with the permissions of the user who enabled following. The
  * preview then follows its own branch, and its own master removes it.
  */
 export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {

@@ -23,7 +23,7 @@ export function withdrawTrafficHandler(
   return async ({ node }, { signal }) => {
     if (!(await members()).some(({ name, state }) => name === node && state !== 'left'))
       throw new CoveyError('not-found', `There is no node ${node}.`, {
-        hint: 'Run `covey nodes` to list the nodes.',
+        hint: 'Run `covey node list` to list the nodes.',
       });
     await kv.put(`${WITHDRAWN_PREFIX}${node}`, 'drained', signal);
     const progress = await progressOf(node, signal);

@@ -337,7 +337,7 @@ const definitions: readonly GaugeDefinition[] = [
   },
   {
     name: 'covey_finding',
-    help: "1 for each problem that the node's periodic checks have found, by the name of the covey doctor check (such as store, store space, host disk, certificate dates) and state (warning, error).",
+    help: "1 for each problem that the node's periodic checks have found, by the name of the covey node doctor check (such as store, store space, host disk, certificate dates) and state (warning, error).",
     labels: ['check', 'state'],
     // A check may have one finding for each app. They all set the same series.
     samples: ({ facts }) => facts.findings.map(({ check, state }): Sample => [1, { check, state }]),

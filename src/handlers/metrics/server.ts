@@ -164,8 +164,8 @@ export function evaluateReadiness(input: ReadinessInput): ReadinessChecks {
       hasApplied && lagMs < MAX_ROUTE_LAG_MS,
       'The proxies serve the current app records.',
       hasApplied
-        ? `The proxies have been behind the app records for ${Math.round(lagMs / 1_000)} s. Run \`covey doctor\`.`
-        : 'The proxies have not applied the app records yet. Run `covey doctor`.',
+        ? `The proxies have been behind the app records for ${Math.round(lagMs / 1_000)} s. Run \`covey node doctor\`.`
+        : 'The proxies have not applied the app records yet. Run `covey node doctor`.',
     ),
     consul: check(
       isConsulReachable,

@@ -15,7 +15,7 @@ import {
   type Membership,
 } from './membership.ts';
 
-const DRAIN_HINT = 'Run `covey drain NODE --replicas` to move its apps and replicas to other nodes.';
+const DRAIN_HINT = 'Run `covey node drain NODE --replicas` to move its apps and replicas to other nodes.';
 
 const LEFT_POLL_INTERVAL_MS = 200;
 
@@ -98,8 +98,8 @@ async function waitUntilLeft(
 }
 
 const FAILOVER_HINT =
-  'If the node is the master of an app, fail over with `covey failover now APP`, or remove the app with `covey destroy APP --lost`. ' +
-  'If it is the slave of an app, run `covey move APP --to MASTER --slave NODE`, or pass `--no-slave` instead of `--slave`.';
+  'If the node is the master of an app, fail over with `covey failover now APP`, or remove the app with `covey app destroy APP --lost`. ' +
+  'If it is the slave of an app, run `covey move APP --to MASTER --replica NODE`, or pass `--no-replica` instead of `--replica`.';
 
 /**
  * Removes a permanently lost node from the cluster. A node that has already left is removed from
@@ -113,7 +113,7 @@ export function removeNodeHandler(
     const state = (await deps.members()).find(({ name }) => name === node)?.state;
     if (state === 'alive') {
       throw new CoveyError('refused', `Cannot remove ${node}, because it is alive.`, {
-        hint: `Run \`covey drain ${node} --replicas\`, then \`covey leave ${node}\`. A node does not have to leave the cluster for a reboot.`,
+        hint: `Run \`covey node drain ${node} --replicas\`, then \`covey node leave ${node}\`. A node does not have to leave the cluster for a reboot.`,
       });
     }
     await assertNodeHasNoApps(node, { kv, hint: FAILOVER_HINT, signal });
@@ -179,7 +179,7 @@ async function forgetEverywhere(
     ...failures.map(({ at, reason }) => `${at}: ${reason}`),
   ]);
   throw new CoveyError('timeout', message, {
-    hint: 'Run the command again when `covey nodes` shows that these peers are reachable. Otherwise, the entry expires after a day.',
+    hint: 'Run the command again when `covey node list` shows that these peers are reachable. Otherwise, the entry expires after a day.',
   });
 }
 

@@ -42,7 +42,7 @@ export function assertNodeMayLeave(node: string, members: readonly Member[]): vo
       'refused',
       `${node} cannot leave the cluster, because Consul reports it as "${state}".`,
       {
-        hint: `If the node is permanently lost, run \`covey remove ${node}\` through another node.`,
+        hint: `If the node is permanently lost, run \`covey node remove ${node}\` through another node.`,
       },
     );
   }
@@ -61,11 +61,11 @@ export function assertNodeMayLeave(node: string, members: readonly Member[]): vo
       'refused',
       `${node} cannot leave the cluster, because it is the only Consul voter.`,
       {
-        hint: 'Wait until `covey nodes` shows another voter.',
+        hint: 'Wait until `covey node list` shows another voter.',
       },
     );
   const failed = servers.filter(({ state: otherState }) => otherState !== 'alive').map(({ name }) => name);
-  const hint = 'Bring the failed nodes back first, or remove each with `covey remove NODE`.';
+  const hint = 'Bring the failed nodes back first, or remove each with `covey node remove NODE`.';
   throw new CoveyError(
     'refused',
     `Consul would lose its majority without ${node}, because ${failed.join(', ')} failed.`,
@@ -123,7 +123,7 @@ export async function assertNoOperationOnNode(node: string, kv: Kv, signal: Abor
     const steps = entry.committed ? unfinishedSteps(entry) : entry.steps;
     if (!steps.some((step) => step.node === node)) continue;
     throw new CoveyError('refused', `An unfinished ${entry.operation} of ${app} still needs ${node}.`, {
-      hint: `Wait until \`covey history ${app}\` shows that it has finished. If its coordinator has died, another peer recovers the operation within a minute.`,
+      hint: `Wait until \`covey app history ${app}\` shows that it has finished. If its coordinator has died, another peer recovers the operation within a minute.`,
     });
   }
 }

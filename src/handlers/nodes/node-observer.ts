@@ -64,7 +64,7 @@ export function createNodeObserver(deps: {
   onVolumes: () => void;
   /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
-  /** Returns the inexpensive `covey doctor` checks. Their warnings and errors are published. */
+  /** Returns the inexpensive `covey node doctor` checks. Their warnings and errors are published. */
   checks(): readonly Check[];
   /** Returns the last measured disk usage of each tenant. */
   tenants(): readonly Fact<'tenant'>[];

@@ -41,7 +41,7 @@ function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
     return statusProblem('record-conflict', {
       app,
       message: `Consul has ${stored}. The nodes use the last known record (${describe(known)}).`,
-      fix: 'Run `covey records` to compare the records and resolve the conflict.',
+      fix: 'Run `covey cluster records` to compare the records and resolve the conflict.',
     });
   });
 }
@@ -86,7 +86,7 @@ export function settleRecordsHandler(deps: EngineContext): RpcHandlers['Cluster'
         else if (!(await restoreKnownRecord(deps, app, lock))) throw recordChangedError(app);
         deps.logger.info(
           { app, by: caller.name },
-          `Resolved a record conflict with \`covey ${description.operation}\``,
+          `Resolved a record conflict with \`covey cluster ${description.operation}\``,
         );
         await updateHistory({ ...deps, app, guard: lock.guard }, (history) =>
           withOperation(history, {
@@ -132,7 +132,7 @@ function findDispute(all: readonly RecordConflict[], app: string): RecordConflic
   const found = all.find((each) => each.app === app);
   if (found) return found;
   throw new CoveyError('not-found', `${app} has no record conflict.`, {
-    hint: 'Run `covey records` to list the conflicts.',
+    hint: 'Run `covey cluster records` to list the conflicts.',
   });
 }
 
@@ -209,7 +209,7 @@ async function surveyDisputedVolumes(
 function assertHasData(app: string, master: string, volumes: readonly DisputedVolume[]): void {
   const missing = volumes.filter(({ live, newest }) => !live && !newest).map(({ volume = '' }) => volume);
   if (missing.length === 0) return;
-  const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master} --same-commit\`.`;
+  const hint = `To move the app with its data, run \`covey cluster records restore ${app}\`, then \`covey move ${app} --to ${master} --same-commit\`.`;
   throw new CoveyError(
     'refused',
     `Consul's record of ${app} names ${master} as the master, but that node has neither a live copy nor a snapshot of ${formatVolumeList(missing)}.`,

@@ -33,7 +33,7 @@ export function historyHandler({ kv }: Pick<ClusterContext, 'kv'>): RpcHandlers[
       if (found) return found;
       if (await kv.get(`${APP_PREFIX}${name}`, { signal })) return [];
       throw new CoveyError('not-found', `There is no app ${name}, and no history under that name.`, {
-        hint: 'Run `covey apps` to list the apps, or `covey history` to list the operations of all apps.',
+        hint: 'Run `covey app list` to list the apps, or `covey app history` to list the operations of all apps.',
       });
     }
 

@@ -139,7 +139,7 @@ async function* replayFinished(files: ProgressFiles, app: string, id: string): R
   const finished = await files.load(keyOf(app, id));
   if (!finished) {
     throw new CoveyError('not-found', `This peer has no step details for operation ${id}.`, {
-      hint: `Run \`covey history ${app}\` to see its outcome.`,
+      hint: `Run \`covey app history ${app}\` to see its outcome.`,
     });
   }
   yield* finished.messages;
@@ -186,6 +186,6 @@ async function coordinatorOf(
   const holder = lock?.session === undefined ? undefined : parseLockHolder(lock.value);
   if (holder?.requestId === id) return holder.node;
   throw new CoveyError('not-found', `There is no operation ${id} on ${app}.`, {
-    hint: `Run \`covey history ${app}\` to list the recent operations.`,
+    hint: `Run \`covey app history ${app}\` to list the recent operations.`,
   });
 }

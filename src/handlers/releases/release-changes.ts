@@ -21,7 +21,7 @@ export function releaseChangesHandler(
       .filter(({ release }) => deployId === '' || release.record.deploy_id === deployId);
     if (deployId !== '' && pairs.length === 0)
       throw new CoveyError('not-found', `${app} has no release ${JSON.stringify(deployId)}.`, {
-        hint: `Run \`covey releases ${app}\` to list the releases.`,
+        hint: `Run \`covey app releases ${app}\` to list the releases.`,
       });
     const involved = pairs.flatMap(({ previous, release }) => (previous ? [previous, release] : [release]));
     const request = { app, withPatch: deployId !== '', master: record.master };

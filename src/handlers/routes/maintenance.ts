@@ -25,7 +25,7 @@ export function maintenanceHandler({
     const begun = Date.now();
     if (app === '' || !(await kv.get(`${APP_PREFIX}${app}`, { signal })))
       throw new CoveyError('not-found', app ? `There is no app ${app}.` : 'No app was specified.', {
-        hint: 'Run `covey apps` to list the apps.',
+        hint: 'Run `covey app list` to list the apps.',
       });
     const key = `${MAINTENANCE_PREFIX}${app}`;
     const wasOn = (await kv.get(key, { signal, consistent: true })) !== undefined;
@@ -76,7 +76,7 @@ export const maintenanceProblemSource: ProblemSource = ({ view: { apps, kept = [
       return statusProblem('maintenance-restored', {
         app,
         message: `Consul lost the last change to the maintenance mode of ${app}, so covey turned it ${state} again.`,
-        fix: `To turn it ${opposite}, run \`covey maintenance ${opposite} ${app}\`.`,
+        fix: `To turn it ${opposite}, run \`covey app maintenance ${opposite} ${app}\`.`,
       });
     }),
 ];

@@ -46,7 +46,7 @@ async function masterOf(
     });
   }
   throw new CoveyError('not-found', `There is no app ${app}.`, {
-    hint: 'Run `covey apps` to list the apps.',
+    hint: 'Run `covey app list` to list the apps.',
   });
 }
 

@@ -44,7 +44,7 @@ export function parseVariableSet(app: string, value: Buffer): VariableSet {
 
 export const missingVersionError = (app: string): CoveyError =>
   new CoveyError('not-found', `The stored variables of this release of ${app} are missing in Consul.`, {
-    hint: 'Restore them with `covey restore --consul --from-backup`, or roll back to another release.',
+    hint: 'Restore them with `covey backup restore --consul`, or roll back to another release.',
   });
 
 export interface AppVariables {

@@ -22,7 +22,7 @@ function nodeProblem(node: string, finding: Finding): Problem {
     node,
     subject: check,
     message: `The check "${check}" ${state === 'error' ? 'failed' : 'has a warning'} on ${node}: ${found}`,
-    fix: `Run \`covey doctor ${node}\` to see how to fix it.`,
+    fix: `Run \`covey node doctor ${node}\` to see how to fix it.`,
   });
 }
 

@@ -34,7 +34,7 @@ export function simulateNodeLoss(
 ): NodeLoss {
   if (!health.nodes.some(({ name }) => name === node))
     throw new CoveyError('not-found', `There is no node ${node}.`, {
-      hint: 'Run `covey nodes` to list the nodes.',
+      hint: 'Run `covey node list` to list the nodes.',
     });
   const majority = votersWithout(node, health.members);
   const loss = { node, keepsMajority: majority.keepsMajority, health };

@@ -61,7 +61,7 @@ export function consulProblems(node: string, health: ClusterHealth): Problem[] {
   if (hasLeader !== false) {
     if (isConsulReachable) return [];
     const message = `Consul is unreachable from ${node}. The members and records shown may be out of date.`;
-    const fix = `Run \`covey doctor ${node}\` to check its Consul agent.`;
+    const fix = `Run \`covey node doctor ${node}\` to check its Consul agent.`;
     return [statusProblem('consul-unreachable', { node, message, fix })];
   }
   const servers = members.filter(({ server, state }) => server && state !== 'left').map(({ name }) => name);
@@ -155,12 +155,12 @@ export function lostSlaveFix(app: ExistingRecord): string {
   const { master, settings } = app.record;
   if (settings?.source)
     return (
-      `The next \`covey up\` chooses a slave. To add one now, run \`${moveCommand(app, master)} --slave NODE\`. ` +
-      `To continue without one, run \`${moveCommand(app, master)} --no-slave\`.`
+      `The next \`covey up\` chooses a slave. To add one now, run \`${moveCommand(app, master)} --replica NODE\`. ` +
+      `To continue without one, run \`${moveCommand(app, master)} --no-replica\`.`
     );
   const deploy = `${deployCommandOf(app.record)} --same-commit`;
   return (
-    `Add a slave with \`${deploy} --slave NODE\`. ` +
+    `Add a slave with \`${deploy} --replica NODE\`. ` +
     `To continue without one, run \`${deploy} --master ${master}\`.`
   );
 }

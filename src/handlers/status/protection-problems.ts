@@ -59,8 +59,8 @@ function noSlaveProblems(
       app: name,
       message: reason ? `${message} No node can store one: ${reason}.` : message,
       fix: reason
-        ? `covey adds the replica when a node is available. To continue without one, run \`${moveCommand(app, record.master)} --no-slave\`.`
-        : 'covey adds the replica automatically. If this lasts, run `covey history` to see the attempts.',
+        ? `covey adds the replica when a node is available. To continue without one, run \`${moveCommand(app, record.master)} --no-replica\`.`
+        : 'covey adds the replica automatically. If this lasts, run `covey app history` to see the attempts.',
     }),
   ];
 }
@@ -108,7 +108,7 @@ function vanishedReplicaProblems({ record, risk }: AssessedApp, { nodes }: Clust
       node: slave,
       volume,
       message: `The slave ${slave} has lost its replica of volume ${volume} of ${app}.`,
-      fix: `The next replication sends a new one. Run \`covey doctor ${slave}\` to check its volume store.`,
+      fix: `The next replication sends a new one. Run \`covey node doctor ${slave}\` to check its volume store.`,
     });
   });
 }
@@ -144,7 +144,7 @@ function sameZoneNotices(
       app: app.name,
       node: slave,
       message: `The master ${master} and the slave ${slave} of ${app.name} are in the same zone.`,
-      fix: `Run \`${moveCommand(app, master)} --slave ${better} --same-commit\`.`,
+      fix: `Run \`${moveCommand(app, master)} --replica ${better} --same-commit\`.`,
     }),
   ];
 }

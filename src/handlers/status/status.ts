@@ -163,7 +163,7 @@ function linkProblems(nodes: readonly NodeStatus[], now: number): Problem[] {
           node: name,
           subject: target,
           message: `${name} has been unable to reach the peer of ${target} for ${formatDuration(now - Number(since))}.`,
-          fix: `Run \`covey doctor ${name}\`, and check the network and the firewall between the nodes.`,
+          fix: `Run \`covey node doctor ${name}\`, and check the network and the firewall between the nodes.`,
         }),
       ),
   );

@@ -32,7 +32,7 @@ export function assertImportAllowed(request: ImportRequest, existing: ExistingRe
   if (!importing) throw importTargetTakenError(app);
   if (importing.source !== requested.source)
     throw new CoveyError('conflict', `${app} is already being imported from ${importing.source}.`, {
-      hint: `Choose another name with \`--name\`, or abandon that import with \`covey destroy ${app}\`.`,
+      hint: `Choose another name with \`--name\`, or abandon that import with \`covey app destroy ${app}\`.`,
     });
 }
 

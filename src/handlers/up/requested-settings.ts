@@ -47,11 +47,11 @@ function assertChangeable(
   const { settings, trial } = existing.record;
   if (!settings || settings.data_only)
     throw new CoveyError('refused', `${app} has no settings, because \`covey up\` did not create it.`, {
-      hint: `Run \`covey adopt ${app}\` to convert it with its data, or choose another name with \`--name\`.`,
+      hint: `Run \`covey app adopt ${app}\` to convert it with its data, or choose another name with \`--name\`.`,
     });
   if (trial && source)
     throw new CoveyError('refused', `The source of ${app} cannot change, because it is a preview.`, {
-      hint: `Run \`covey preview ${trial.of} BRANCH\` to preview another branch.`,
+      hint: `Run \`covey app preview ${trial.of} BRANCH\` to preview another branch.`,
     });
 }
 

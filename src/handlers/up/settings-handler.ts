@@ -33,7 +33,7 @@ export function settingsHandler(
       );
     if (app === '')
       throw new CoveyError('invalid', 'No app was specified.', {
-        hint: 'Run `covey apps` to list the apps.',
+        hint: 'Run `covey app list` to list the apps.',
       });
     const found = findApp(await loadRecords(deps.kv, signal), app);
     const { record } = found;
@@ -55,7 +55,7 @@ export function settingsHandler(
 /** The inverse of `settingsOfReply`. */
 function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
   const { settings } = record;
-  // After the rollback of `covey adopt`, the remaining settings only locate the app's data.
+  // After the rollback of `covey app adopt`, the remaining settings only locate the app's data.
   if (!settings || settings.data_only) return { app, hasSettings: false };
   const { source, path, files, profiles, domains, variables } = settings;
   const isServed = ({ host, optional }: DomainSetting) =>

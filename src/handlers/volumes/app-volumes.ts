@@ -49,7 +49,7 @@ export function resolveReplaceableVolumes(app: ExistingRecord, requested: readon
       'refused',
       `Cannot replace volume ${perNodeVolume} of ${name}: each node of the app has its own copy.`,
       {
-        hint: 'Run `covey restore APP --snapshot NAME --to VOLUME` to restore a snapshot into another volume, and copy the data from there.',
+        hint: 'Run `covey snapshot restore APP --snapshot NAME --to VOLUME` to restore a snapshot into another volume, and copy the data from there.',
       },
     );
   throw new CoveyError(
@@ -90,7 +90,7 @@ export function assertVolumesNotShared(
     const volume = writtenVolumes(other.record).find((each) => volumes.includes(each));
     if (volume === undefined) continue;
     const hint =
-      'Run `covey restore APP --snapshot NAME --to VOLUME` to restore a snapshot into another volume, then use that volume in the compose file.';
+      'Run `covey snapshot restore APP --snapshot NAME --to VOLUME` to restore a snapshot into another volume, then use that volume in the compose file.';
     throw new CoveyError(
       'refused',
       `Volume ${volume} is also used by ${other.name}, which would lose its data.`,

@@ -39,7 +39,7 @@ export function replicationProblems(
       app,
       volume,
       node: slave,
-      fix: `Run \`covey doctor --all\`, and run \`docker logs covey-peer\` on ${master}.`,
+      fix: `Run \`covey node doctor --all\`, and run \`docker logs covey-peer\` on ${master}.`,
     };
     if (age <= Math.max(2 * intervalMs, MIN_LATE_AGE_MS))
       return error === ''

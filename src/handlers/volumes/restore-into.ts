@@ -40,7 +40,7 @@ export async function* restoreSnapshotsInto(
   assertRecordReadable(records, app);
   if (!records.readable.some(({ name }) => name === app))
     throw new CoveyError('not-found', `There is no app ${app}, and snapshots contain only data.`, {
-      hint: `Deploy ${app} first, or add \`--from-backup\` to create it from a backup of ${source}.`,
+      hint: `Deploy ${app} first, or run \`covey backup restore ${app} --from ${source}\` to create it from a backup.`,
     });
   yield* operateOnMaster(deps, { app, kind: 'restore', wait, planOnly }, call, async (found) => {
     const { tenant } = call.caller;

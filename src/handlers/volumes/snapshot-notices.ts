@@ -130,7 +130,7 @@ function savedDataNotices(reported: ReportedVolume, volumes: readonly ReportedVo
       // No retention pattern removes the other snapshots of a destroyed app.
       const deletion =
         app === undefined && label === REMOVED_LABEL
-          ? `To delete all snapshots of the volume, run \`covey snapshot delete --all --volume ${shellQuote(volume)}\`.`
+          ? `To delete all snapshots of the volume, run \`covey snapshot remove --all --volume ${shellQuote(volume)}\`.`
           : deletionFix(names);
       return statusProblem(reason, {
         app,
@@ -165,4 +165,4 @@ const recoveryFix = ({ app = '', master }: ReportedVolume, snapshots: readonly s
     : `To restore the data, run \`${restoreCommandOf(app, snapshots)}\`.`;
 
 const deletionFix = (snapshots: readonly string[]): string =>
-  `To delete ${snapshots.length > 1 ? 'it and the earlier ones' : 'it'}, run \`covey snapshot delete ${snapshots.map(shellQuote).join(' ')}\`.`;
+  `To delete ${snapshots.length > 1 ? 'it and the earlier ones' : 'it'}, run \`covey snapshot remove ${snapshots.map(shellQuote).join(' ')}\`.`;

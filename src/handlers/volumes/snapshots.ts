@@ -69,7 +69,7 @@ export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['
       .toSorted((a, b) => bySnapshotDate(a.parsed, b.parsed) || (a.node < b.node ? -1 : 1));
     if (!hasRecord && rows.length === 0 && problems.length === 0) {
       throw new CoveyError('not-found', `There is no app ${app}, and no snapshot of its volumes.`, {
-        hint: 'Run `covey apps` to list the apps. For a destroyed app, use the full name that it had.',
+        hint: 'Run `covey app list` to list the apps. For a destroyed app, use the full name that it had.',
       });
     }
     return { snapshots: rows.map(({ parsed: _, ...row }) => row), problems: problems.sort() };

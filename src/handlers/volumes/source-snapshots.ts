@@ -51,7 +51,7 @@ export function chooseSourceSnapshots(
   const missing =
     names.length > 0 ? names.join(', ') : `a snapshot of each of ${volumes.join(', ')}${timeLimit}`;
   throw new CoveyError('not-found', `No single live node has ${missing}.`, {
-    hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
+    hint: 'Run `covey snapshot list APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
   });
 }
 

@@ -107,7 +107,7 @@ export function createVolumeCreationCheck(
       latestSnapshot(volume) === undefined
         ? `Fail over to ${replica}, which has a replica. See docs/guides/recovery.md, "When a volume is lost".`
         : 'To restore it and start the app, ' +
-          `run \`covey restore ${app.name} ${lost.map((name) => `--snapshot ${name}`).join(' ')}\`.`;
+          `run \`covey snapshot restore ${app.name} ${lost.map((name) => `--snapshot ${name}`).join(' ')}\`.`;
     throw new CoveyError('refused', `Volume ${volume} of ${app.name} is missing from this node.`, {
       hint: `${restoreHint} ${emptyHint}`,
     });

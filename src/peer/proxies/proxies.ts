@@ -322,7 +322,7 @@ export function assertAppInView(app: string, { apps, swarm = [] }: ClusterView):
   if (swarm.some(({ key }) => `${SWARM_PREFIX}${key}` === app)) return;
   if (app.startsWith(SWARM_PREFIX)) throw new CoveyError('not-found', `There is no key ${app} in Consul.`);
   throw new CoveyError('not-found', `There is no app ${app}.`, {
-    hint: 'Run `covey apps` to list the apps.',
+    hint: 'Run `covey app list` to list the apps.',
   });
 }
 

@@ -354,7 +354,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
           await enqueue('stop', name, signal);
       startupPasses.add(isCurrent);
     }
-    // `covey records accept` can return an app to this node, and no operation starts it then.
+    // `covey cluster records accept` can return an app to this node, and no operation starts it then.
     for (const name of disputed) if (recordOf(view, name)?.master === node) due.add(name);
     markEndedStops(view);
     const inDispute = (view.disputes ?? []).map(({ app }) => app);

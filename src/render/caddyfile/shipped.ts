@@ -73,7 +73,7 @@ const checkDnsProvider: LineCheck = ({ name }) => [
   notShipped(
     name,
     'any provider for "dns"',
-    'Remove the line. covey obtains wildcard certificates itself once an admin has set up `covey dns`.',
+    'Remove the line. covey obtains wildcard certificates itself once an admin has set up `covey cluster dns`.',
   ),
 ];
 

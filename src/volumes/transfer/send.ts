@@ -105,7 +105,7 @@ async function runSession(
   const snapshot = all.find(({ name }) => name === options.snapshot);
   if (!snapshot)
     throw new CoveyError('not-found', `Snapshot ${options.snapshot} does not exist on this node.`, {
-      hint: 'Run `covey snapshots APP` to list the snapshots on each node.',
+      hint: 'Run `covey snapshot list APP` to list the snapshots on each node.',
     });
   if (!snapshot.subvolume.readonly) {
     throw new CoveyError(

@@ -18,7 +18,7 @@ export async function handOverApps(
   const { risks, nodes } = await calls.call<StatusReply>('Status', {}, signal);
   if (!nodes.some(({ name }) => name === node))
     throw new CoveyError('not-found', `There is no node ${node}.`, {
-      hint: 'Run `covey nodes` to list the nodes.',
+      hint: 'Run `covey node list` to list the nodes.',
     });
   const { apps } = await calls.call<AppsReply>('Apps', {}, signal);
   const failsOver = new Set(risks.filter(({ failover }) => failover === 'automatic').map(({ app }) => app));

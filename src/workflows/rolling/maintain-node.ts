@@ -134,7 +134,7 @@ async function assertAppsHaveLeft({ node, calls, allowsDowntime, signal }: NodeM
     'unavailable',
     `${node} is unavailable, and is still the master of ${remaining.map(({ name }) => name).join(', ')}.`,
     {
-      hint: 'Run the command again when `covey nodes` shows the node as alive, or pass `--allow-downtime`.',
+      hint: 'Run the command again when `covey node list` shows the node as alive, or pass `--allow-downtime`.',
     },
   );
 }

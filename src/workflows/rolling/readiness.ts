@@ -57,7 +57,7 @@ export async function findClusterObstacles(calls: ClusterCalls, signal: AbortSig
   ];
 }
 
-/** Returns the errors of `covey doctor` on a node. */
+/** Returns the errors of `covey node doctor` on a node. */
 export async function findFailedChecks(
   { call }: ClusterCalls,
   node: string,
@@ -96,7 +96,7 @@ export async function waitUntilClear(
         'timeout',
         `The cluster is not ready after ${formatElapsed(timeoutMs)}:\n  ${obstacles.join('\n  ')}`,
         {
-          hint: 'Run `covey status` and `covey doctor --all` to find the cause, or allow more time with `--timeout`.',
+          hint: 'Run `covey status` and `covey node doctor --all` to find the cause, or allow more time with `--timeout`.',
         },
       );
     if (elapsedMs >= nextReportMs) {

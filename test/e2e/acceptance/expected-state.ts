@@ -22,7 +22,7 @@ export interface AcceptanceApp extends PublishedApp {
   ca?: string;
 }
 
-/** An app from `covey deploy` has one Consul check for `http://` and one for `https://`. */
+/** An app from `covey app deploy` has one Consul check for `http://` and one for `https://`. */
 const checkCountOf = ({ ca }: AcceptanceApp): number => (ca ? 1 : 2);
 const replicationIntervalMsOf = ({ ca }: AcceptanceApp): number => (ca ? 30_000 : 3_600_000);
 

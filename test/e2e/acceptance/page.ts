@@ -5,11 +5,11 @@ const intro = `# Acceptance matrix
 
 This page lists the expected outcome of each app transition, with and without failures. Each cell is an end-to-end test
 on a three-node cluster. \`test/full/acceptance.test.ts\` runs all cells with \`covey up\`, and \`test/e2e/acceptance\`
-runs the cells that are marked with an asterisk with \`covey deploy\`. \`npm run test:full\` includes both.
+runs the cells that are marked with an asterisk with \`covey app deploy\`. \`npm run test:full\` includes both.
 
 After each cell, the test checks the following on all three nodes:
 
-- **Schedules.** \`covey volumes --retention\` lists the master and the slave and no other node, and both have stored the
+- **Schedules.** \`covey volume list --retention\` lists the master and the slave and no other node, and both have stored the
   time of the next purge on disk. Replication is scheduled from the master to the slave, or not at all without a slave.
 - **Consul service.** Only the master registers the service and its checks.
 - **Record.** The record in Consul is correct, and no operation has steps left to undo or finish.

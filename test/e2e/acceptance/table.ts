@@ -42,7 +42,7 @@ type Outcome = keyof typeof OUTCOMES;
 
 interface Cell {
   outcome: Outcome;
-  /** Whether the cell also runs with `covey deploy`. */
+  /** Whether the cell also runs with `covey app deploy`. */
   quick: boolean;
 }
 /** An impossible combination, with the reason. */

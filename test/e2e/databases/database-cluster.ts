@@ -91,7 +91,7 @@ export function useDatabaseCluster(
     return new Map(balanced.map(({ node, members: [member] }) => [node, member?.role]));
   }
 
-  /** Waits until the line for a node's member in `covey app` contains the text. */
+  /** Waits until the line for a node's member in `covey app show` contains the text. */
   const waitForMemberStatus = (node: NodeName, text: string) =>
     eventually(
       () => covey('node1', 'app', app.name),

@@ -59,7 +59,7 @@ it('a tenant copies in both directions, and the printed command restores the rep
   await laptop.write('theme', { 'css/site.css': 'second\n' });
   const second = await runAs(TENANT, 'cp', 'theme', `${APP}:/uploads`);
   expect(await inContainer('cat', '/uploads/theme/css/site.css')).toBe('second\n');
-  const [, restore = ''] = /^ {2}covey (restore .*@\+before-copy)$/m.exec(second.stdout) ?? [];
+  const [, restore = ''] = /^ {2}covey (snapshot restore .*@\+before-copy)$/m.exec(second.stdout) ?? [];
   expect(await runAs(TENANT, ...restore.split(' '), '--yes')).toMatchObject({ exitCode: 0 });
 
   expect(await runAs(TENANT, 'cp', `${APP}:/uploads/theme`, 'restored')).toMatchObject({ exitCode: 0 });

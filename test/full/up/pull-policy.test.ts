@@ -5,7 +5,7 @@ import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 
 const APP = 'policies';
 const imageOf = (name: string) => `${REGISTRY}/${APP}-${name}:latest`;
-/** `covey update` pulls the base image of a build, so the registry must have it. */
+/** `covey app update` pulls the base image of a build, so the registry must have it. */
 const BASE = imageOf('base');
 const dockerfile = (origin: string) =>
   `FROM ${BASE}\nRUN echo ${origin} >/origin\nSTOPSIGNAL SIGKILL\nCMD ["sleep", "infinity"]\n`;

@@ -104,9 +104,9 @@ it('refuses to leave an unprotected file behind, and names the command that prot
     const { exitCode, all } = await laptop.attempt('ledger', args);
     expect([args, exitCode === 0, all]).toEqual([args, false, expect.stringContaining('./last order')]);
   }
-  const text = await eventually(status, (each) => each.includes('covey data add'));
+  const text = await eventually(status, (each) => each.includes('covey volume add'));
   expect(text).toMatch(/ledger .* unreplicated data .* manual/);
-  await must('node3', 'sh', '-c', /`(covey data add [^`]+)`/.exec(text)?.[1] ?? 'false');
+  await must('node3', 'sh', '-c', /`(covey volume add [^`]+)`/.exec(text)?.[1] ?? 'false');
   expect(await inApp('cat', '/app/last order')).toBe('4711\n');
 });
 

@@ -74,7 +74,7 @@ it("keeps a destroyed app's data and backups for a new app of its name, until th
   await cli('destroy', APP, '--yes', '--wait');
 
   const { stdout, stderr } = await up(http);
-  expect(stdout + stderr).toMatch(/covey restore reused --snapshot \S+@\+removed/);
+  expect(stdout + stderr).toMatch(/covey snapshot restore reused --snapshot \S+@\+removed/);
   expect(await cli('backups', APP)).toContain('(earlier app)');
   expect(JSON.parse((await covey('node2', 'status', '--json')).stdout).backedUpAt ?? {}).not.toHaveProperty(
     APP,

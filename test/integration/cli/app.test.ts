@@ -199,7 +199,7 @@ describe('covey app', () => {
     expect(await covey(['app', 'nope', ...peerArgs(served)])).toMatchObject({
       exitCode: 66,
       stdout: '',
-      stderr: 'covey: There is no app nope.\nRun `covey apps` to list the apps.',
+      stderr: 'covey: There is no app nope.\nRun `covey app list` to list the apps.',
     });
   });
 });
@@ -253,8 +253,8 @@ describe('covey move', () => {
   test.each([
     ['keeps its slave by default', [], 'node3', 'node2'],
     ['swaps master and slave if it moves to its slave', [], 'node2', 'node1'],
-    ['gets the slave from --slave', ['--slave', 'node1'], 'node3', 'node1'],
-    ['has no slave with --no-slave', ['--no-slave'], 'node2', ''],
+    ['gets the slave from --replica', ['--slave', 'node1'], 'node3', 'node1'],
+    ['has no slave with --no-replica', ['--no-slave'], 'node2', ''],
   ])('the app %s', async (_, options, to, slave) => {
     const { requests, move } = await startMovePeer();
     const { stdout } = await move('--to', to, '--plan', ...options);

@@ -60,7 +60,7 @@ describe('saved clusters', () => {
     await startSavedCluster('office');
     const served = await startFakePeer({
       Apps: async () => ({ apps: [{ name: 'app-of-club' }] }),
-      Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey apps`.' })),
+      Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey app list`.' })),
     });
     await saveCluster({ name: 'club', peers: [addressOf(served)], keys: await aliceKeys() });
     const { stderr } = await runCli(['--cluster', 'club', 'nodes']);
@@ -72,7 +72,7 @@ describe('saved clusters', () => {
     await startSavedCluster('office');
     const served = await startFakePeer({
       Apps: async () => ({ apps: [{ name: 'app-of-peer' }] }),
-      Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey apps`.' })),
+      Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey app list`.' })),
     });
     const flags = ['--peer', addressOf(served), '--tls-dir', certificates.dir('alice')];
     const { stderr } = await runCli(['nodes', ...flags]);

@@ -107,7 +107,7 @@ describe('covey drain', () => {
     expect(again.stdout.split('\n')).toEqual([
       'No apps to move off node1.',
       'node1 remains the slave of: other, shop',
-      'node1 is cordoned until you run `covey uncordon node1`.',
+      'node1 is cordoned until you run `covey node uncordon node1`.',
     ]);
   });
 

@@ -137,8 +137,8 @@ describe('covey drill', () => {
     await started.promise;
     running.kill('SIGINT');
     const { exitCode, stderr, stdout } = await running;
-    const moveCommand = 'covey move shop --to node1 --slave node2 --same-commit';
-    const hint = `Run \`covey app shop\`. If the app is not on node1, run \`${moveCommand}\`.`;
+    const moveCommand = 'covey move shop --to node1 --replica node2 --same-commit';
+    const hint = `Run \`covey app show shop\`. If the app is not on node1, run \`${moveCommand}\`.`;
     expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: `covey: Interrupted.\n${hint}` });
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
     expect(deploys()).toHaveLength(2);

@@ -3,7 +3,7 @@ import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 
-/** Runs `covey failover` against a peer with these apps, and returns the calls that it has made. */
+/** Runs `covey failover show` against a peer with these apps, and returns the calls that it has made. */
 async function run(line: string, names: string[], slave = 'n2') {
   const calls: string[] = [];
   const apps = names.map((name) => ({ name, repo: `covey:${name}`, branch: 'up', master: 'n1', slave }));
@@ -42,6 +42,12 @@ test.each([
   ['test', ['test'], ['show test']],
   ['test on --after 1m', ['test', 'on'], ['set test on 1m', 'show test']],
   ['now off', ['now'], ['set now off', 'show now']],
+  ['shop --after 1m on', ['shop'], ['set shop on 1m', 'show shop']],
+  ['on shop --after 1m', ['shop', 'on'], ['set shop on 1m', 'show shop']],
+  ['on off', ['on', 'off'], ['set on off', 'show on']],
+  ['on off', ['off', 'online'], ['set off on', 'show off']],
+  ['show shop', ['shop', 'show'], ['show shop']],
+  ['show', ['show_main.41111'], ['show show_main.41111']],
   ['test test', ['test'], ['test test', 'show test']],
   ['test on', ['on'], ['test on', 'show on']],
 ])('covey failover %s, with the apps %j', async (line, apps, calls) => {
@@ -57,7 +63,7 @@ test('a test prints its time, and the data that it does not cover', async () => 
 test.each([
   ['test', ['shop'], "missing required argument 'app'"],
   ['test shop --plan', ['shop'], "unknown option '--plan'"],
-  ['test --every 7d', ['test'], "unknown option '--every'"],
+  ['test --every 7d', ['test'], "missing required argument 'app'"],
   ['now shop', ['shop'], 'Cannot ask for confirmation'],
   ['now shop --yes', ['shop'], 'it has no slave'],
 ])('covey failover %s is rejected with the apps %j', async (line, apps, message) => {

@@ -35,7 +35,7 @@ test.each([
   expect(stderr.split('\n')).toEqual([
     'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.',
     `covey: ${message}`,
-    `Run \`covey app ${app}\` to see the current state.`,
+    `Run \`covey app show ${app}\` to see the current state.`,
   ]);
 });
 

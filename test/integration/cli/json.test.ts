@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
-import { commandNames } from '../../../src/cli/commands.ts';
+import { translateLine } from '../../../src/cli/old-spellings.ts';
+import { commandPath, loadProgram } from '../../../src/cli/program.ts';
 import { programCommit } from '../../../src/lib/commit.ts';
 import { version } from '../../../src/lib/version.ts';
 import { commandCases, deployOutcome, expectErrorAsJson } from './command-cases.ts';
@@ -11,8 +12,7 @@ useCertificates();
 const page = await cliPage();
 
 /**
- * Commands that call no peer, or every peer, and are tested below. `push` and `up` have their own
- * test files.
+ * Commands that call no peer, or every peer, and are tested below or in their own test files.
  */
 const testedSeparately = [
   'port-forward',
@@ -28,10 +28,29 @@ const testedSeparately = [
   'completion',
   'ui',
   'version',
+  'complete',
+  'help',
+  'volume ignore',
+  'snapshot remove',
+  'backup restore',
+  'node add',
 ];
 
-test('every command has a JSON test', () => {
-  expect([...Object.keys(commandCases), ...testedSeparately].sort()).toEqual(commandNames.toSorted());
+const currentLine = (name: string, args: readonly string[] = []): string =>
+  translateLine([name, ...args]).line.join(' ');
+
+test('every command has a JSON test', async () => {
+  const tested = [
+    ...Object.entries(commandCases).map(([name, { args }]) => currentLine(name, args)),
+    ...testedSeparately.map((name) => currentLine(name)),
+  ];
+  // The subcommands of the other nouns print their replies in one way, so one case covers a noun.
+  const nouns = ['app', 'volume', 'snapshot', 'backup', 'node', 'debug'];
+  const paths = (await loadProgram()).commands
+    .flatMap((command) => (nouns.includes(command.name()) ? command.commands : [command]))
+    .map(commandPath);
+  const untested = paths.filter((path) => !tested.some((line) => `${line} `.startsWith(`${path} `)));
+  expect(untested).toEqual([]);
 });
 
 /** Parses each line as JSON. */
@@ -49,7 +68,8 @@ describe.each(Object.entries(commandCases))('%s --json', (command, { args, handl
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(lines(stdout).at(-1)).toMatchObject(lastLine);
     expect(lines(stdout)).toHaveLength(lastLine === deployOutcome ? deployProgress.length : 1);
-    if (['drain', 'drill', 'maintenance'].includes(command)) expectDescribed(command, lines(stdout)[0]);
+    if (['drain', 'drill', 'maintenance'].includes(command))
+      expectDescribed(currentLine(command), lines(stdout)[0]);
   });
 });
 
@@ -76,7 +96,7 @@ test('health --json prints all peers in one document, and fails if one is unreac
       ],
     },
   ]);
-  expectDescribed('health', lines(stdout)[0]);
+  expectDescribed('debug health', lines(stdout)[0]);
   expect(exitCode).toBe(69);
   expect(lines(stderr)).toMatchObject([{ error: { code: 'unavailable' } }]);
 });
@@ -86,7 +106,7 @@ test('ca --json prints the files that it wrote, or a conflict error', async () =
   const init = ['ca', 'init', '--dir', dir, '--json'];
   const created = await covey(init);
   expect(lines(created.stdout)).toEqual([{ cert: `${dir}/ca.pem`, key: `${dir}/ca.key` }]);
-  expectDescribed('ca', lines(created.stdout)[0]);
+  expectDescribed('cluster ca', lines(created.stdout)[0]);
   const issued = await covey(['ca', 'issue', 'node9', '--dir', dir, '--out', `${dir}/n9`, '--json']);
   expect(lines(issued.stdout)).toEqual([{ cert: `${dir}/n9/node.pem`, key: `${dir}/n9/node.key` }]);
   const like = `${dir}/node1.env`;

@@ -81,6 +81,6 @@ test('if copying the data fails, a preview still follows its branch and the hint
   expect(stderr).toContain(
     'Preview shop_cart.11111 is running, but copying the data of shop failed: shop is being deployed',
   );
-  expect(stderr).toContain('Run `covey migrate shop shop_cart.11111` to copy the data.');
+  expect(stderr).toContain('Run `covey app migrate shop shop_cart.11111` to copy the data.');
   expect(exitCode).toBe(75);
 });

@@ -93,7 +93,7 @@ test('--consul restores the planned backup, and replaces differing entries only 
   const { stdout } = await restore();
   expect(stdout).toMatch(/user +anna +stays +viewer\nuser +bob +will be restored +viewer\n/);
   expect(stdout).toContain('are not changed. Pass `--overwrite` to replace them.');
-  expect(stdout).toMatch(/Restore them with `covey restore --all --from-backup`:\n +shop\n/);
+  expect(stdout).toMatch(/Restore them with `covey backup restore --all`:\n +shop\n/);
   expect(stdout).toMatch(/Restored the cluster data[.]\nuser bob stays$/);
   expect((await restore('--overwrite', '--plan')).stdout).toMatch(/user +anna +will be overwritten/);
   expect(requests).toEqual([
@@ -104,11 +104,11 @@ test('--consul restores the planned backup, and replaces differing entries only 
 });
 
 test.each([
-  [['restore'], 'specify exactly one of an app, `--all` and `--consul`'],
+  [['backup', 'restore', 'shop', '--all'], 'specify exactly one of an app, `--all` and `--consul`'],
   [['restore', 'shop', '--all', '--from-backup'], 'specify exactly one of'],
-  [['restore', '--consul'], '`--consul` requires `--from-backup`'],
+  [['restore', '--consul'], 'require `covey backup restore`'],
   [['restore', 'shop', '--overwrite'], '`--overwrite` requires `--consul`'],
-  [['restore', '--all'], '`--all` requires `--from-backup`'],
+  [['restore', '--all'], 'require `covey backup restore`'],
   [
     ['restore', '--all', '--from-backup', '--to', 'x'],
     'cannot be used with `--volume`, `--snapshot` or `--to`',

@@ -67,6 +67,7 @@ async function run(
     Protect: stream,
     Failover: call,
     TestFailover: stream,
+    SetFailover: stream,
     ProveBackup: stream,
     Restore: stream,
     ChangeSource: stream,
@@ -129,20 +130,23 @@ test.each([...Object.values(appParameters), 'try APP feature', 'prove APP'])(
 );
 
 test('destroy rejects a part of the repository name', async () => {
-  const line = appParameters['destroy app']?.replace('APP', 'my') ?? '';
+  const line = appParameters['app destroy app']?.replace('APP', 'my') ?? '';
   expect(await run(line, [app('my_shop', 'master'), blog])).toMatchObject({ exitCode: 66, selected: [] });
 });
 
-test.each(['migrate target', 'records app', 'restore app', 'rollback app', 'secret remove app'])(
-  '%s accepts a unique prefix that ends before an underscore, as in version 0.2.0',
-  async (parameter) => {
-    const myShop = app('my_shop', 'master');
-    const line = appParameters[parameter]?.replace('APP', 'my') ?? '';
-    const { selected, exitCode } = await run(line, [myShop, blog]);
-    expect(exitCode).toBe(0);
-    expect(selected.filter((name) => name !== blog.name)).toEqual([myShop.name]);
-  },
-);
+test.each([
+  'app migrate target',
+  'cluster records app',
+  'snapshot restore app',
+  'rollback app',
+  'secret remove app',
+])('%s accepts a unique prefix that ends before an underscore, as in version 0.2.0', async (parameter) => {
+  const myShop = app('my_shop', 'master');
+  const line = appParameters[parameter]?.replace('APP', 'my') ?? '';
+  const { selected, exitCode } = await run(line, [myShop, blog]);
+  expect(exitCode).toBe(0);
+  expect(selected.filter((name) => name !== blog.name)).toEqual([myShop.name]);
+});
 
 describe('an app that no longer exists', () => {
   test.each([
@@ -189,7 +193,7 @@ describe('messages', () => {
       },
       Releases: async () => {
         throw new CoveyError('refused', full, {
-          hint: `Stop ${shop.name} with \`covey destroy ${shop.name}\`.`,
+          hint: `Stop ${shop.name} with \`covey app destroy ${shop.name}\`.`,
         });
       },
     });
@@ -210,7 +214,7 @@ describe('messages', () => {
     expect((await covey(['app', shop.name, ...peer])).stdout).toContain(short);
     expect(await covey(['releases', shop.name, ...peer])).toMatchObject({
       exitCode: 72,
-      stderr: `covey: ${short}\nStop shop with \`covey destroy ${shop.name}\`.`,
+      stderr: `covey: ${short}\nStop shop with \`covey app destroy ${shop.name}\`.`,
     });
   });
 

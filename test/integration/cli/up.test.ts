@@ -202,7 +202,7 @@ const fromGit = {
 test.each([
   ['a variable has no value', { 'compose.yaml': COMPOSE }, {}, 65, 'PASSWORD'],
   ['PostgreSQL is running', { ...FILES, 'data/postmaster.pid': '1\n' }, {}, 72, 'postmaster.pid'],
-  ['covey push deployed the project', FILES, legacy, 73, 'covey adopt shop_main.ddb14'],
+  ['covey app push deployed the project', FILES, legacy, 73, 'covey app adopt shop_main.ddb14'],
   ['the name belongs to an app from git', FILES, fromGit, 73, '--name shop --yes'],
 ])('covey up --yes sends nothing if %s', async (_, files, cluster, exitCode, text) => {
   expect(await run(['up', await createProject(files), '--yes'], cluster)).toMatchObject({

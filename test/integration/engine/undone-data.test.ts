@@ -66,7 +66,7 @@ describe('the undo of a redeploy', () => {
     const [saved, ...more] = await safetySnapshots();
     expect([saved?.mark, await inSnapshot(saved?.name), more]).toEqual(['undone', 'before, order 4711', []]);
     expect(remarks).toEqual([
-      `saved volume ${DATA} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${saved?.name}\``,
+      `saved volume ${DATA} before the undo. To get that data back, run \`covey snapshot restore ${APP} --snapshot ${saved?.name}\``,
     ]);
   });
 
@@ -78,7 +78,9 @@ describe('the undo of a redeploy', () => {
     for (const volume of volumes) await writeFile(row(volume), 'order 4711');
     const remarks = undoRemarksOf(await actions.undo({ ...snapshot, volumes }, result, options));
     const flags = (await safetySnapshots()).map(({ name }) => `--snapshot ${name}`).sort();
-    expect(remarks).toEqual([expect.stringContaining(`\`covey restore ${APP} ${flags.join(' ')}\``)]);
+    expect(remarks).toEqual([
+      expect.stringContaining(`\`covey snapshot restore ${APP} ${flags.join(' ')}\``),
+    ]);
   });
 
   it('does not replace a volume that is unchanged since the snapshot', async () => {

@@ -30,7 +30,7 @@ async function commit(text: string): Promise<string> {
   return inWork('rev-parse', 'HEAD');
 }
 
-/** Returns the pack that `covey push` sends to a node that has the commit `base`. */
+/** Returns the pack that `covey app push` sends to a node that has the commit `base`. */
 const pack = (tip: string, base = '') =>
   streamCommandOutput('git', ['pack-objects', '--revs', '--stdout', '--thin', '--quiet'], {
     signal,

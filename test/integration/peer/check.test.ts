@@ -117,7 +117,7 @@ not protected:
 checks:
   GET http://shop.example.com
 warning: Volume PROJECT_cache is not replicated: its data stays behind when the app moves.
-    fix: Deploy with \`covey up\`, which replicates an app's data, or convert an existing app with \`covey adopt APP\`. Alternatively, mount a new volume with \`driver: anybox/buttervolume:latest\` there, and copy any data into it.
+    fix: Deploy with \`covey up\`, which replicates an app's data, or convert an existing app with \`covey app adopt APP\`. Alternatively, mount a new volume with \`driver: anybox/buttervolume:latest\` there, and copy any data into it.
 
 == web
 http://shop.example.com {

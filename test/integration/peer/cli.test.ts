@@ -90,7 +90,10 @@ describe('deploy', () => {
         yield { plan };
         yield { step: { id: 'acknowledge@node1', node: 'node1', title: 'wait', state: 'DONE' } };
         await urlSeen.promise;
-        yield { warning: 'Run `covey app APP`.', warningDetail: { message: 'Run `covey app APP`.' } };
+        yield {
+          warning: 'Run `covey app show APP`.',
+          warningDetail: { message: 'Run `covey app show APP`.' },
+        };
         yield { outcome: { app: plan.app, deployId: 'id-1' } };
       },
     });
@@ -99,7 +102,7 @@ describe('deploy', () => {
     expect(withoutTimes((await running).stdout).split('\n')).toEqual([
       'Plan: deploy shop_master.ddb14',
       'https://shop.example.com',
-      '[time] warning: Run `covey app shop_master.ddb14`.',
+      '[time] warning: Run `covey app show shop_master.ddb14`.',
       '[time] shop_master.ddb14: done, deploy id-1',
     ]);
   });
@@ -338,10 +341,11 @@ test('ca init and ca issue create certificates, and ca issue overwrites them onl
   await expect(initCa({ dir })).rejects.toMatchObject({ code: 'conflict' });
 });
 
-test('--help lists every command and the exit statuses, and --version prints the version', async () => {
+test('the help lists every command, global option and exit status, and --version prints the version', async () => {
   const help = await covey(['--help']);
   expect(help).toMatchObject({ exitCode: 0 });
-  expect(help.stdout).toContain('Exit status:');
+  expect((await covey(['help', 'exit-status'])).stdout).toContain('Exit status:');
+  expect((await covey(['help', 'options'])).stdout).toMatch(/--cluster <name>.*COVEY_TOKEN/s);
   for (const name of commandNames) expect(help.stdout).toMatch(new RegExp(`^ {2}${name} `, 'm'));
   for (const command of ['deploy', 'ca issue']) {
     const { stdout } = await covey([...command.split(' '), '--help']);

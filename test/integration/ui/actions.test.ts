@@ -44,7 +44,7 @@ test('restarts an app, stops one service, and destroys the app once its name is 
   await byRole('button', 'Destroy').click();
   await page.waitForSelector('dialog [type=submit]:disabled');
   await page.locator('dialog input').fill(APP);
-  await confirm(`covey destroy ${APP}`);
+  await confirm(`covey app destroy ${APP}`);
   expect(calls).toMatchObject([
     { method: 'Stop', app: APP, services: ['db'] },
     { method: 'Restart', app: APP, services: [] },
@@ -56,12 +56,12 @@ test('restarts an app, stops one service, and destroys the app once its name is 
 test('adds a missing replica, and moves an app that is dragged to a node', async () => {
   const { page, byRole, navigate, calls, confirm, errors } = await openRecording('#/');
   await byRole('button', 'Add a replica: mail_stable').click();
-  await confirm('covey move mail_stable.41111 --to node2 --same-commit --slave node1');
+  await confirm('covey move mail_stable.41111 --to node2 --same-commit --replica node1');
   // This page has no node cards, so they appear during the drag.
   await navigate('#/apps');
   await byRole('heading', 'All apps').wait();
   await dragAppToNode(page, APP, 'node3');
-  await confirm(`covey move ${APP} --to node3 --same-commit --slave node2`);
+  await confirm(`covey move ${APP} --to node3 --same-commit --replica node2`);
   expect(calls).toMatchObject([
     { master: 'node2', slave: 'node1' },
     { master: 'node3', slave: 'node2' },
@@ -74,7 +74,7 @@ test('copies the data of the selected source app', async () => {
   const { page, byRole, calls, confirm } = await openRecording(`#/app/${APP}/data`);
   await byRole('button', 'Copy data from another app').click();
   await page.locator('dialog select').fill('blog_main.41111');
-  await confirm(`covey migrate blog_main.41111 ${APP}`);
+  await confirm(`covey app migrate blog_main.41111 ${APP}`);
   expect(calls).toMatchObject([
     { method: 'Migrate', source: { name: 'blog_main.41111' }, target: { name: APP } },
   ]);

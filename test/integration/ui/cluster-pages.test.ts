@@ -34,7 +34,7 @@ describe('nodes', () => {
     await ui.waitForText('Consul keeps its majority.');
     expect(await ui.textsOf('tbody .badge')).toEqual(['Stays down', 'Fails over']);
     await ui.click('Cordon');
-    await ui.submit('covey cordon node2');
+    await ui.submit('covey node cordon node2');
     expect(ui.requests.Cordon).toEqual([{ node: 'node2', cordon: 'cordoned' }]);
   });
 
@@ -51,7 +51,7 @@ describe('nodes', () => {
     await ui.click('Remove');
     expect(await ui.canSubmit()).toBe(false);
     await ui.fill('Type node3 to confirm', 'node3');
-    await ui.submit('covey remove node3');
+    await ui.submit('covey node remove node3');
     expect(ui.requests.RemoveNode).toEqual([{ node: 'node3' }]);
   });
 });
@@ -87,11 +87,11 @@ describe('access', () => {
     await ui.click('Create a token');
     await ui.fill('Description', 'CI');
     await ui.select('User', 'agency');
-    await ui.submit('covey token add agency --note CI --for 30d');
+    await ui.submit('covey user token add agency --note CI --for 30d');
     await ui.waitForText('the-new-token');
     await ui.click('Close');
     await ui.click('Revoke 3f2a90c1d477');
-    await ui.submit('covey token remove 3f2a90c1d477');
+    await ui.submit('covey user token remove 3f2a90c1d477');
     expect(await ui.page.content()).not.toContain('the-new-token');
     expect(ui.requests).toMatchObject({
       MakeToken: [{ user: 'agency', note: 'CI', seconds: 30 * 86_400 }],
@@ -114,16 +114,16 @@ describe('settings', () => {
     await ui.waitForText('Overridden by /etc/covey/covey.yml on node1, node2');
     await ui.expectNoDefects();
     await ui.click('Reset baseDomain');
-    await ui.submit('covey config unset baseDomain');
+    await ui.submit('covey cluster config remove baseDomain');
     await ui.click('Replace registry.ghcr.io');
     await ui.fill('User', 'anna');
     await ui.fill('Password or token', 'pw');
-    await ui.submit('covey config set registry.ghcr.io --user anna');
+    await ui.submit('covey cluster config set registry.ghcr.io --user anna');
     await ui.byRole('searchbox', 'Filter settings').fill('issuer');
     await ui.click('Edit login.issuer');
     await ui.fill('Identity provider', 'https://id.test');
     await ui.fill('Client secret', 'pw');
-    await ui.submit('covey config set login.issuer=https://id.test login.secret');
+    await ui.submit('covey cluster config set login.issuer=https://id.test login.secret');
     expect(ui.requests.SetConfig).toEqual([
       { unset: ['baseDomain'] },
       { set: { 'registry.ghcr.io': 'anna:pw' } },

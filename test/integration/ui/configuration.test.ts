@@ -83,7 +83,7 @@ test('applies several edits of variables in one operation, and keeps them if it 
   expect(await findAccessibilityViolations(page)).toEqual([]);
   failNextOperation();
   await click('Apply the changes');
-  await shows(`covey env set ${app} KEY && covey env unset ${app} LOG_LEVEL`);
+  await shows(`covey env set ${app} KEY && covey env remove ${app} LOG_LEVEL`);
   expect(await page.content()).not.toContain('hunter2');
   await submit('Apply and deploy');
   await shows('web has exited.');

@@ -156,7 +156,7 @@ test("the store's dialog shows errors, and sends secrets without showing them in
   });
   await byRole('button', 'Set up backups').click();
   await byRole('textbox', 'Location').fill('rest:https://a:pw@h');
-  expect(await textsOf('.command')).toEqual(['covey backup-store URL --every 1d']);
+  expect(await textsOf('.command')).toEqual(['covey backup store URL --every 1d']);
   await byRole('textbox', 'Location').fill('s3:https://h/b');
   await byRole('textbox', 'Secret key').fill('key');
   for (const name of ['Encryption password', 'Repeat the password'])
@@ -172,7 +172,7 @@ test("the store's dialog shows errors, and sends secrets without showing them in
       every: '1d',
     },
   ]);
-  expect(await textsOf('.command')).toEqual(['covey backup-store s3:https://h/b --every 1d']);
+  expect(await textsOf('.command')).toEqual(['covey backup store s3:https://h/b --every 1d']);
   expect(await findAccessibilityViolations(page)).toEqual([]);
 });
 

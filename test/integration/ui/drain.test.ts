@@ -18,10 +18,10 @@ test('drains a node from the node list only after showing the plan', async () =>
   await byRole('button', 'Drain').click();
   await waitForText('move wiki_main.41111 from node2, replica on node2');
   expect(await findAccessibilityViolations(page)).toEqual([]);
-  await waitForText('covey drain node2 --same-commit');
+  await waitForText('covey node drain node2 --same-commit');
   expect(calls).toEqual([]);
   await page.locator('dialog .choice input').click();
-  await waitForText('covey drain node2 --same-commit --replicas');
+  await waitForText('covey node drain node2 --same-commit --replicas');
   await page.locator('dialog .steps li').wait();
   await page.locator('dialog button[type=submit]').click();
   await expect
@@ -42,7 +42,7 @@ test('uncordons a drained node from its page', async () => {
   await waitForText('node2');
   await navigate('#/nodes/node2/apps');
   await byRole('button', 'Uncordon').click();
-  await waitForText('covey uncordon node2');
+  await waitForText('covey node uncordon node2');
   await page.locator('dialog button[type=submit]').click();
   await expect.poll(() => requests, { timeout: 30_000 }).toEqual([{ node: 'node2', cordon: 'none' }]);
 });

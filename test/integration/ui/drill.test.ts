@@ -85,7 +85,7 @@ test('the web UI charts the requests of a drill', async () => {
   await navigate('#/app/shop_main.41111');
   await byRole('button', 'More actions').click();
   await byRole('button', 'Drill').click();
-  await waitForText('covey drill shop_main.41111');
+  await waitForText('covey debug drill shop_main.41111');
   await page.locator('dialog li').wait();
   await page.locator('dialog button[type=submit]').click();
   await byRole('button', 'Details').click();

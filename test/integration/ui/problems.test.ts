@@ -66,10 +66,10 @@ test('shows a button next to each problem that has a remedy', async () => {
   responses.Status = () => ({ ...status, problems: details.map(problemText), details });
   await page.reload();
   await byRole('button', 'Redeploy: shop_main').click();
-  await waitForText('covey deploy https://git.example.com/shop.git main --same-commit');
+  await waitForText('covey app deploy https://git.example.com/shop.git main --same-commit');
   await byRole('button', 'Cancel').click();
   await byRole('button', 'Back up now: mail_stable').click();
-  await waitForText('covey backup mail_stable.41111');
+  await waitForText('covey backup create mail_stable.41111');
   await byRole('button', 'Back up now').wait(); // A backup needs no plan.
   expect(await page.$$eval('[aria-label=Problems] button', ({ length }) => length)).toBe(2);
   expect(await findAccessibilityViolations(page)).toEqual([]);
@@ -83,8 +83,8 @@ test('an exposed site, a lost role, missing firewall rules and unprotected write
   const details = (
     [
       ['site-exposed', app, `covey domain protect ${app} a.example.com`],
-      ['automation-denied', app, `covey follow ${app}`],
-      ['unprotected-writes', app, `covey data add ${app} ./app.sqlite`],
+      ['automation-denied', app, `covey app follow on ${app}`],
+      ['unprotected-writes', app, `covey volume add ${app} ./app.sqlite`],
       ['check-warning', '', 'iptables -I INPUT -i cvt-+ -j REJECT'],
     ] as const
   ).map(([reason, name, command]) => ({

@@ -19,7 +19,7 @@ describe('assertNoVolumeLost', () => {
     ],
     [
       null,
-      /^Restore a snapshot on n1 with `covey restore shop`\. .* `docker volume create .* --opt empty=true db` on n1\.$/,
+      /^Restore a snapshot on n1 with `covey snapshot restore shop`\. .* `docker volume create .* --opt empty=true db` on n1\.$/,
     ],
   ])('names the lost volume and how to recover it, with slave %s', (slave, hint) => {
     expect(() =>

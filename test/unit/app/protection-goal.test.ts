@@ -74,6 +74,6 @@ test.each([
 test('the summary states the lost writes, the data that stays behind, and the need for a majority', () => {
   const record = recordWith({ protection_goal: ON, schedules: every('30s'), unnamed: ['db:/data'] });
   expect(failoverLines('shop', describeFailover(record)).join('\n')).toMatch(
-    /every 30 s.*WITHOUT the data in db:\/data.*majority.*covey failover shop off/s,
+    /every 30 s.*WITHOUT the data in db:\/data.*majority.*covey failover off shop/s,
   );
 });

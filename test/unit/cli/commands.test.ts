@@ -1,10 +1,16 @@
 import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
-import { commandNames, loadCommands } from '../../../src/cli/commands.ts';
-import { loadProgram, selectedCommand } from '../../../src/cli/program.ts';
+import { commandNames, loadCommands, subcommandNames } from '../../../src/cli/commands.ts';
+import {
+  commandPath,
+  createProgram,
+  loadProgram,
+  parseGlobalOptions,
+  withDescendants,
+} from '../../../src/cli/program.ts';
 
-const commands = await loadCommands();
-const withSubcommands = (command: Command): Command[] => [command, ...command.commands];
+const program = await loadProgram();
+const commands = program.createHelp().visibleCommands(program).flatMap(withDescendants);
 
 function helpOf(command: Command): string {
   let help = '';
@@ -12,7 +18,7 @@ function helpOf(command: Command): string {
   return help;
 }
 
-describe.each(commands.flatMap(withSubcommands).map((command) => [command.name(), command] as const))(
+describe.each(commands.map((command) => [commandPath(command), command] as const))(
   'the help of %s',
   (_, command) => {
     it('has an example', () => {
@@ -35,60 +41,44 @@ describe.each(commands.flatMap(withSubcommands).map((command) => [command.name()
   },
 );
 
-it('covey --help lists the daily commands first and the advanced commands last', async () => {
-  const help = (await loadProgram()).helpInformation();
-  const [, , first = '', ...sections] = help.split('\n\n');
-  expect(first.match(/^(\S.*| {2}\S+)/gm)?.map((line) => line.trim())).toEqual([
-    'Common commands:',
-    ...['up', 'status', 'apps', 'logs', 'exec', 'domain', 'env', 'rollback', 'move', 'ui'],
+it('covey --help fits on one screen, and lists the everyday commands first', () => {
+  const lines = helpOf(program).trimEnd().split('\n');
+  expect(lines.length).toBeLessThanOrEqual(50);
+  expect(lines.filter((line) => line.length > 80 || /^ {3}/.test(line))).toEqual([]);
+  expect(lines.filter((line) => /^\S.*:$/.test(line))).toEqual([
+    'Everyday commands:',
+    'Apps and their data:',
+    'Cluster:',
+    'CLI:',
   ]);
-  expect(sections.slice(-2).map((section) => section.split('\n')[0])).toEqual([
-    'Advanced commands:',
-    'Options:',
-  ]);
+  expect(lines.flatMap((line) => /^ {2}(\S+)/.exec(line)?.[1] ?? [])).toEqual(commandNames);
 });
 
-it('the help does not show the former names of commands and flags', async () => {
-  const program = await loadProgram();
-  for (const command of [program, ...program.commands])
-    expect(helpOf(command)).not.toMatch(/\b(try|prove)\b|--longest/);
+it('the help does not show the old names of commands and flags', () => {
+  for (const command of [program, ...commands])
+    expect(helpOf(command)).not.toMatch(/\b(try|prove)\b|--(longest|slave|no-slave|dry-run|service|off)\b/);
+});
+
+it('each subcommand is registered under its own name', () => {
+  for (const command of program.commands)
+    expect(command.commands.map((each) => each.name())).toEqual(
+      expect.arrayContaining(subcommandNames(command.name())),
+    );
 });
 
 it.each([
-  ['follow', '--try', '7d', { preview: '7d' }],
-  ['backup-store', '--prove', '7d', { verify: '7d' }],
-  ['drill', '--longest', '5s', { timeout: { text: '5s', ms: 5_000 } }],
-])('covey %s accepts the former flag %s', async (name, flag, value, options) => {
-  const [command] = await loadCommands([name]);
-  command?.parseOptions([flag, value]);
-  expect(command?.opts()).toMatchObject(options);
+  ['status', ['status']],
+  ['--json --peer node2 status', ['status']],
+  ['--cluster status app --json list', ['app', 'list']],
+  ['exec shop -- covey --version', ['exec']],
+  ['cluster dns show', ['cluster', 'dns']],
+])('"covey %s" loads %j', async (line, path) => {
+  const loaded = await loadCommands(parseGlobalOptions(createProgram(), line.split(' ')));
+  expect(loaded.map((command) => command.name())).toEqual(path.slice(0, 1));
+  const subcommands = loaded.flatMap((command) => command.commands.map((each) => each.name()));
+  expect(subcommands.filter((name) => subcommandNames(path[0] ?? '').includes(name))).toEqual(path.slice(1));
 });
 
-it('an invalid value for a former flag prints a usage error', async () => {
-  const [command] = await loadCommands(['drill']);
-  let printed = '';
-  command?.exitOverride().configureOutput({ writeErr: (text) => (printed += text) });
-  expect(() => command?.parseOptions(['--longest', '2d'])).toThrow();
-  expect(printed).toContain("option '--longest <time>' argument '2d' is invalid");
-});
-
-it('each command is registered under its own name', () => {
-  expect(commands.map((command) => command.name())).toEqual(commandNames);
-});
-
-it.each([
-  ['status', 'status'],
-  ['--json --peer node2 status', 'status'],
-  ['--cluster status apps', 'apps'],
-  ['exec shop -- covey --version', 'exec'],
-  ['ca init --dir status', 'ca'],
-  ['try shop cart', 'preview'],
-  ['prove shop', 'verify'],
-  ['help status', undefined],
-  ['complete -- status', undefined],
-  ['--help status', undefined],
-  ['stauts', undefined],
-  ['constructor', undefined],
-])('"covey %s" selects the command %s', (line, name) => {
-  expect(selectedCommand(line.split(' '), false)).toBe(name);
+it.each(['stauts', 'constructor', '--help'])('"covey %s" loads all commands', async (word) => {
+  expect(await loadCommands([word])).toHaveLength(commandNames.length);
 });

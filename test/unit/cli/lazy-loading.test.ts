@@ -19,16 +19,17 @@ it('covey --version loads no library except the argument parser', async () => {
 });
 
 it.each([
-  [['try', '--help'], 'preview'],
-  [['help', 'try'], 'preview'],
-  [['prove', '--help'], 'verify'],
+  [['try', '--help'], 'app preview'],
+  [['help', 'try'], 'app preview'],
+  [['prove', '--help'], 'backup verify'],
+  [['help', 'app', 'history'], 'app history'],
 ])('covey %j prints the help of %s', async (args, name) => {
   const { stdout } = await execa(process.execPath, [join(root, 'bin/covey'), ...args]);
-  expect(stdout).toContain(`Usage: covey ${name} [options] <app>`);
+  expect(stdout).toContain(`Usage: covey ${name} [options] `);
 });
 
 it('a command does not load the other commands', async () => {
-  const modules = (await modulesLoadedBy('nodes', '--help')).join('\n');
-  expect(modules).toContain('/src/cli/nodes/nodes.ts');
+  const modules = (await modulesLoadedBy('app', 'list', '--help')).join('\n');
+  expect(modules).toContain('/src/cli/status/apps.ts');
   expect(modules).not.toContain('/src/cli/apps/deploy.ts');
 });

@@ -6,11 +6,11 @@ afterEach(() => vi.unstubAllEnvs());
 it.each([
   ['cp', 'shop:/data', '/tmp/data'],
   ['cp', '/etc/hosts', 'shop:/data'],
-  ['source', 'shop', '.'],
-  ['import', 'old.invalid:/srv/shop', '--yes'],
+  ['app', 'source', 'shop', '.'],
+  ['app', 'import', 'old.invalid:/srv/shop', '--yes'],
 ])("rejects covey %s %s %s in the peer's image", async (...args) => {
   vi.stubEnv('IN_COVEY_IMAGE', '1');
-  const program = await loadProgram({ only: args[0] });
+  const program = await loadProgram(args);
   await expect(program.parseAsync(args, { from: 'user' })).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining("does not see the node's files"),

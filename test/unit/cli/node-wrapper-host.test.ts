@@ -63,6 +63,10 @@ it.each([
   'cp ./theme shop:/data',
   'import old:/srv/shop',
   'source shop ./shop',
+  'app import old:/srv/shop',
+  'app --peer node2 source shop ./shop',
+  'app preview shop cart --ask-password',
+  'cluster config set git.key --file=key',
   'run shop web -- sh',
   'port-forward shop db:5432',
   'domain protect shop --ask-password',
@@ -71,10 +75,38 @@ it.each([
   expect(await covey(line)).toMatchObject({ exitCode: 0, stdout: `host: ${line} in ${home}`, stderr: '' });
 });
 
-it.each(['domain protect shop', 'logs cp', '--peer cp status', 'env import shop .env', '--peer'])(
-  'runs covey %s in a container',
+it.each([
+  'app import',
+  'app source',
+  'cluster --json dns show',
+  'cluster ca init',
+  'node list',
+  'domain protect shop',
+  'logs cp',
+  '--peer cp status',
+  'env import shop .env',
+  '--peer',
+])('runs covey %s in a container', async (line) => {
+  expect((await covey(line)).stdout).toMatch(/^container: /);
+});
+
+it.each(['cluster init root@a', 'cluster add root@a', 'node --peer a add root@a'])(
+  'refuses covey %s',
+  async (line) => {
+    expect(await covey(line)).toMatchObject({
+      exitCode: 72,
+      stdout: '',
+      stderr: expect.stringContaining('CA key'),
+    });
+  },
+);
+
+it.each(['logs web', 'app show', 'app source', 'snapshots', 'domain list'])(
+  'runs covey %s outside any container only in a project',
   async (line) => {
     expect((await covey(line)).stdout).toMatch(/^container: /);
+    await write('compose.yaml', '');
+    expect((await covey(line)).stdout).toMatch(/^host: /);
   },
 );
 

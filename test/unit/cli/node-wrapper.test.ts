@@ -64,12 +64,14 @@ it.each([
   ['check', '/work/my shop'],
   ['ca', '/work/my shop'],
   ['push', '/work/my shop'],
+  ['app push', '/work/my shop'],
+  ['cluster ca', '/work/my shop'],
   ['up', '/work/my shop'],
 ])('covey %s mounts the current directory as %s', async (command, mountPoint) => {
   const directory = join(bin, 'my shop');
   await mkdir(directory);
   await writeFile(join(bin, 'docker'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 });
-  const shell = spawn('sh', [resolve('node/covey'), command, '--name', 'a b'], {
+  const shell = spawn('sh', [resolve('node/covey'), ...command.split(' '), '--name', 'a b'], {
     cwd: directory,
     env: { PATH: `${bin}:/usr/bin:/bin`, PWD: directory },
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -77,7 +79,12 @@ it.each([
   const args = (await text(shell.stdout)).split('\n');
   expect(args).toContain(`${directory}:${mountPoint}`);
   expect(args[args.indexOf('-w') + 1]).toBe(mountPoint);
-  expect(args.slice(-4)).toEqual([command, '--name', 'a b', '']);
+  expect(args.slice(args.indexOf('covey/peer:latest') + 1)).toEqual([
+    ...command.split(' '),
+    '--name',
+    'a b',
+    '',
+  ]);
 });
 
 it("covey up passes the directory's path on the node to its container", async () => {

@@ -22,7 +22,7 @@ export const VALUE = 'value';
 const MARK = '\u0001';
 const MARKED = new RegExp(`${MARK}(\\d+)${MARK}`, 'g');
 
-/** "The same `covey import`" and "as with `covey preview`" refer to a command without suggesting it. */
+/** "The same `covey app import`" and "as with `covey app preview`" refer to a command without suggesting it. */
 const SUGGESTS = /(?<!\bas )\b(run|then|with|use|see)[ \n]$/i;
 
 /** Returns each form of a text. A condition between two literals gives two forms. */

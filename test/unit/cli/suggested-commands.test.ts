@@ -6,6 +6,7 @@ import { type Command, CommanderError } from 'commander';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
+import { OLD_FLAGS, translateLine } from '../../../src/cli/old-spellings.ts';
 import { loadProgram } from '../../../src/cli/program.ts';
 import { findQuotedCommands, type QuotedCommand, VALUE } from './quoted-commands.ts';
 
@@ -68,16 +69,24 @@ test('every quoted command and flag exists', async () => {
   expect(unknown.map((each) => describe(each))).toEqual([]);
 });
 
+test('no message uses an old spelling', async () => {
+  const lines = await argumentsInShell(quoted);
+  const isOld = (line: string[] = []) =>
+    translateLine(line).line.join(' ') !== line.join(' ') ||
+    line.some((word) => word === '--service' || OLD_FLAGS.some(([old]) => old === word));
+  expect(quoted.filter((_, at) => isOld(lines[at])).map((each) => describe(each))).toEqual([]);
+});
+
 test('no suggestion is abbreviated with an ellipsis', () => {
   expect(suggestions.filter(({ text }) => /…|\.\.\./.test(text)).map((each) => describe(each))).toEqual([]);
 });
 
 /** Values with these names are validated names and IDs, or literals, which a shell leaves unchanged. */
 const PLAIN_VALUE =
-  /(^|\.)(app|name|node|master|slave|to|from|of|owner|user|id|key|zone|cluster|snapshot|volume|command|kind|operation|tenant|service|base|opposite|theirs|saved|[A-Z_]+)$|^\w+\[0\]$|^ownerOf\(/;
+  /(^|\.)(app|name|node|master|slave|to|from|of|owner|user|id|key|zone|cluster|snapshot|volume|command|kind|operation|tenant|service|base|opposite|source|theirs|saved|[A-Z_]+)$|^\w+\[0\]$|^ownerOf\(/;
 
 /** These values are flags or lists of validated names, which the shell is meant to split. */
-const SEVERAL_WORDS = /^(san|branch|flag|words|\w+Flags)$|\.join\(' '\)$/;
+const SEVERAL_WORDS = /^(san|branch|flag|words|line|\w+Flags)$|\.join\(' '\)$/;
 
 test('every other value that a message inserts into a command is quoted for the shell', () => {
   const unquoted = quoted.flatMap((each) =>
@@ -100,7 +109,7 @@ test('the cluster never suggests a `covey up` with flags that could deploy anoth
 
 test('a suggested `covey move` keeps the running commit', () => {
   const moves = suggestions.filter(({ text }) => text.startsWith(`covey move ${VALUE}`));
-  const deploying = moves.filter(({ text }) => !/--same-commit|--from-replica|--(no-)?slave/.test(text));
+  const deploying = moves.filter(({ text }) => !/--same-commit|--from-replica|--(no-)?replica/.test(text));
   expect(deploying.map((each) => describe(each))).toEqual([]);
 });
 

@@ -223,7 +223,7 @@ describe('a rollback', () => {
     expect(gone.warnings).toContainEqual(
       aWarning('volume-starts-empty', {
         volume: 'db',
-        fix: expect.stringContaining(`covey restore shop --snapshot ${oldSnapshot('db')}`),
+        fix: expect.stringContaining(`covey snapshot restore shop --snapshot ${oldSnapshot('db')}`),
       }),
     );
   });

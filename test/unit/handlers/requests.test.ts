@@ -140,7 +140,7 @@ describe('a request for an app', () => {
     await expect(consume(destroyHandler(cluster())(request, call))).rejects.toMatchObject({
       code: 'not-found',
       message: expect.stringMatching(/^There is no app \S+ \(https:\/\/git.example.com\/shop, main\)\.$/),
-      hint: 'Run `covey apps` to list the apps.',
+      hint: 'Run `covey app list` to list the apps.',
     });
     for (const app of ['shop', '']) {
       await expect(maintenanceHandler(cluster())({ app, on: true }, call)).rejects.toMatchObject({

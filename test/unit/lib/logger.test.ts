@@ -18,7 +18,7 @@ describe('redactText', () => {
     [`key: ${pem} end`, 'key: [redacted] end'],
     ['Authorization: Bearer abc.def', 'Authorization: Bearer [redacted]'],
     [`Authorization: Bearer ${token}`, 'Authorization: Bearer [redacted]'],
-    [`COVEY_TOKEN=${token} covey apps`, `COVEY_TOKEN=covey_${id}_[redacted] covey apps`],
+    [`COVEY_TOKEN=${token} covey app list`, `COVEY_TOKEN=covey_${id}_[redacted] covey app list`],
     [`"${token.slice(0, 40)}" is no app`, `"covey_${id}_[redacted]" is no app`],
     ['covey_default and covey_0123456789ab', 'covey_default and covey_0123456789ab'],
   ])('redacts only the secrets in %s', (text, clean) => {

@@ -11,7 +11,7 @@ const deps = { channels: createPeerChannels({ tls: undefined }), port: 1, addres
 const unknown = {
   code: 'not-found',
   message: 'No node is named node7.',
-  hint: 'Run `covey nodes` to list the nodes.',
+  hint: 'Run `covey node list` to list the nodes.',
 };
 
 it('a call or a release fetch to an unknown node fails with `not-found`', async () => {

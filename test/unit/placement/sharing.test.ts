@@ -90,7 +90,7 @@ describe('status', () => {
       app: { master: 'n3', slave: 'n4', uses: [resource] },
       db: { master: 'n1', slave: 'n2', ...owned },
     };
-    expect(statusOf(apps)).toEqual(['apps-separated: covey move app --to n1 --slave n2 --same-commit']);
+    expect(statusOf(apps)).toEqual(['apps-separated: covey move app --to n1 --replica n2 --same-commit']);
   });
 
   test('reports only the app that is away from the others', () => {
@@ -107,7 +107,7 @@ describe('status', () => {
 
   test('has a notice for apps that would fail over to different nodes', () => {
     expect(statusOf({ a: user('n1', { slave: 'n2' }), b: user('n1', { slave: 'n3' }) })).toEqual([
-      'failover-separates: covey move b --to n1 --slave n2 --same-commit',
+      'failover-separates: covey move b --to n1 --replica n2 --same-commit',
     ]);
   });
 
@@ -146,14 +146,14 @@ describe('a new slave', () => {
   test('that the other app does not have causes a warning', () => {
     const changed = { name: 'a', record: { ...a.record, slave: 'n3' } };
     expect(replicaSeparationWarnings(cluster.memory, changed, a.record, NODES).map(commandOf)).toEqual([
-      'covey move b --to n1 --slave n3 --same-commit',
+      'covey move b --to n1 --replica n3 --same-commit',
     ]);
   });
 });
 
 test.each([
-  ['a new app', undefined, NODES, 'covey move web --to n1 --slave n2 --same-commit'],
-  ['a move', { master: 'n1', slave: 'n2' }, NODES, 'covey move db --to n2 --slave n3 --same-commit'],
+  ['a new app', undefined, NODES, 'covey move web --to n1 --replica n2 --same-commit'],
+  ['a move', { master: 'n1', slave: 'n2' }, NODES, 'covey move db --to n2 --replica n3 --same-commit'],
   ['a failover', { master: 'n1', slave: 'n2' }, ['n2', 'n3'], 'covey failover now db'],
 ])(
   'the warning of %s that separates two apps has the command that reunites them',

@@ -38,7 +38,7 @@ test('a move to the slave makes the old master the slave', () => {
   expect(initialCall({ kind: 'move', app, to: 'node2' })).toEqual({
     method: 'Deploy',
     request: { ...origin, master: 'node2', slave: 'node1', sameCommit: true },
-    command: ['move', app.name, '--to', 'node2', '--same-commit', '--slave', 'node1'],
+    command: ['move', app.name, '--to', 'node2', '--same-commit', '--replica', 'node1'],
   });
   expect(initialCall({ kind: 'move', app, to: 'node3' })?.request).toMatchObject({ slave: 'node2' });
   expect(initialCall({ kind: 'move', app })).toBeUndefined();
@@ -81,7 +81,7 @@ test('the CLI command matches the request for a rollback and for maintenance', (
   expect(initialCall({ kind: 'maintenance', app: { ...app, maintenance: true } })).toEqual({
     method: 'Maintenance',
     request: { app: app.name, on: false },
-    command: ['maintenance', 'off', app.name],
+    command: ['app', 'maintenance', 'off', app.name],
   });
 });
 
@@ -91,7 +91,7 @@ test('a migration requires a source app and copies its data', () => {
   expect(buildActionCall(action, { ...initialFields(action), source: 'shop_old.22222' })).toEqual({
     method: 'Migrate',
     request: { source: { name: 'shop_old.22222' }, target: { name: app.name } },
-    command: ['migrate', 'shop_old.22222', app.name],
+    command: ['app', 'migrate', 'shop_old.22222', app.name],
   });
 });
 
@@ -103,7 +103,7 @@ test('a restore identifies the backup by its time', () => {
 });
 
 test('the follow action toggles automatic deploys', () => {
-  expect(initialCall({ kind: 'follow', app })?.command).toEqual(['follow', app.name]);
+  expect(initialCall({ kind: 'follow', app })?.command).toEqual(['app', 'follow', 'on', app.name]);
   const following = {
     by: 'alice',
     notBetween: '',
@@ -116,6 +116,6 @@ test('the follow action toggles automatic deploys', () => {
   expect(initialCall({ kind: 'follow', app: { ...app, following } })).toEqual({
     method: 'Follow',
     request: { app: app.name, off: true },
-    command: ['follow', app.name, '--off'],
+    command: ['app', 'follow', 'off', app.name],
   });
 });

@@ -14,7 +14,7 @@ test.each([
 ])('the schedule change %j sends only the affected fields', (change, request, options) => {
   expect(buildScheduleChange(before, { ...before, ...change })).toEqual({
     request,
-    command: ['backup-store', ...options.split(' ')],
+    command: ['backup', 'store', ...options.split(' ')],
   });
 });
 

@@ -1,4 +1,4 @@
-// The firewall's part in `covey cluster add`.
+// The firewall's part in `covey node add`.
 
 import { asCoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';

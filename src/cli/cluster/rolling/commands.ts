@@ -44,18 +44,16 @@ Examples:
 export function upgradeCommand(): Command {
   return rollingCommand('upgrade', 'upgrade all nodes in turn to the version of this CLI')
     .argument('[machine]', 'SSH destination of a single node, such as root@server1')
-    .option('--dry-run', 'same as `--plan`')
     .addHelpText('after', upgradeHelp)
     .action(async (target: string | undefined, _: object, command: Command) => {
-      const options = command.optsWithGlobals<RollingOptions & { dryRun?: boolean }>();
-      const plan = options.plan === true || options.dryRun === true;
+      const options = command.optsWithGlobals<RollingOptions>();
       if (target === undefined) {
         const [{ runRolling }, { upgradeJob }] = await Promise.all([
           import('./rolling.ts'),
           import('./upgrade.ts'),
         ]);
         return await interruptible(async (signal) =>
-          runRolling(await upgradeJob(), { ...options, plan }, command, signal),
+          runRolling(await upgradeJob(), options, command, signal),
         );
       }
       // `--ssh A B` would otherwise upgrade B without moving its apps.
@@ -65,7 +63,7 @@ export function upgradeCommand(): Command {
         });
       const { setUpNodes } = await import('../set-up.ts');
       await interruptible((signal) =>
-        setUpNodes('upgrade', [target], { ...options, dryRun: plan, json: isJson(command) }, signal),
+        setUpNodes('upgrade', [target], { ...options, json: isJson(command) }, signal),
       );
     });
 }

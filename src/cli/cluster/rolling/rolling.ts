@@ -113,7 +113,7 @@ async function loadRun(cluster: string, command: string): Promise<RollingRun> {
   if (saved?.current === undefined) return { command, savedAt: Date.now(), finished: [] };
   const { node } = saved.current;
   throw new CoveyError('conflict', `\`covey cluster ${saved.command}\` was interrupted at ${node}.`, {
-    hint: `Run that command again to finish it. To abandon it, delete ${file.path} and run \`covey uncordon ${node}\`.`,
+    hint: `Run that command again to finish it. To abandon it, delete ${file.path} and run \`covey node uncordon ${node}\`.`,
   });
 }
 

@@ -24,7 +24,7 @@ export async function findImportTarget(context: ImportContext, name: string): Pr
     );
     return { name, existing: { app, stored } };
   }
-  const destroy = `\`covey destroy ${app.name}\``;
+  const destroy = `\`covey app destroy ${app.name}\``;
   if (app.importing !== '')
     throw new CoveyError(
       'conflict',

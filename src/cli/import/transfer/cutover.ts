@@ -100,7 +100,7 @@ async function restartAfter(steps: CutoverSteps, failure: CoveyError): Promise<C
 
 /** Adds the state of the old app and the way to resume to an error. */
 export function resumableError(failure: CoveyError, app: string, state: string): CoveyError {
-  const resume = `Run the same command again to resume, or \`covey destroy ${app}\` to abandon the import.`;
+  const resume = `Run the same command again to resume, or \`covey app destroy ${app}\` to abandon the import.`;
   return new CoveyError(failure.code, joinSentences([failure.message, state]), {
     cause: failure,
     hint: failure.hint === undefined ? resume : `${failure.hint} ${resume}`,

@@ -37,7 +37,7 @@ export function renderRestartScript(
       ...(index === stopOrder.length - 1 ? [] : group.map(({ id }) => ['await_health', id])),
     ]);
   return `#!/bin/sh
-# Restarts the containers that \`covey import\` stopped, and restores their restart policies.
+# Restarts the containers that \`covey app import\` stopped, and restores their restart policies.
 # Do not run it while the app runs in the cluster.
 # app: ${app}
 trap '' HUP PIPE

@@ -87,7 +87,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         const current = await loadRecords(deps.kv, operation.signal);
         if (resolveAppIdentity(call.caller.tenant, request, current).name !== app)
           throw new CoveyError('conflict', `The source or the name of ${app} has just been changed.`, {
-            hint: 'Nothing was deployed. Run `covey apps` to see the current sources.',
+            hint: 'Nothing was deployed. Run `covey app list` to see the current sources.',
           });
         if (isUpdate && (await finishIfUpToDate(deps, operation))) return;
         await deployRelease(deps, operation, async ({ records: lockedRecords, existing, live: alive }) => ({
@@ -186,7 +186,7 @@ function runningCommit(
     `The running commit of ${app} is unknown, because another program wrote its record.`,
     {
       hint: fromReplica
-        ? `To fail over with the newest commit of its branch, run \`covey deploy ${shellQuote(withoutUrlCredentials(repo))} ${shellQuote(branch)} --master ${master} --from-replica\`.`
+        ? `To fail over with the newest commit of its branch, run \`covey app deploy ${shellQuote(withoutUrlCredentials(repo))} ${shellQuote(branch)} --master ${master} --from-replica\`.`
         : 'Deploy the app once without `--same-commit`, which records the commit.',
     },
   );

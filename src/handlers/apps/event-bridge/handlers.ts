@@ -26,7 +26,7 @@ export function eventHandler({ node, logger, events }: EventDeps): RpcHandlers['
         'refused',
         `Consul events are disabled on ${node}: its \`events\` setting is false.`,
         {
-          hint: 'Use `--peer` to connect to a peer that handles events, or replace the event with the matching command: `covey deploy`, `covey destroy` or `covey migrate`.',
+          hint: 'Use `--peer` to connect to a peer that handles events, or replace the event with the matching command: `covey app deploy`, `covey app destroy` or `covey app migrate`.',
         },
       );
     }

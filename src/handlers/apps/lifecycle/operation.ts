@@ -56,7 +56,7 @@ export function runLifecycleOperation(
       {
         subject: `\`covey ${kind}\``,
         feature: 'stopped apps',
-        meanwhile: 'Until then, use `covey maintenance on APP` or deploy the app again.',
+        meanwhile: 'Until then, use `covey app maintenance on APP` or deploy the app again.',
       },
       reportedPeers(deps.gossip, await deps.members()),
       records,

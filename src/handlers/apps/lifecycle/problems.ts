@@ -9,7 +9,7 @@ export function unfinishedImportNotices(apps: readonly ExistingRecord[]): Proble
       ? statusProblem('import-unfinished', {
           app,
           message: `The import of ${app} from ${importing.source} has not finished, so the app is stopped and is not backed up.`,
-          fix: `If the import was interrupted, run the same \`covey import\` again, or abandon it with \`covey destroy ${app}\`.`,
+          fix: `If the import was interrupted, run the same \`covey app import\` again, or abandon it with \`covey app destroy ${app}\`.`,
         })
       : [],
   );

@@ -51,7 +51,7 @@ export function assertRenamable({ name, record }: NamedRecord, others: readonly 
   if (record.importing)
     throw refuse(
       'its import is not finished',
-      'Run the same `covey import` again to finish it, then rename the app.',
+      'Run the same `covey app import` again to finish it, then rename the app.',
     );
   if (record.trial) throw refuse('it is a preview', `Rename the original app, ${record.trial.of}, instead.`);
   if (record.commit === undefined || !record.outside)

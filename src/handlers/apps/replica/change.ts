@@ -194,7 +194,7 @@ async function planChange(
       'conflict',
       `The slave of ${app} was not changed, because the app has moved to ${old.master}.`,
       {
-        hint: `Check the app with \`covey app ${app}\`, then run the command again.`,
+        hint: `Check the app with \`covey app show ${app}\`, then run the command again.`,
       },
     );
   assertNotImporting(existing, 'deploy');

@@ -55,6 +55,8 @@ export async function copyReplica(
   throw new CoveyError(
     'refused',
     `${to} cannot be the slave of ${name}: its newest snapshot of volume ${hidden} is ${replicas[hidden]?.snapshot ?? 'missing'}, but the master has just sent ${snapshots[hidden]}.`,
-    { hint: `Check the clocks of both nodes, and run \`covey snapshots ${name}\`. Or choose another node.` },
+    {
+      hint: `Check the clocks of both nodes, and run \`covey snapshot list ${name}\`. Or choose another node.`,
+    },
   );
 }

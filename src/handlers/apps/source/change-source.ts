@@ -88,7 +88,7 @@ async function resolveChange(
   // An older peer would deploy or destroy the app on a request for its former URL.
   assertSupportedByAllNodes(
     {
-      subject: '`covey source`',
+      subject: '`covey app source`',
       feature: 'changed sources',
       meanwhile: 'The app keeps its source until then.',
     },

@@ -62,7 +62,7 @@ function assertChangeable({ name, record }: ExistingRecord, { repo, branch, path
     });
   if (record.trial)
     throw new CoveyError('refused', `The source of ${name} cannot change, because it is a preview.`, {
-      hint: `Run \`covey preview ${record.trial.of} BRANCH\` to preview another branch.`,
+      hint: `Run \`covey app preview ${record.trial.of} BRANCH\` to preview another branch.`,
     });
 }
 
@@ -71,7 +71,7 @@ function settingsWithPath({ name, record }: ExistingRecord, path: string): AppSe
   if (path === '') return settings;
   if (!settings || settings.data_only)
     throw new CoveyError('refused', `${name} has no settings, so its compose file is always in the root.`, {
-      hint: `Run \`covey adopt ${name}\` first, which converts the app with its data.`,
+      hint: `Run \`covey app adopt ${name}\` first, which converts the app with its data.`,
     });
   return changeSettings(settings, { project: { path, files: settings.files, profiles: settings.profiles } });
 }
@@ -82,7 +82,7 @@ function gitSourceAfter({ name, record }: ExistingRecord, change: SourceChange) 
       'invalid',
       `${name} runs an uploaded directory, so it has no repository or branch.`,
       {
-        hint: `Specify both: \`covey source ${name} URL --branch BRANCH\`.`,
+        hint: `Specify both: \`covey app source ${name} URL --branch BRANCH\`.`,
       },
     );
   const current = gitSourceOf(record);
@@ -93,7 +93,7 @@ function gitSourceAfter({ name, record }: ExistingRecord, change: SourceChange) 
   // These commits belong to the app that they were pushed for, and are deleted with it.
   if (isPushedRepo(repo))
     throw new CoveyError('invalid', `${repo} cannot be a new source, because it is not on a git server.`, {
-      hint: `Specify the URL of a git server. To deploy any directory instead, run \`covey source ${name} DIR\`, after \`covey adopt ${name}\` if the app has no settings.`,
+      hint: `Specify the URL of a git server. To deploy any directory instead, run \`covey app source ${name} DIR\`, after \`covey app adopt ${name}\` if the app has no settings.`,
     });
   return { repo: normaliseRepo(repo), branch };
 }

@@ -23,14 +23,14 @@ export function sourceChangeWarnings(
     warnings.push(
       warning(
         `The new repository may not have the webhook of ${app}. Without it, covey finds new commits only by polling.`,
-        `Add the same webhook there, or create a new one with \`covey follow ${app} --webhook\`.`,
+        `Add the same webhook there, or create a new one with \`covey app follow on ${app} --webhook\`.`,
       ),
     );
   if (follow?.report && oldUrl?.host !== newUrl?.host)
     warnings.push(
       warning(
         `Commit statuses are still sent to ${follow.report}.`,
-        `Run \`covey follow ${app} --report URL\`, and replace the secret git-server-token.`,
+        `Run \`covey app follow on ${app} --report URL\`, and replace the secret git-server-token.`,
       ),
     );
   return warnings;

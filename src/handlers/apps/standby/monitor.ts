@@ -76,7 +76,7 @@ export function createStandbyMonitor(deps: MonitorDeps): StandbyMonitor {
     // A failover runs the same code, and would fail with the same error.
     const reportFailure = (app: string) => (thrown: unknown) => {
       signal.throwIfAborted();
-      const { message, hint = `Run \`covey doctor ${node}\`.` } = asCoveyError(thrown);
+      const { message, hint = `Run \`covey node doctor ${node}\`.` } = asCoveyError(thrown);
       found.set(app, [{ what: message.replace(/\.$/, ''), cure: hint }]);
       return undefined;
     };

@@ -55,7 +55,7 @@ export async function withSlaveWarning(
     signal.throwIfAborted();
     // The operation itself does not need this check, so its plan must not fail either.
     const cause = singleLine(`the check of the slave ${slave} failed: ${asCoveyError(thrown).message}`);
-    obstacle = { cause, fix: `Run \`covey doctor ${slave}\`.` };
+    obstacle = { cause, fix: `Run \`covey node doctor ${slave}\`.` };
   }
   return obstacle ? { ...plan, warnings: [...plan.warnings, standbyWarning(slave, obstacle)] } : plan;
 }

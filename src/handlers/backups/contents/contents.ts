@@ -218,7 +218,7 @@ export function createBackupContents(deps: {
     return [
       createWarning('secrets-unreadable', {
         message,
-        fix: 'Restore them with `covey restore --consul --from-backup`.',
+        fix: 'Restore them with `covey backup restore --consul`.',
       }),
     ];
   }
@@ -227,7 +227,7 @@ export function createBackupContents(deps: {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined)
       throw new CoveyError('not-found', `There is no app ${app}.`, {
-        hint: 'Run `covey apps` to list the apps.',
+        hint: 'Run `covey app list` to list the apps.',
       });
     const record = parseRecord(app, entry.value);
     const release = deployDirectory(deployRoot, app, record);
@@ -399,7 +399,7 @@ export function createBackupContents(deps: {
         const backup = backups.find((each) => each.app === app && each.id === id);
         if (backup === undefined)
           throw new CoveyError('not-found', `The backup ${id} of ${app} no longer exists.`, {
-            hint: `Run \`covey backups ${app}\` to list its backups.`,
+            hint: `Run \`covey backup list ${app}\` to list its backups.`,
           });
         const requested = { ...backup, volumes: backup.volumes.filter((volume) => volumes.includes(volume)) };
         await loadVolumes(repository, { ...requested, targets }, options);

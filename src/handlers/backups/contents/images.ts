@@ -291,7 +291,7 @@ async function writeLayer(
   );
   if (`sha256:${hash.digest('hex')}` === diffId) return;
   throw new CoveyError('failed', `The layer ${diffId} is damaged on this node's disk.`, {
-    hint: 'Deploy the app again, or run `covey update APP` if its images are pulled from a registry.',
+    hint: 'Deploy the app again, or run `covey app update APP` if its images are pulled from a registry.',
   });
 }
 

@@ -131,7 +131,7 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
   switch (kind) {
     case 'no-repository':
       return new CoveyError('not-found', `There is no repository at ${url}.`, {
-        hint: 'If the store is a directory, check that it is mounted on this node. To create a new repository, run `covey backup-store URL`.',
+        hint: 'If the store is a directory, check that it is mounted on this node. To create a new repository, run `covey backup store URL`.',
       });
     case 'locked':
       return new CoveyError('locked', `Another restic process has locked the repository ${url}.`, {
@@ -139,7 +139,7 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
       });
     case 'wrong-password':
       return new CoveyError('refused', `The password is wrong for the repository ${url}.`, {
-        hint: 'Run `covey backup-store URL` with the password that the repository was created with, or with another URL.',
+        hint: 'Run `covey backup store URL` with the password that the repository was created with, or with another URL.',
       });
     case 'full':
       return new CoveyError('unavailable', withOutput(`The backup store ${url} is full.`, detail), {
@@ -180,7 +180,7 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
         'denied',
         withOutput(`The backup store ${url} denied access to this node.`, detail),
         {
-          hint: 'Set new credentials with `covey backup-store URL`. See docs/guides/backups.md, "Store types and credentials".',
+          hint: 'Set new credentials with `covey backup store URL`. See docs/guides/backups.md, "Store types and credentials".',
         },
       );
     case 'unreachable':

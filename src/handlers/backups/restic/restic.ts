@@ -243,7 +243,7 @@ export function createRestic({
     const remaining = await read(repository, ['list', 'snapshots'], signal, 4 * QUERY_TIMEOUT_MS);
     if (!ids.some((id) => remaining.includes(id))) return;
     throw new CoveyError('denied', `The backup store ${repository.url} does not allow deleting backups.`, {
-      hint: 'If the store is append-only, turn retention off with `covey backup-store --keep off`.',
+      hint: 'If the store is append-only, turn retention off with `covey backup store --keep off`.',
     });
   };
 

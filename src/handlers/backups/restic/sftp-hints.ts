@@ -9,7 +9,7 @@ export function sftpPortHint(url: string): string | undefined {
   const [, host, port, path] = /^sftp:([^/:]+):(\d{1,5})(?::|(?=\/)|$)(.*)$/.exec(url) ?? [];
   if (port === undefined) return undefined;
   const corrected = `sftp://${host}:${port}/${path || '.'}`;
-  return `In this form of URL, ${port} is part of the path. If it is the port, run \`covey backup-store ${shellQuote(corrected)}\`.`;
+  return `In this form of URL, ${port} is part of the path. If it is the port, run \`covey backup store ${shellQuote(corrected)}\`.`;
 }
 
 /** The command keeps the setting's other keys, because setting a value replaces all of it. */
@@ -18,6 +18,6 @@ export function unknownHostKeyHint(url: string): string {
   const scan = [...(port ? ['-p', port] : []), host.replace(/^.*@/, '')];
   return (
     "Add the server's key to `git.knownHosts`, and compare its fingerprint with the server's: " +
-    `\`(covey config get git.knownHosts 2>/dev/null; ssh-keyscan ${scan.map(shellQuote).join(' ')}) | covey config set git.knownHosts\`.`
+    `\`(covey cluster config show git.knownHosts 2>/dev/null; ssh-keyscan ${scan.map(shellQuote).join(' ')}) | covey cluster config set git.knownHosts\`.`
   );
 }

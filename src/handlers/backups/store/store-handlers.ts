@@ -27,12 +27,12 @@ export function setBackupStoreHandler({
           'invalid',
           '`off` removes the backup store, so it cannot be used with other options.',
           {
-            hint: 'To stop only the scheduled backups, run `covey backup-store --every off`.',
+            hint: 'To stop only the scheduled backups, run `covey backup store --every off`.',
           },
         );
       const url = await backups.remove(signal);
       logger.info({ url, by: caller.name }, 'Removed the backup store');
-      const reuse = `The existing backups stay in ${url}. To use them again, run \`covey backup-store ${shellQuote(url ?? '')} --adopt\`.`;
+      const reuse = `The existing backups stay in ${url}. To use them again, run \`covey backup store ${shellQuote(url ?? '')} --adopt\`.`;
       return { warnings: url === undefined ? [] : [reuse] };
     }
     const hours = parseHoursChange(between, zone);

@@ -112,12 +112,12 @@ export const parseBackupStoreSettings = (value: string): BackupStoreSettings =>
     BACKUP_STORE_KEY,
     value,
     settingsSchema,
-    'Correct the key. Or discard the backup settings with `covey backup-store off`, and run `covey backup-store URL --adopt`.',
+    'Correct the key. Or discard the backup settings with `covey backup store --remove`, and run `covey backup store URL --adopt`.',
   );
 
 export const noBackupStore = (): CoveyError =>
   new CoveyError('refused', 'No backup store is configured.', {
-    hint: 'Run `covey backup-store URL` to configure one.',
+    hint: 'Run `covey backup store URL` to configure one.',
   });
 
 /** @param workDir the directory for the file that the test write uploads */
@@ -146,7 +146,7 @@ export function createBackupStore(deps: {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'invalid' && code !== 'not-found') throw thrown;
       throw new CoveyError(code, `Cannot read the password of the backup store from Consul: ${message}`, {
-        hint: `Set it again with \`covey backup-store ${shellQuote(settings.url)}\`.`,
+        hint: `Set it again with \`covey backup store ${shellQuote(settings.url)}\`.`,
       });
     }
   }
@@ -283,7 +283,7 @@ export function createBackupStore(deps: {
 
 const changedConcurrently = (): CoveyError =>
   new CoveyError('conflict', 'The settings of the backup store were changed concurrently.', {
-    hint: 'Run `covey backup-store` to see the current settings, then try again.',
+    hint: 'Run `covey backup store` to see the current settings, then try again.',
   });
 
 /** @throws CoveyError `invalid` */

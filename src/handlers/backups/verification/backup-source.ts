@@ -37,9 +37,9 @@ export function backupSource(deps: BackupSourceDeps, { app, id }: { app: string;
     term: 'test restore',
     origin: `The backup of ${app}`,
     hints: {
-      release: `Deploy the app again, then run \`covey backup ${app}\`.`,
-      variables: `Run \`covey backup ${app}\`, and check its warnings.`,
-      secret: (name) => `Run \`covey secret set ${app} ${name}\`, then \`covey backup ${app}\`.`,
+      release: `Deploy the app again, then run \`covey backup create ${app}\`.`,
+      variables: `Run \`covey backup create ${app}\`, and check its warnings.`,
+      secret: (name) => `Run \`covey secret set ${app} ${name}\`, then \`covey backup create ${app}\`.`,
       response:
         'Restore the backup into another volume to inspect its data. See docs/guides/backups.md, "Restore from a backup".',
     },

@@ -40,7 +40,7 @@ export const parseVerificationState = (app: string, value: string): Verification
     `${BACKUP_VERIFICATION_PREFIX}${app}`,
     value,
     verificationStateSchema,
-    `Run \`docker exec covey-consul consul kv delete ${BACKUP_VERIFICATION_PREFIX}${app}\` on a node, then \`covey verify ${app}\`.`,
+    `Run \`docker exec covey-consul consul kv delete ${BACKUP_VERIFICATION_PREFIX}${app}\` on a node, then \`covey backup verify ${app}\`.`,
   );
 
 /**

@@ -56,7 +56,7 @@ export async function verifyNewestBackup(
     const backup = backups.findLast((each) => !isBackupOfEarlierApp(each, current));
     if (backup === undefined)
       throw new CoveyError('not-found', `There is no backup of ${app} yet.`, {
-        hint: `Run \`covey backup ${app}\` to create one.`,
+        hint: `Run \`covey backup create ${app}\` to create one.`,
       });
     const result = await verifyOnAnyNode(deps, existing, backup.id, { ...options, signal: lockedSignal });
     await record({ ...result, at: backup.at });
@@ -122,7 +122,7 @@ async function verifyOnAnyNode(
     }
   }
   throw new CoveyError('refused', `No live node can run the test restore of ${existing.name}.`, {
-    hint: 'Run `covey nodes` to check the nodes.',
+    hint: 'Run `covey node list` to check the nodes.',
   });
 }
 

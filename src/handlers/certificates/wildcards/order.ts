@@ -218,7 +218,7 @@ async function assertNoParentWildcard(attempt: Attempt, signal: AbortSignal): Pr
     'refused',
     `${host} resolves only through ${parent}, and would stop resolving during the challenge.`,
     {
-      hint: `Add DNS records for both ${host} and ${host.slice(2)}, then run \`covey certificates --retry\`.`,
+      hint: `Add DNS records for both ${host} and ${host.slice(2)}, then run \`covey domain certificates --retry\`.`,
     },
   );
 }

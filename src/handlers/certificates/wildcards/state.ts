@@ -8,7 +8,7 @@ import { type BackoffRange, backoffDelay } from '../../../lib/retry.ts';
 /** Allows four attempts in the first hour. Let's Encrypt allows five failed validations. */
 const ORDER_BACKOFF: BackoffRange = { first: 5 * MINUTE_MS, longest: 6 * HOUR_MS };
 
-/** Missing address records cost no request to the CA, and `covey dns` may be about to add them. */
+/** Missing address records cost no request to the CA, and `covey cluster dns` may be about to add them. */
 const MISSING_RECORDS_BACKOFF: BackoffRange = { first: 30_000, longest: HOUR_MS };
 
 /** The time limit of one order, including the wait for DNS. */

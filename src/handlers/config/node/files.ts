@@ -21,7 +21,7 @@ export async function setCredentialFile(path: string, text: string | undefined):
       'refused',
       `${directory} is on a disk, but credentials may only be stored in memory.`,
       {
-        hint: 'Run `covey doctor` and follow the hint of the check `secrets`.',
+        hint: 'Run `covey node doctor` and follow the hint of the check `secrets`.',
       },
     );
   await writeNewFile(path, `${text}\n`, { mode: 0o600, overwrite: true });

@@ -30,7 +30,7 @@ export function overrideSourceOf(key: string, origins: NodeConfig['origins']): s
   return replacedBy.map((each) => origins.get(each)).find(Boolean);
 }
 
-/** Returns a value of `config` as `covey config` shows it. It is empty for a secret. */
+/** Returns a value of `config` as `covey cluster config` shows it. It is empty for a secret. */
 export function formatConfigValue(config: Config, key: string): string {
   const { group, name } = splitSettingKey(key);
   const values: unknown = config[group as keyof Config];

@@ -37,6 +37,6 @@ export async function reportNodeSettings(
     if (proxies.progress().behindSince === undefined) return { ...report, state: 'applied' };
   if (!timeout.aborted) signal.throwIfAborted();
   const message =
-    'The proxies have not loaded their latest configuration. If this persists, run `covey doctor`.';
+    'The proxies have not loaded their latest configuration. If this persists, run `covey node doctor`.';
   return { ...report, state: 'pending', message };
 }

@@ -53,7 +53,9 @@ export function createSettingsSync(deps: {
       } catch (thrown) {
         signal.throwIfAborted();
         const reason = `Cannot read \`${key}\`: ${asCoveyError(thrown).message}`;
-        unreadable.push(joinSentences([reason, `If this persists, run \`covey config set ${key}\`.`]));
+        unreadable.push(
+          joinSentences([reason, `If this persists, run \`covey cluster config set ${key}\`.`]),
+        );
         const last = previous.settings[key];
         const encrypted = previous.secrets[last?.secret ?? ''];
         if (last?.secret === undefined || encrypted === undefined) continue;
@@ -104,4 +106,4 @@ export function createSettingsSync(deps: {
 }
 
 const SETTINGS_LOST =
-  'Consul has lost the cluster settings, so this node uses its own copy. To store that copy again, run `covey config set KEY=VALUE` for any setting.';
+  'Consul has lost the cluster settings, so this node uses its own copy. To store that copy again, run `covey cluster config set KEY=VALUE` for any setting.';

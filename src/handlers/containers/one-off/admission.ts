@@ -51,7 +51,7 @@ export async function admitRun(
       'locked',
       `Cannot run the command, because an operation on ${app} is not undone yet.`,
       {
-        hint: `Run \`covey app ${app}\` to see its state, and run the command again afterwards.`,
+        hint: `Run \`covey app show ${app}\` to see its state, and run the command again afterwards.`,
       },
     );
   }
@@ -71,7 +71,7 @@ export async function admitRun(
     throw new CoveyError(
       'refused',
       `Cannot run the command, because the import of ${app} has not finished and its data is incomplete.`,
-      { hint: 'Run the same `covey import` command again to finish the import.' },
+      { hint: 'Run the same `covey app import` command again to finish the import.' },
     );
   }
   assertLeaseHeld(deps, app);
@@ -84,7 +84,7 @@ export function assertLeaseHeld({ node, forbids }: RunAdmissionDeps, app: string
   throw new CoveyError(
     'refused',
     `The command cannot run on ${node}, because the node has lost its lease and ${app} may fail over.`,
-    { hint: `Run \`covey app ${app}\` to see where the app runs.` },
+    { hint: `Run \`covey app show ${app}\` to see where the app runs.` },
   );
 }
 

@@ -73,7 +73,7 @@ export function chooseForwardedContainer<
   const { stopped, importing } = record;
   if (importing) {
     throw new CoveyError('refused', `${app} is not running, because its import has not finished.`, {
-      hint: 'Run the same `covey import` command again to finish the import.',
+      hint: 'Run the same `covey app import` command again to finish the import.',
     });
   }
   if (stopped && (stopped.services?.includes(service) ?? true)) {

@@ -110,12 +110,12 @@ function selectLogs(logs: readonly FoundLog[], request: PreviousLogsRequest): Fo
 function noLogsError({ app }: PreviousLogsRequest, own: readonly FoundLog[], failures: string[]): CoveyError {
   if (failures.length > 0) {
     return new CoveyError('unavailable', [`Found no such saved logs of ${app}.`, ...failures].join(' '), {
-      hint: 'Logs are saved on the node that ran the containers. Run `covey nodes` to see its state.',
+      hint: 'Logs are saved on the node that ran the containers. Run `covey node list` to see its state.',
     });
   }
   if (own.length === 0) {
     return new CoveyError('not-found', `${app} has no saved logs.`, {
-      hint: `Logs are saved when containers are removed, for example by a deploy. Run \`covey logs ${app}\` for the current logs, or \`covey history ${app}\` for the error of a build.`,
+      hint: `Logs are saved when containers are removed, for example by a deploy. Run \`covey logs ${app}\` for the current logs, or \`covey app history ${app}\` for the error of a build.`,
     });
   }
   const releases = new Set(own.map(({ part }) => `${part.release}${part.failed ? ' (failed)' : ''}`));

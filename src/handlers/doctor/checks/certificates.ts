@@ -63,9 +63,9 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
 function reissueHint({ node, address }: CertificateSource): string {
   const san = address === undefined ? '' : ` --san ${address}`;
   return (
-    'Renew the certificates of all nodes with `covey ca renew`, as shown in ' +
+    'Renew the certificates of all nodes with `covey cluster ca renew`, as shown in ' +
     'docs/guides/access.md, "Renew certificates". To reissue only this one, ' +
-    `run \`covey ca issue ${node} --dir DIR --out OUT${san} --force\` on the machine that has ca.key, ` +
+    `run \`covey cluster ca issue ${node} --dir DIR --out OUT${san} --force\` on the machine that has ca.key, ` +
     'and copy OUT to /etc/covey/tls.'
   );
 }
@@ -174,7 +174,7 @@ export function checkGitSshFiles(
   if (!knownHosts?.trim()) {
     return errorFinding(
       `${directory}/known_hosts lists no hosts, so the SSH key cannot be used to read repositories`,
-      'Run `ssh-keyscan HOST | covey config set git.knownHosts`, then compare the fingerprints with those of the server.',
+      'Run `ssh-keyscan HOST | covey cluster config set git.knownHosts`, then compare the fingerprints with those of the server.',
     );
   }
   const key = checkKeyMode(`${directory}/id`, mode);

@@ -73,7 +73,7 @@ export function checkConsulMembers(members: readonly Pick<Member, 'name' | 'stat
   return errorFinding(
     `not alive: ${failed.join(', ')}`,
     'Start the node, or run `docker start covey-consul` on it. If it is permanently lost, ' +
-      `run \`covey remove ${failed[0]}\`. See docs/guides/nodes.md, "Remove a node".`,
+      `run \`covey node remove ${failed[0]}\`. See docs/guides/nodes.md, "Remove a node".`,
   );
 }
 

@@ -180,7 +180,7 @@ function checkServiceNames(ambiguous: readonly AmbiguousName[]): Finding {
     const names = [...new Set(all.map(({ name }) => name))].join(', ');
     const others = [...new Set(all.map(({ other }) => other))].join(', ');
     const found = `${app} may reach containers of ${others} by the name ${names}: an older version of covey started the app`;
-    const hint = 'Deploy the app again with `covey deploy REPO BRANCH`.';
+    const hint = 'Deploy the app again with `covey app deploy REPO BRANCH`.';
     return { ...warningFinding(found, hint), app, reason: 'service-name-ambiguous' };
   });
   return combineAppFindings(findings, 'no service name is ambiguous');

@@ -79,7 +79,7 @@ export function checkPeersReachable(
         ? errorFinding(
             `${node} is unreachable on port ${port}: ${result}`,
             `On ${node}, run \`docker start covey-peer\`. If the peer does not start, ` +
-              `run \`covey doctor\` there. Check that the firewalls allow port ${port}.`,
+              `run \`covey node doctor\` there. Check that the firewalls allow port ${port}.`,
           )
         : okFinding(`${node} is reachable`),
     ),

@@ -97,7 +97,7 @@ export function checkHaproxyConfiguration(
   live: string | undefined,
 ): Finding {
   const fix =
-    `Run \`covey render --node ${node} --diff\` to see the differences, ` +
+    `Run \`covey debug render --node ${node} --diff\` to see the differences, ` +
     'and `docker restart covey-peer` to apply the configuration again.';
   if (disk === undefined) return errorFinding('haproxy.cfg on disk was not written by the peer', fix);
   if (disk.declared !== disk.actual) return errorFinding('haproxy.cfg on disk was edited manually', fix);

@@ -41,9 +41,10 @@ export const CLUSTER_EVENT_KINDS = {
   'consul.lost':
     "A node's Consul agent is unreachable, so its peer gets no updates of records, members or operations",
   'consul.back': "A node's Consul agent is reachable again",
-  'notification.test': 'A user ran `covey test-notification`',
-  'watch.begun': 'Only in `covey watch`: the stream started, and all later events are reported',
-  'watch.missed': 'Only in `covey watch`: the client read too slowly, and the oldest events were dropped',
+  'notification.test': 'A user ran `covey debug test-notification`',
+  'watch.begun': 'Only in `covey cluster watch`: the stream started, and all later events are reported',
+  'watch.missed':
+    'Only in `covey cluster watch`: the client read too slowly, and the oldest events were dropped',
 } as const;
 
 export type ClusterEventKind = keyof typeof CLUSTER_EVENT_KINDS;

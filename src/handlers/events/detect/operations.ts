@@ -101,7 +101,7 @@ function readHistory({ key, value }: Entry): PastOperation[] {
         !light && operation !== maintenanceOperation(true) && operation !== maintenanceOperation(false),
     );
   } catch {
-    return []; // `covey history` reports an unreadable history
+    return []; // `covey app history` reports an unreadable history
   }
 }
 

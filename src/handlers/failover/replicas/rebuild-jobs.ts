@@ -37,7 +37,7 @@ const APP_LIMIT = { rebuilds: 5, withinMs: 10 * MINUTE_MS };
 const INTERRUPTED = ['locked', 'cancelled'];
 
 const FAILURE_HINT =
-  'covey retries automatically, on other nodes too. Run `covey doctor --all` to check the nodes.';
+  'covey retries automatically, on other nodes too. Run `covey node doctor --all` to check the nodes.';
 
 interface Attempt {
   app: string;

@@ -117,7 +117,7 @@ export async function openServiceFiles(
     if (directory === undefined) return undefined;
     if (!(await isDirectory(directory)))
       throw new CoveyError('refused', `Volume ${mount.volume} is missing on ${deps.node}.`, {
-        hint: `Run \`covey app ${app.name}\` to see the app's state and problems.`,
+        hint: `Run \`covey app show ${app.name}\` to see the app's state and problems.`,
       });
     try {
       await using parent = await openDirectory(Buffer.from(`${posix.dirname(directory)}/.`));

@@ -49,7 +49,7 @@ export async function findUploadTarget(
   const { name, record } = files.app;
   if (record.importing)
     throw new CoveyError('refused', `${name} is being imported, and the import would overwrite the files.`, {
-      hint: 'Run the same `covey import` again to finish the import first.',
+      hint: 'Run the same `covey app import` again to finish the import first.',
     });
   const destination = await resolveContainerPath(files, request.path, { followsLastLink: true });
   const path = chooseCopyTarget(

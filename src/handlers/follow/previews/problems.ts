@@ -14,7 +14,7 @@ export function unconfinedPreviewProblems(apps: readonly ExistingRecord[]): Prob
     return statusProblem('preview-unconfined', {
       app: preview.name,
       message: `The preview ${preview.name} runs code of the tenant ${original.record.owner} without the tenant's limits, because an older version of covey created it.`,
-      fix: `To apply the limits, deploy it again with \`covey preview ${shellQuote(original.name)} ${shellQuote(branch)}\`.`,
+      fix: `To apply the limits, deploy it again with \`covey app preview ${shellQuote(original.name)} ${shellQuote(branch)}\`.`,
     });
   });
 }

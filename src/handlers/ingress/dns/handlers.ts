@@ -36,7 +36,7 @@ export function setDnsHandler(deps: SetDnsDeps): RpcHandlers['Cluster']['SetDns'
     const old = all.find((each) => each.zone === zone);
     if (request.remove && !old)
       throw new CoveyError('not-found', `The DNS zone ${zone} is not configured.`, {
-        hint: 'Run `covey dns show` to list the zones.',
+        hint: 'Run `covey cluster dns show` to list the zones.',
       });
     if (!old && all.length >= MAX_ZONES)
       throw new CoveyError('refused', `covey manages at most ${MAX_ZONES} DNS zones.`, {
@@ -81,7 +81,7 @@ async function setZone(
   }
   return [
     ...warnings,
-    'The settings are stored, but the records are not updated yet. Run `covey dns show` later.',
+    'The settings are stored, but the records are not updated yet. Run `covey cluster dns show` later.',
   ];
 }
 

@@ -15,7 +15,7 @@ export function dnsZoneProblems({ zone, settings, state }: StoredDnsZone): Probl
     statusProblem('dns-update-failed', {
       subject: zone,
       message: `Cannot update the DNS records of ${zone}: ${reason}`,
-      fix: `Check the provider. To replace its settings, run \`covey dns set ${zone} --provider NAME\`.`,
+      fix: `Check the provider. To replace its settings, run \`covey cluster dns set ${zone} --provider NAME\`.`,
     });
   if (settings === undefined) return [failure('its settings in Consul are unreadable')];
   if (settings.names.length === 0) return [];
@@ -24,14 +24,16 @@ export function dnsZoneProblems({ zone, settings, state }: StoredDnsZone): Probl
   const longTtl = statusProblem('dns-ttl-longer', {
     subject: zone,
     message: `Records of ${zone} have a TTL of ${state.ttl} s instead of ${settings.ttl} s, so clients use a lost node for longer.`,
-    fix: `Lower the TTL at the provider, or run \`covey dns set ${zone} --ttl SECONDS\`.`,
+    fix: `Lower the TTL at the provider, or run \`covey cluster dns set ${zone} --ttl SECONDS\`.`,
   });
   return [
     ...state.blocked.map(({ name, reason }) =>
       statusProblem('dns-name-not-owned', {
         subject: name,
         message: `covey does not update ${name}, because ${reason}.`,
-        fix: featureFixFor(reason) ?? `Run \`covey dns set ${zone}\` with \`--adopt\` or \`--remove-name\`.`,
+        fix:
+          featureFixFor(reason) ??
+          `Run \`covey cluster dns set ${zone}\` with \`--adopt\` or \`--remove-name\`.`,
       }),
     ),
     ...state.stale.map((type) =>

@@ -48,10 +48,13 @@ function requestedProvider(
   if ((provider === 'rfc2136') !== (server !== ''))
     throw invalid(
       '`--server` and `--provider rfc2136` must be used together.',
-      'See `covey dns set --help`.',
+      'See `covey cluster dns set --help`.',
     );
   if ((provider === 'hook') !== (hook !== ''))
-    throw invalid('`--hook` and `--provider hook` must be used together.', 'See `covey dns set --help`.');
+    throw invalid(
+      '`--hook` and `--provider hook` must be used together.',
+      'See `covey cluster dns set --help`.',
+    );
   if (hook !== '') assertHookPath(hook);
   assertValidCredentials(credentials);
   return { provider, server, hook };
@@ -69,13 +72,13 @@ export function requestedZoneSettings(
   if (outside)
     throw invalid(
       `${outside} is not in the zone ${zone}.`,
-      'Run `covey dns set ZONE --name NAME` once for each zone.',
+      'Run `covey cluster dns set ZONE --name NAME` once for each zone.',
     );
   const unknown = removed.find((name) => !old?.names.includes(name) || added.includes(name));
   if (unknown)
     throw invalid(
       `Cannot remove ${unknown}: it is not managed, or it is also being added.`,
-      'Run `covey dns show` to list the names.',
+      'Run `covey cluster dns show` to list the names.',
     );
   const names = [...new Set([...(old?.names ?? []), ...added])].filter((name) => !removed.includes(name));
   if (names.length > MAX_NAMES)

@@ -51,11 +51,11 @@ interface PlanInput {
 const FEATURE_OBSTACLES: Record<RecordFeature, { reason: string; fix: string }> = {
   proxy: {
     reason: 'Cloudflare proxies it',
-    fix: 'To keep the proxy, leave the name out of `covey dns` (`--remove-name`). To publish the addresses of the nodes instead, set its records to "DNS only" at Cloudflare.',
+    fix: 'To keep the proxy, leave the name out of `covey cluster dns` (`--remove-name`). To publish the addresses of the nodes instead, set its records to "DNS only" at Cloudflare.',
   },
   alias: {
     reason: 'it has an alias record',
-    fix: 'Delete the alias at the provider, or leave the name out of `covey dns` (`--remove-name`).',
+    fix: 'Delete the alias at the provider, or leave the name out of `covey cluster dns` (`--remove-name`).',
   },
 };
 

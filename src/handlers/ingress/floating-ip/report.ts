@@ -22,14 +22,14 @@ export function floatingIpProblems(
     message: settings
       ? `No serving node holds the floating IP ${settings.addresses.join(', ')}.`
       : 'The settings of the floating IP in Consul are unreadable.',
-    fix: 'Check that Consul has a majority, and run `covey floating-ip show`. To change the settings, run `covey floating-ip set ADDRESS`.',
+    fix: 'Check that Consul has a majority, and run `covey cluster floating-ip show`. To change the settings, run `covey cluster floating-ip set ADDRESS`.',
   });
   const failures = nodes.flatMap(({ name, health, report }) =>
     report?.error && health !== 'down'
       ? statusProblem(name === holder?.name ? 'floating-ip-failing' : 'floating-ip-node-unable', {
           node: name,
           message: `Cannot assign the floating IP to ${name}: ${report.error}`,
-          fix: "Check the node's network interface and the hook. To retry, run the same `covey floating-ip set` again.",
+          fix: "Check the node's network interface and the hook. To retry, run the same `covey cluster floating-ip set` again.",
         })
       : [],
   );

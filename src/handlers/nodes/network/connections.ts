@@ -55,7 +55,7 @@ function memberNamed(members: readonly Member[], node: string): Member {
   const member = members.find(({ name, state }) => name === node && state !== 'left');
   if (member) return member;
   throw new CoveyError('not-found', `${JSON.stringify(node)} is not a node of the cluster.`, {
-    hint: 'Run `covey nodes` to list the nodes.',
+    hint: 'Run `covey node list` to list the nodes.',
   });
 }
 

@@ -26,7 +26,7 @@ export function cordonHandler({
       });
     if (!(await members()).some(({ name, state }) => name === node && state !== 'left'))
       throw new CoveyError('not-found', `There is no node ${node}.`, {
-        hint: 'Run `covey nodes` to list the nodes.',
+        hint: 'Run `covey node list` to list the nodes.',
       });
     const key = `${CORDON_PREFIX}${node}`;
     const entry = await kv.get(key, { signal, consistent: true });
@@ -38,7 +38,7 @@ export function cordonHandler({
     if (cordon === '') await kv.remove(key, undefined, signal);
     else if (!(await kv.cas(key, cordon, entry?.modifyIndex ?? 0, signal)))
       throw new CoveyError('conflict', `Another request has changed the cordon of ${node}.`, {
-        hint: 'Run `covey nodes` to see its state, and try again.',
+        hint: 'Run `covey node list` to see its state, and try again.',
       });
     logger.info({ target: node, cordon: requested }, 'Changed the cordon of the node');
     for await (const _ of memory.changes(AbortSignal.any([signal, AbortSignal.timeout(WATCH_TIMEOUT_MS)])))
@@ -72,7 +72,7 @@ export const cordonNoticeSource: ProblemSource = ({ nodes }) => [
       statusProblem('node-cordoned', {
         node,
         message: `${node} is ${cordon}, so covey does not choose it for apps or replicas.`,
-        fix: `To use it again, run \`covey uncordon ${node}\`.`,
+        fix: `To use it again, run \`covey node uncordon ${node}\`.`,
       }),
     ),
 ];

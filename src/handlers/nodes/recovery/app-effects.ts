@@ -38,7 +38,7 @@ function withMaster({ name, record }: RecordedApp, survivors: readonly string[])
   return {
     state: 'replica-lost',
     effect: `${effect} Its replica on ${slave} is lost.`,
-    fix: `Unless covey rebuilds it, add a new replica with \`covey move ${shellQuote(name)} --to ${master} --slave NODE\`.`,
+    fix: `Unless covey rebuilds it, add a new replica with \`covey move ${shellQuote(name)} --to ${master} --replica NODE\`.`,
   };
 }
 
@@ -59,6 +59,6 @@ function withoutMaster({ name, record }: RecordedApp, survivors: readonly string
   return {
     state: 'no-replica',
     effect: lost,
-    fix: `If ${master} can be repaired, run \`covey cluster rejoin\` there. Otherwise run \`covey destroy ${app} --lost\` and ${restore}.`,
+    fix: `If ${master} can be repaired, run \`covey cluster rejoin\` there. Otherwise run \`covey app destroy ${app} --lost\` and ${restore}.`,
   };
 }

@@ -70,7 +70,7 @@ export function chooseRecoveryVoters(node: string, survivors: readonly Survivor[
   if (withLeader) throw hasLeaderError(withLeader.name, withLeader.recovery);
   if (!includesNode(survivors, node))
     throw new CoveyError('refused', `${node} cannot reach its own peer at its address in the cluster.`, {
-      hint: 'Run `covey doctor` on that node.',
+      hint: 'Run `covey node doctor` on that node.',
     });
   for (const { name, agent } of survivors) {
     if (agent.id === '') throw unmanagedAgentError(name);
@@ -104,7 +104,7 @@ export function hasLeaderError(node: string, last: RecoveryRecord | undefined): 
     'refused',
     `Consul has a leader according to ${node}, so there is nothing to recover.${finished}`,
     {
-      hint: 'Run `covey status` to see which apps need a failover. To remove a lost node, run `covey remove NODE`.',
+      hint: 'Run `covey status` to see which apps need a failover. To remove a lost node, run `covey node remove NODE`.',
     },
   );
 }

@@ -26,7 +26,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { CallContext, RpcHandlers } from '../../../rpc/handler.ts';
 import { assertAppNameVacant, resolveAppIdentity } from '../../tenants/index.ts';
 
-/** This node's copies of the commits from `covey push`. */
+/** This node's copies of the commits from `covey app push`. */
 export interface PushedHere {
   /** The size limit of one copy, in bytes. */
   maxBytes: number;

@@ -22,7 +22,7 @@ import type { JobKind, ScheduledJob } from '../../job.ts';
 import { changePushed, loadPushed, type PushedHere } from './push.ts';
 
 /**
- * Manages this node's copies of the commits from `covey push`, and fetches them from other nodes.
+ * Manages this node's copies of the commits from `covey app push`, and fetches them from other nodes.
  */
 export interface PushedCommits {
   here: PushedHere;
@@ -95,7 +95,7 @@ export function createPushedCommits(
         'unavailable',
         `Cannot fetch the pushed commits of ${app} from any node. ${details}`,
         {
-          hint: upload ? UPLOAD_AGAIN_HINT : 'Run `covey push` again in a checkout that has the commits.',
+          hint: upload ? UPLOAD_AGAIN_HINT : 'Run `covey app push` again in a checkout that has the commits.',
         },
       );
     };
@@ -249,7 +249,7 @@ export function createPushedCommits(
     if (app !== undefined)
       throw new CoveyError('not-found', `The cluster has no upload of ${app}.`, { hint: UPLOAD_AGAIN_HINT });
     throw new CoveyError('not-found', `Branch ${branch} of ${repo} has not been pushed to this cluster.`, {
-      hint: 'Run `covey push` in a checkout of that branch.',
+      hint: 'Run `covey app push` in a checkout of that branch.',
     });
   }
 

@@ -79,6 +79,6 @@ async function assertInEffect(deps: EngineContext, app: string, signal: AbortSig
       `The protection of ${app} is stored, but its sites may still be public.`,
       describeUnconfirmedNodes(unreachable),
     ]),
-    { hint: 'Run `covey doctor --all` to check the peers and Caddy, then run the command again.' },
+    { hint: 'Run `covey node doctor --all` to check the peers and Caddy, then run the command again.' },
   );
 }

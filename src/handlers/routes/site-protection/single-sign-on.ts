@@ -70,7 +70,7 @@ export function openSiteHandler(
     const signer = await loadSigner();
     if (signer === undefined)
       throw new CoveyError('unavailable', "This node cannot read the cluster's secret key.", {
-        hint: 'Try again, or run `covey doctor --all` to find the cause.',
+        hint: 'Try again, or run `covey node doctor --all` to find the cause.',
       });
     const ticket = signer.open('ticket', text);
     if (ticket === undefined || !record.protection?.some(({ id }) => id === ticket.rule))

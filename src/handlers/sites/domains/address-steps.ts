@@ -210,6 +210,6 @@ export function cdnVerdict(
   if (cluster.proxies.length > 0) return okVerdict(message);
   return warningVerdict(
     `${message} The app sees its address instead of the client's.`,
-    "Add the proxy's networks with `covey config set edge.trusted NETWORKS`.",
+    "Add the proxy's networks with `covey cluster config set edge.trusted NETWORKS`.",
   );
 }

@@ -45,7 +45,7 @@ export function certificateVerdict(findings: SiteFindings): StepVerdict {
   const { host, url, app, certificate, entries } = findings;
   if (!certificate) return skippedVerdict('The site does not use HTTPS.');
   const { state = '', issuer = '', expiresAt = 0, problem = '', detail = '' } = certificate;
-  const report = `covey certificates ${app.name}`;
+  const report = `covey domain certificates ${app.name}`;
   const fix = `Fix any earlier step that fails. Then run \`${report} --retry\`, and \`${report}\` for the result.`;
   const cause = [problem, detail].filter(Boolean).join(' ');
   const leaves = entries.flatMap(({ site }) => site?.certificate ?? []);
@@ -70,7 +70,9 @@ function validCertificateVerdict(issuer: string, expiresAt: number): StepVerdict
   if (issuer.includes('(STAGING)'))
     return warningVerdict(`${message} Browsers do not trust this test CA.`, 'Remove the setting `acme.ca`.');
   const isInternal = issuer.startsWith('Caddy Local Authority');
-  return okVerdict(isInternal ? `${message} Clients must trust the root from \`covey ca root\`.` : message);
+  return okVerdict(
+    isInternal ? `${message} Clients must trust the root from \`covey cluster ca root\`.` : message,
+  );
 }
 
 function onDemandVerdict({ host, app, entries }: SiteFindings): StepVerdict {
@@ -110,7 +112,7 @@ export function routeVerdict(findings: SiteFindings, expectsProxyHeader: boolean
   if (view.maintenance.has(name))
     return failedVerdict(
       `${name} is in maintenance mode, so clients get the maintenance page.`,
-      `Run \`covey maintenance off ${name}\`.`,
+      `Run \`covey app maintenance off ${name}\`.`,
     );
   if (isHoldingRequests(view, name))
     return warningVerdict(
@@ -120,13 +122,13 @@ export function routeVerdict(findings: SiteFindings, expectsProxyHeader: boolean
   if (origin.cause === CADDY_UNREACHABLE)
     return failedVerdict(
       `Caddy is not responding on ${record.master}.`,
-      `Run \`covey doctor ${record.master}\`.`,
+      `Run \`covey node doctor ${record.master}\`.`,
     );
   const quarantine = master.quarantines?.find((each) => each.app === name);
   if (quarantine)
     return (origin.state === 'passed' ? warningVerdict : failedVerdict)(
       `The proxy configuration of ${name} is in quarantine, so its latest changes are not live.`,
-      `Run \`covey app ${name}\` to see the error. Then correct it and deploy again.`,
+      `Run \`covey app show ${name}\` to see the error. Then correct it and deploy again.`,
     );
   const broken = entries.find(
     ({ site }) =>
@@ -135,7 +137,7 @@ export function routeVerdict(findings: SiteFindings, expectsProxyHeader: boolean
   if (broken && origin.state === 'passed')
     return failedVerdict(
       `The site works on ${record.master}, but a request through ${broken.address} fails.`,
-      `Run \`covey doctor --all\`, which tests the proxies and the ports between the nodes.`,
+      `Run \`covey node doctor --all\`, which tests the proxies and the ports between the nodes.`,
     );
   const isProtected = findProtectionRule(record.protection ?? [], url.hostname, url.pathname) !== undefined;
   const access = isProtected ? ' The site is protected, so clients must sign in.' : '';

@@ -154,7 +154,7 @@ function assertImportingVolume({ name, record }: ExistingRecord, volume: string)
     });
   if (!record.volumes.includes(volume))
     throw new CoveyError('not-found', `${name} has no replicated volume ${JSON.stringify(volume)}.`, {
-      hint: `Run \`covey volumes ${name}\` to list its volumes.`,
+      hint: `Run \`covey volume list ${name}\` to list its volumes.`,
     });
 }
 

@@ -138,6 +138,6 @@ function notFoundError(description: string, failures: SnapshotSelection['failure
   return new CoveyError('not-found', `There is no ${description}.`, {
     hint: nodes
       ? `These nodes could not be queried: ${nodes}. Run the command again when they are reachable.`
-      : "Run `covey snapshots APP` to list an app's snapshots. For a destroyed app, use the full name that it had.",
+      : "Run `covey snapshot list APP` to list an app's snapshots. For a destroyed app, use the full name that it had.",
   });
 }

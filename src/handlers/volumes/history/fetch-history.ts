@@ -54,7 +54,7 @@ interface HistoryFetchResult {
 /** A long history is fetched in turns, so that it does not hold up new snapshots or other apps. */
 const TURN_MS = 30_000;
 
-/** Old snapshots must not use the space that running apps need. `covey doctor` warns below 10%. */
+/** Old snapshots must not use the space that running apps need. `covey node doctor` warns below 10%. */
 const MIN_FREE_SHARE = 0.15;
 
 const GUARD_INTERVAL_MS = 1_000;

@@ -49,7 +49,7 @@ const RETRY_MS = { first: 3_000, longest: 10 * MINUTE_MS };
 const REPORTED_AFTER_FAILURES = 3;
 
 const FAILURE_HINT =
-  'covey retries automatically. Run `covey doctor --all` to check the nodes and their disks.';
+  'covey retries automatically. Run `covey node doctor --all` to check the nodes and their disks.';
 
 /**
  * Fetches the retained snapshots that this node lacks as an app's master or slave. A job runs when

@@ -59,5 +59,5 @@ export const withHolders = (
 export function missingSnapshotHint(app: string, { failures }: SnapshotsElsewhere): string {
   const nodes = failures.map(({ node }) => node).toSorted();
   const unchecked = nodes.length === 0 ? '' : `These nodes could not be queried: ${nodes.join(', ')}. `;
-  return `${unchecked}Run \`covey snapshots ${shellQuote(app)}\` to list the snapshots on all nodes.`;
+  return `${unchecked}Run \`covey snapshot list ${shellQuote(app)}\` to list the snapshots on all nodes.`;
 }

@@ -46,7 +46,7 @@ interface SnapshotSetDeps {
 const REPORTED_AFTER_FAILURES = 3;
 
 const FREEZE_HINT =
-  'Check that the container covey-peer has /sys/fs/cgroup mounted writable at /run/cgroup, and that the disk is not overloaded. Until then, `covey snapshot APP --stop` creates snapshots that agree.';
+  'Check that the container covey-peer has /sys/fs/cgroup mounted writable at /run/cgroup, and that the disk is not overloaded. Until then, `covey snapshot create APP --stop` creates snapshots that agree.';
 
 export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
   const { node, view, store, engine, freezer, logger } = deps;

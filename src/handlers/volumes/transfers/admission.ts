@@ -54,6 +54,6 @@ export function createSnapshotAdmission(deps: {
 
 function refused(message: string): CoveyError {
   return new CoveyError('refused', message, {
-    hint: "Only an app's master can replicate, and only to the app's slave. Run `covey apps` to see both.",
+    hint: "Only an app's master can replicate, and only to the app's slave. Run `covey app list` to see both.",
   });
 }

@@ -149,7 +149,7 @@ describe("a backup of Consul's data", () => {
       ['maintenance', 'shop_master.ddb14', ''],
       ['secret', 'shop_master.ddb14 key', ''],
       ['backups', 'schedule', 'every 1d, keep 1d:1w'],
-      ['app', 'shop_master.ddb14', 'restore it with `covey restore --all --from-backup`'],
+      ['app', 'shop_master.ddb14', 'restore it with `covey backup restore --all`'],
     ]);
     expect(fresh.kv.entries.has('covey/users/anna')).toBe(false);
     await fresh.restore({ id: plan.id ?? '' });

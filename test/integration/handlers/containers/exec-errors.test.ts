@@ -43,7 +43,7 @@ describe('exec fails', () => {
     await expect(run({ argv })).rejects.toMatchObject({
       code: 'invalid',
       message: `${app} has several services: db, web.`,
-      hint: 'Choose one with `--service NAME`.',
+      hint: expect.stringContaining(' SERVICE -- COMMAND`'),
     });
     expect(await run({ argv, service: 'db' })).toMatchObject({ stdout: 'hi\n' });
     expect(await run({ argv, container: db })).toMatchObject({ stdout: 'hi\n' });

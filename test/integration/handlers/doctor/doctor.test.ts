@@ -284,6 +284,6 @@ it('each requested node is checked by its own peer, and an unreachable peer is r
   ]);
   await expect(runDoctor(port, { node: 'node9' })).rejects.toMatchObject({
     code: 'not-found',
-    hint: 'Run `covey nodes` to list the nodes.',
+    hint: 'Run `covey node list` to list the nodes.',
   });
 });

@@ -85,7 +85,7 @@ describe('a restore', () => {
     const failure = await restore().catch((thrown: Error) => thrown);
     const undone = (await store.snapshots(DB)).find(({ mark }) => mark === 'undone')?.name ?? '';
     expect(await readSnapshot(undone)).toBe('good+started');
-    const undoMessage = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${undone}\`.`;
+    const undoMessage = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey snapshot restore ${APP} --snapshot ${undone}\`.`;
     expect(failure).toMatchObject({
       message: expect.stringMatching(
         /^web exited with 3\. The step .* failed on n1\. The operation was undone/,
@@ -122,7 +122,8 @@ describe('a restore', () => {
       const undone = (await store.snapshots(DB)).filter(({ mark }) => mark === 'undone');
       const history = (await kv.get(`${OPERATIONS_PREFIX}${APP}`))?.value ?? '';
       expect(undone).toHaveLength(dies === 'end:health@n1' || dies === 'begin:commit@n3' ? 1 : 0);
-      for (const { name } of undone) expect(history).toContain(`covey restore ${APP} --snapshot ${name}`);
+      for (const { name } of undone)
+        expect(history).toContain(`covey snapshot restore ${APP} --snapshot ${name}`);
       expect([await read(), state(), await newest(), await journal()]).toEqual([
         'bad',
         'running',

@@ -60,5 +60,8 @@ it('covey cluster does not run on a node, which must not have the CA key', () =>
   const { status, stderr } = spawnSync('sh', ['node/covey', 'cluster', 'add', 'root@a'], {
     encoding: 'utf8',
   });
-  expect([status, stderr]).toEqual([72, expect.stringContaining('Cannot run `covey cluster` on a node')]);
+  expect([status, stderr]).toEqual([
+    72,
+    expect.stringContaining('on a node, because it belongs on the machine'),
+  ]);
 });

@@ -13,10 +13,10 @@ function completionsFor(line: string) {
 }
 
 test('completes commands and subcommands', () => {
-  expect(completionsFor('covey ').fixed).toEqual([...commandNames, 'help']);
-  expect(completionsFor('covey --json --peer node2 ').fixed).toEqual([...commandNames, 'help']);
-  expect(completionsFor('covey help ').fixed).toEqual([...commandNames, 'help']);
-  expect(completionsFor('covey ca ').fixed).toEqual(['init', 'issue', 'bundle', 'renew', 'root', 'help']);
+  expect(completionsFor('covey ').fixed).toEqual(commandNames);
+  expect(completionsFor('covey --json --peer node2 ').fixed).toEqual(commandNames);
+  expect(completionsFor('covey help ').fixed).toEqual(commandNames);
+  expect(completionsFor('covey ca ').fixed).toEqual(['init', 'issue', 'bundle', 'renew', 'root']);
 });
 
 test('completes the options of the command and the global options', () => {
@@ -36,7 +36,12 @@ describe('argument and option values', () => {
     ['covey --peer x:1 maintenance on ', 'apps'],
     ['covey migrate --no-update p ', 'apps'],
     ['covey render --app ', 'apps'],
-    ['covey preview ', 'apps'],
+    ['covey app preview ', 'apps'],
+    ['covey app --peer x:1 follow on ', 'apps'],
+    ['covey failover on ', 'apps'],
+    ['covey move shop --replica ', 'nodes'],
+    ['covey restore --from-backup ', 'apps'],
+    ['covey snapshot shop --volume ', undefined],
     ['covey try ', 'apps'],
     ['covey prove ', 'apps'],
     ['covey follow --try 7d ', 'apps'],
@@ -95,6 +100,9 @@ describe('argument and option values', () => {
   });
 });
 
-test('completes both the subcommand and the apps after snapshot', () => {
-  expect(completionsFor('covey snapshot ')).toMatchObject({ fixed: ['delete'], kind: 'apps' });
+test('offers only the current spellings', () => {
+  expect(completionsFor('covey snapshot ').fixed).toEqual(['create', 'list', 'restore', 'remove']);
+  const { fixed } = completionsFor('covey deploy --');
+  expect(fixed).toContain('--replica');
+  expect(fixed).not.toContain('--slave');
 });

@@ -70,10 +70,10 @@ it('does not give two apps that one command restores the same short name', async
 
 it('names the app of the latest request in a suggested command, and no app of an earlier one', async () => {
   const { connection, shorten } = setUp(listShop, {});
-  const hint = 'APP is down. Run `covey snapshots APP`, then `covey cp FILE APP:SERVICE:PATH`.';
+  const hint = 'APP is down. Run `covey snapshot list APP`, then `covey cp FILE APP:SERVICE:PATH`.';
   await connection.call(clusterMethods.App, { app: SHOP });
   expect(await shorten(hint)).toBe(
-    `APP is down. Run \`covey snapshots ${SHOP}\`, then \`covey cp FILE ${SHOP}:SERVICE:PATH\`.`,
+    `APP is down. Run \`covey snapshot list ${SHOP}\`, then \`covey cp FILE ${SHOP}:SERVICE:PATH\`.`,
   );
   await connection.call(clusterMethods.Status, {});
   expect(await shorten(hint)).toBe(hint);

@@ -22,7 +22,10 @@ it.each([
   [`${SHOP} has volume ${DATA} and volume ${FILES}`, 'shop has volume data and volume user_files'],
   [`${SHOP} and ${BLOG} share volume ${DATA}.`, `shop and My-blog share volume ${DATA}.`],
   [`${SHOP} failed:\n    ${SHOP} exited\nCheck ${SHOP}.`, `shop failed:\n    ${SHOP} exited\nCheck shop.`],
-  [`${SHOP} is down. Run \`covey app ${SHOP} --json\`.`, `shop is down. Run \`covey app ${SHOP} --json\`.`],
+  [
+    `${SHOP} is down. Run \`covey app show ${SHOP} --json\`.`,
+    `shop is down. Run \`covey app show ${SHOP} --json\`.`,
+  ],
 ])('shortens %j', (message, expected) => {
   expect(mayHaveLongNames(message)).toBe(true);
   expect(shorten(message)).toBe(expected);

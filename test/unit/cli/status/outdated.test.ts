@@ -35,7 +35,7 @@ shop  pinned   node:24           aaaaaaaaaaaa  pinned by digest
 shop  index    node:24           aaaaaaaaaaaa  cccccccccccc, up to date for this platform
 
 To deploy the newer images, run:
-  covey update shop
+  covey app update shop
 
 Problems:
   n2: away`.trim(),

@@ -18,7 +18,7 @@ interface NodeContents {
   stored?: string[];
 }
 
-/** Runs the step with which `covey destroy shop` cleans up a node, and returns what remains. */
+/** Runs the step with which `covey app destroy shop` cleans up a node, and returns what remains. */
 async function remainsAfterDestroy({ containers, local, stored = [] }: NodeContents) {
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-clear-'));
   onTestFinished(() => rm(deployRoot, { recursive: true }));

@@ -42,9 +42,9 @@ describe('an operation that would split a shared host', () => {
       code: 'refused',
       message: expect.stringContaining(`${HOST} with front on n1, ${HOST} with blog on n1`),
       hint:
-        'To move the apps together, run `covey maintenance on front && covey maintenance on blog && ' +
+        'To move the apps together, run `covey app maintenance on front && covey app maintenance on blog && ' +
         'covey move api --to n2 --same-commit && covey move front --to n2 --same-commit && ' +
-        'covey move blog --to n2 --same-commit && covey maintenance off front && covey maintenance off blog`.',
+        'covey move blog --to n2 --same-commit && covey app maintenance off front && covey app maintenance off blog`.',
     });
   });
 

@@ -168,7 +168,7 @@ it.each<[string, Responses, string]>([
   await expect(held.begin(move, 5, signal)).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining(`Cannot hold the requests for shop: ${reason}`),
-    hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
+    hint: 'Run `covey node doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
   });
   expect(held.waited() !== undefined).toBe(false);
 });

@@ -184,7 +184,7 @@ describe('a migrate', () => {
       aWarning('volume-skipped', { volume: 'prod_logs', message: expect.stringContaining(TARGET) }),
       aWarning('safety-snapshot', {
         message: expect.stringContaining('@+before-migrate'),
-        fix: expect.stringContaining(`covey restore ${TARGET} --snapshot`),
+        fix: expect.stringContaining(`covey snapshot restore ${TARGET} --snapshot`),
       }),
     ]);
   });

@@ -126,11 +126,11 @@ describe('a deploy', () => {
       aWarning('slave-removed', {
         node: 'n2',
         message: expect.stringContaining(`no replica of volume ${identity.project}_a`),
-        fix: expect.stringContaining('--slave n2'),
+        fix: expect.stringContaining('--replica n2'),
       }),
     ]);
     expect(plan({ before, after: { master: 'n2', volumes: ['a'] } }).warnings).toEqual([
-      aWarning('slave-removed', { node: 'n2', fix: expect.stringContaining('--slave NODE') }),
+      aWarning('slave-removed', { node: 'n2', fix: expect.stringContaining('--replica NODE') }),
     ]);
     expect(plan({ before, after: { ...before, slave: 'n3' } }).warnings).toEqual([]);
   });

@@ -61,10 +61,10 @@ it("an app's own backup interval takes precedence over the cluster's", () => {
   expect(backupProblems(state, app('off'), NOW)).toEqual([]);
   expect(backupProblems(state, app('1d'), NOW)).toHaveLength(1);
   expect(backupProblems({ ...state, every: 0 }, app('1d'), NOW)).toMatchObject([
-    { reason: 'backup-not-scheduled', app: 'shop', fix: 'Run `covey backup-store --every 1d`.' },
+    { reason: 'backup-not-scheduled', app: 'shop', fix: 'Run `covey backup store --every 1d`.' },
   ]);
   expect(backupProblems({ ...state, every: 0, since: 0 }, app('1d'), NOW)).toMatchObject([
-    { fix: 'Run `covey backup-store URL --every 1d`.' },
+    { fix: 'Run `covey backup store URL --every 1d`.' },
   ]);
 });
 

@@ -48,7 +48,7 @@ it.each([
     'a node that is down',
     'n2',
     'n2, which runs services of shop, is down or unreachable.',
-    "Choose another of the app's nodes: n1, n2, n3. Run `covey nodes` to see which are alive.",
+    "Choose another of the app's nodes: n1, n2, n3. Run `covey node list` to see which are alive.",
   ],
 ])('rejects a request for %s', (_, requested, message, hint) => {
   const refused = expect.objectContaining({ code: 'refused', message, hint });

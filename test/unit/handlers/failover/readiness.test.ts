@@ -76,7 +76,7 @@ describe('the status', () => {
     [
       'the app has no slave',
       { records: { a: record({ slave: null }) } },
-      'a has automatic failover enabled, but no slave. Deploy the app with `--slave NODE`.',
+      'a has automatic failover enabled, but no slave. Deploy the app with `--replica NODE`.',
     ],
     [
       'the replica is too old',

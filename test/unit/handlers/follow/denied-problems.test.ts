@@ -9,7 +9,7 @@ const updated = {
   update: { schedule: '0 4 * * *', timezone: 'UTC' },
   deployed_by: { name: 'zoe', role: 'operator' },
 };
-const REDEPLOY = '`covey deploy https://git.example.com/shop main --same-commit`';
+const REDEPLOY = '`covey app deploy https://git.example.com/shop main --same-commit`';
 
 /** @param zoe the user who enabled the automation, or undefined if the users are not loaded */
 function problemsOf(zoe: object | undefined, fields: object, follow?: object) {
@@ -29,7 +29,7 @@ test('reports automatic deploys, previews and updates of a user whose role was l
       app: 'shop',
       subject: 'follow',
       message: expect.stringMatching(/merge request previews of shop have stopped: zoe has the role viewer/),
-      fix: expect.stringContaining('`covey follow shop`'),
+      fix: expect.stringContaining('`covey app follow on shop`'),
     },
     { subject: 'update', fix: expect.stringContaining(REDEPLOY) },
   ]);

@@ -84,7 +84,7 @@ it('rejects invalid requests without changing anything', async () => {
   await expect(ask({ app: 'shopp' })).rejects.toThrow('There is no app shopp.');
   await expect(ask({ notBetween: 'nights' })).rejects.toThrow('"nights" is not a valid time range.');
   await expect(ask({ off: true, notBetween: '08:00-18:00' })).rejects.toThrow(
-    '`--off` cannot be combined with options that configure automatic deploys.',
+    '`off` cannot be combined with options that configure automatic deploys.',
   );
   expect([...kv.entries.keys()]).toEqual(['app/shop']);
 });

@@ -34,6 +34,6 @@ it('the proxies check reports how long the proxies have been behind', () => {
   const { proxies } = evaluateReadiness({ ...good, behindSince: NOW - 61_000 });
   expect(proxies).toEqual({
     ok: false,
-    says: 'The proxies have been behind the app records for 61 s. Run `covey doctor`.',
+    says: 'The proxies have been behind the app records for 61 s. Run `covey node doctor`.',
   });
 });

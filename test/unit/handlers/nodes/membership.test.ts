@@ -256,7 +256,7 @@ describe('removing a lost node', () => {
       {
         code: 'refused',
         message: 'Cannot remove node4, because it is alive.',
-        hint: expect.stringMatching(/covey leave/),
+        hint: expect.stringMatching(/covey node leave/),
       },
     ],
     [

@@ -85,7 +85,7 @@ describe('removing a node that has left', () => {
       code: 'timeout',
       message:
         'node4 may still be on the member list of node2, node3. node2: Consul still lists the node. node3: no route.',
-      hint: 'Run the command again when `covey nodes` shows that these peers are reachable. Otherwise, the entry expires after a day.',
+      hint: 'Run the command again when `covey node list` shows that these peers are reachable. Otherwise, the entry expires after a day.',
     });
   });
 

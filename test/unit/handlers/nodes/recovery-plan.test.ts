@@ -46,7 +46,7 @@ it.each([
   [['n1', 'n2'], 'intact', /^$/],
   [['n1'], 'replica-lost', /new replica/],
   [['n2'], 'needs-failover', /covey failover now shop/],
-  [['n3'], 'no-replica', /covey destroy shop --lost/],
+  [['n3'], 'no-replica', /covey app destroy shop --lost/],
 ])('with the survivors %j, an app on n1 and n2 is %s', (survivors, state, fix) => {
   const app = readApp('shop', JSON.stringify({ ...recordOnFirstNode('shop'), slave: 'n2' }), 1);
   expect(describeRecoveredApp(app, survivors)).toMatchObject({ state, fix: expect.stringMatching(fix) });

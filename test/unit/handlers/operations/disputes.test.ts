@@ -282,7 +282,7 @@ describe('accepting a record that names another master', () => {
       code: 'refused',
       message: `Consul's record of shop names n1 as the master, but that node has neither a live copy nor a snapshot of volume ${missing}.`,
       hint: expect.stringContaining(
-        '`covey records restore shop`, then `covey move shop --to n1 --same-commit`',
+        '`covey cluster records restore shop`, then `covey move shop --to n1 --same-commit`',
       ),
     });
     expect(consulKv.entries).toEqual(before);

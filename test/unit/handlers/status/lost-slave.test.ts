@@ -36,9 +36,9 @@ const replicated = { master: 'n1', slave: 'n2' };
 const takeover = { master: 'n2', isTakeover: true };
 
 it('a failover that leaves an app without its slave is a problem, with both ways to clear it', async () => {
-  const deploy = 'covey deploy https://h/shop main --same-commit';
+  const deploy = 'covey app deploy https://h/shop main --same-commit';
   expect(await problemsAfter(replicated, takeover)).toEqual([
-    `${name} has had no replica since its failover. Add a slave with \`${deploy} --slave NODE\`. ` +
+    `${name} has had no replica since its failover. Add a slave with \`${deploy} --replica NODE\`. ` +
       `To continue without one, run \`${deploy} --master n2\`.`,
   ]);
 });
@@ -72,5 +72,5 @@ it('the fix for an app with a source in its settings names the app instead of it
   const containers = [{ app: 'shop', service: 'web', state: 'running' }];
   const nodes = [{ name: 'n2', reachable: true, containers }];
   const { problems } = await statusFrom(fakeMemory({ nodes, records: { shop: JSON.stringify(record) } }));
-  expect(problems).toEqual([expect.stringContaining('`covey move shop --to n2 --slave NODE`')]);
+  expect(problems).toEqual([expect.stringContaining('`covey move shop --to n2 --replica NODE`')]);
 });

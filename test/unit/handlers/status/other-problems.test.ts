@@ -49,7 +49,7 @@ it('each failed cron job and update is a problem, and a tenant sees only those o
     'cron-job-failed api n1 mail',
   ]);
   expect(anna.problems).toEqual([
-    'On n1, cron job mail of shop failed: no route. Run `covey history shop` for details.',
+    'On n1, cron job mail of shop failed: no route. Run `covey app history shop` for details.',
     expect.stringContaining('update: 429'),
   ]);
   expect(JSON.stringify(anna)).not.toContain('hunter2');

@@ -31,14 +31,16 @@ it('unprotected writes are one problem, count as unreplicated, and make the fail
 it('the writes of an app without settings are a notice, and do not change its failover', async () => {
   const { details, risks } = await statusWith({ writes }, {});
   expect(details).toMatchObject([
-    { severity: 'notice', fix: expect.stringContaining('covey adopt shop --data ./app.db') },
+    { severity: 'notice', fix: expect.stringContaining('covey app adopt shop --data ./app.db') },
   ]);
   expect(risks).toMatchObject([{ failover: 'automatic', unreplicated: ['./app.db'] }]);
 });
 
 it('a file whose link the app has replaced gets the command that stores it again', async () => {
   const { details } = await statusWith({ writes: writes.map((each) => ({ ...each, replaced: each.paths })) });
-  expect(details?.[0]?.fix).toMatch(/^The app has replaced \.\/app\.db .*`covey snapshot shop --stop`/);
+  expect(details?.[0]?.fix).toMatch(
+    /^The app has replaced \.\/app\.db .*`covey snapshot create shop --stop`/,
+  );
 });
 
 it('files that were saved from earlier releases are listed, even for a destroyed app', async () => {

@@ -212,7 +212,7 @@ it("reports a node's failed checks as problems and its warnings as notices", asy
   ];
   const reply = await statusFrom(fakeMemory({ nodes }));
   expect(reply.problems).toEqual([
-    'The check "host disk" failed on n1: it is full. Run `covey doctor n1` to see how to fix it.',
+    'The check "host disk" failed on n1: it is full. Run `covey node doctor n1` to see how to fix it.',
   ]);
   expect(reply.notices).toHaveLength(1);
   expect(identities(reply.details)).toEqual([
@@ -236,7 +236,7 @@ it('reports the apps whose maintenance mode was restored after Consul lost it', 
   const view = { ...memory.view(), maintenance: new Set(['shop', 'wiki']), kept: ['blog', 'gone', 'shop'] };
   const { notices } = await statusFrom({ ...memory, view: () => view });
   expect(notices).toEqual([
-    expect.stringMatching(/of blog, so covey turned it off again.*`covey maintenance on blog`/),
-    expect.stringMatching(/of shop, so covey turned it on again.*`covey maintenance off shop`/),
+    expect.stringMatching(/of blog, so covey turned it off again.*`covey app maintenance on blog`/),
+    expect.stringMatching(/of shop, so covey turned it on again.*`covey app maintenance off shop`/),
   ]);
 });

@@ -110,7 +110,7 @@ describe('creating a volume', () => {
       snapshot(`foo_files@${DAY}`),
       snapshot(`foo_there@${DAY}`),
     ];
-    const restore = `covey restore foo --snapshot foo_data@2026-03-01T09:30:00.000000@+removed --snapshot foo_files@${DAY}`;
+    const restore = `covey snapshot restore foo --snapshot foo_data@2026-03-01T09:30:00.000000@+removed --snapshot foo_files@${DAY}`;
     expect(await create(ownApp, { live: ['foo_there'], snapshots })).toBe(
       `${missingMessage}To restore it and start the app, run \`${restore}\`. ${emptyHint}`,
     );

@@ -167,7 +167,8 @@ it('a diverged-data notice names the node, the app and the snapshot', () => {
 describe('a safety snapshot notice', () => {
   const [old, removed, undone] = ['db@1@+removed', 'db@2@+removed', 'db@3@+undone'];
   const status = { volume: 'db', app: 'shop', live: true, newest: 'db@0', kept: [old, removed, undone] };
-  const restore = (snapshot: string) => expect.stringContaining(`covey restore shop --snapshot ${snapshot}`);
+  const restore = (snapshot: string) =>
+    expect.stringContaining(`covey snapshot restore shop --snapshot ${snapshot}`);
 
   it('names each snapshot once, however many nodes have it, with the commands that restore and delete it', () => {
     const kept = [old, removed, 'db@2@+before-rollback'];
@@ -178,14 +179,14 @@ describe('a safety snapshot notice', () => {
     );
     for (const { subject, message, fix } of notices) {
       expect(message).toContain('node1 and node2');
-      expect(fix).toContain(`\`covey snapshot delete ${subject}\``);
+      expect(fix).toContain(`\`covey snapshot remove ${subject}\``);
     }
   });
 
   it('covers all snapshots of a repeatedly failed first deploy', () => {
     const kept = [undone, 'db@4@+undone'];
     expect(safetySnapshotNotices([], [node('node1', { ...status, app: '', kept })])).toMatchObject([
-      { subject: kept[1], fix: expect.stringContaining(`\`covey snapshot delete ${kept.join(' ')}\``) },
+      { subject: kept[1], fix: expect.stringContaining(`\`covey snapshot remove ${kept.join(' ')}\``) },
     ]);
   });
 
@@ -208,11 +209,11 @@ describe('a safety snapshot notice', () => {
     const commands = safetySnapshotNotices(records, [{ name: 'node1', reachable: true, volumes }]).map(
       ({ fix = '' }) => /`(.*?)`/.exec(fix)?.[1],
     );
-    const latest = `covey restore shop --snapshot ${saved('db', '09:00:00')} --snapshot ${saved('files', '09:00:02')}`;
+    const latest = `covey snapshot restore shop --snapshot ${saved('db', '09:00:00')} --snapshot ${saved('files', '09:00:02')}`;
     expect(commands).toEqual([
       latest,
       latest,
-      `covey restore shop --snapshot ${saved('files', '08:00:00')} --snapshot ${saved('logs', '08:00:01')}`,
+      `covey snapshot restore shop --snapshot ${saved('files', '08:00:00')} --snapshot ${saved('logs', '08:00:01')}`,
     ]);
   });
 
@@ -222,7 +223,7 @@ describe('a safety snapshot notice', () => {
         {
           app: undefined,
           subject: removed,
-          fix: expect.stringContaining('`covey snapshot delete --all --volume db`'),
+          fix: expect.stringContaining('`covey snapshot remove --all --volume db`'),
         },
       ],
     );

@@ -51,5 +51,5 @@ it.each([
   [':2222:covey', 'sftp://root@127.0.0.1:2222/covey'],
 ])('shows the form with a port if a URL ending in %s fails', async (end, corrected) => {
   const { hintFor } = await setUp();
-  expect(await hintFor(`sftp:root@127.0.0.1${end}`)).toContain(`\`covey backup-store ${corrected}\``);
+  expect(await hintFor(`sftp:root@127.0.0.1${end}`)).toContain(`\`covey backup store ${corrected}\``);
 });

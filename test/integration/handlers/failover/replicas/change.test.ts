@@ -24,7 +24,7 @@ test('a failover of an app whose commit is unknown names a command that works wi
   const cluster = await createCluster({ commit: undefined, protection_goal: undefined });
   cluster.state.down = ['n1'];
   await expect(deploy(cluster, { master: 'n2', fromReplica: true })).rejects.toMatchObject({
-    hint: expect.stringMatching(/`covey deploy \S+ covey-up --master n2 --from-replica`/),
+    hint: expect.stringMatching(/`covey app deploy \S+ covey-up --master n2 --from-replica`/),
   });
 });
 

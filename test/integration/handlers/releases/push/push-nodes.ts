@@ -197,7 +197,7 @@ export async function startPushCluster() {
       const entry = await kv.get(`${PUSHED_PREFIX}${app}`);
       return entry && parsePushed(app, entry.value);
     },
-    /** Runs `covey push` against `node` in the directory `shop`. */
+    /** Runs `covey app push` against `node` in the directory `shop`. */
     push: (node: NodeName, ...args: string[]) =>
       execa(process.execPath, [cliPath, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
         cwd: join(tempDir, 'shop'),

@@ -135,7 +135,7 @@ describe('the first deploy of an app with settings', () => {
     const volumes = ['db', 'files'];
     const snapshots = volumes.map((volume) => `${full([volume])}@2026-01-01T00:00:00.000001@+removed`);
     const { plan } = await deploy({ volumes, snapshots });
-    const command = `\`covey restore shop --snapshot ${snapshots[0]} --snapshot ${snapshots[1]}\``;
+    const command = `\`covey snapshot restore shop --snapshot ${snapshots[0]} --snapshot ${snapshots[1]}\``;
     expect(plan?.warnings).toMatchObject([
       { reason: 'volume-starts-empty', fix: expect.stringContaining(command) },
     ]);
@@ -150,7 +150,7 @@ describe('the first deploy of an app with settings', () => {
       return createWarningPrinter(shown).list(warnings).join('\n');
     }
     expect(await printedWarnings(true)).toMatch(/earlier volume .*\n.*The deploy prints the command/);
-    expect(await printedWarnings(false)).toContain(`covey restore shop --snapshot ${snapshots[0]}`);
+    expect(await printedWarnings(false)).toContain(`covey snapshot restore shop --snapshot ${snapshots[0]}`);
   });
 
   it('checks both nodes for a project of the same name, but gets no images, in a dry run', async () => {

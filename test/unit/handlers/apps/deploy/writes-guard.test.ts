@@ -69,7 +69,7 @@ describe('an operation that replaces a release with unprotected writes', () => {
       code: 'refused',
       reason: 'unprotected-writes',
       hint: expect.stringMatching(
-        /`covey data add shop '.\/last order'`.*`covey data ignore shop '.\/last order'`/,
+        /`covey volume add shop '.\/last order'`.*`covey volume ignore shop '.\/last order'`/,
       ),
     });
   });

@@ -167,7 +167,7 @@ describe('backup store settings', () => {
     for (const key of one.kv.entries.keys()) if (key.startsWith('covey/secrets/')) one.kv.entries.delete(key);
     await expect(one.store.open(signal)).rejects.toMatchObject({
       message: 'Cannot read the password of the backup store from Consul: The secret is missing.',
-      hint: `Set it again with \`covey backup-store ${CHANGE.url}\`.`,
+      hint: `Set it again with \`covey backup store ${CHANGE.url}\`.`,
     });
   });
 });
@@ -211,7 +211,7 @@ describe('the URL off', () => {
       kv.write(`covey/${key}`, '{}');
     const { warnings } = await handle({ url: 'off' });
     expect([...kv.entries.keys()].filter((key) => key.includes('backup'))).toEqual([]);
-    expect(warnings).toEqual([expect.stringContaining(`\`covey backup-store ${CHANGE.url} --adopt\``)]);
+    expect(warnings).toEqual([expect.stringContaining(`\`covey backup store ${CHANGE.url} --adopt\``)]);
     expect(await handle({ url: 'off' })).toEqual({ warnings: [] });
     await handle({ adopt: true });
     expect(kept.at(-1)?.tags).toEqual(kept[0]?.tags);

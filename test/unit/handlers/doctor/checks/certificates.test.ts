@@ -69,7 +69,7 @@ describe('the certificate checks', () => {
   it("suggest a reissue command with the node's name and address", () => {
     const source = { node: 'node1', address: '10.0.0.1' } as Parameters<typeof certificateChecks>[0];
     expect(certificateChecks(source)[0]?.hint).toContain(
-      'covey ca issue node1 --dir DIR --out OUT --san 10.0.0.1',
+      'covey cluster ca issue node1 --dir DIR --out OUT --san 10.0.0.1',
     );
   });
 });
@@ -94,8 +94,8 @@ it('rates the internal root as ok if TLS between peers is disabled', async () =>
 it.each([
   [undefined, undefined, 'ok', ''],
   [0o600, 'host key', 'ok', ''],
-  [0o600, undefined, 'error', 'ssh-keyscan HOST | covey config set git.knownHosts'],
-  [0o600, ' \n', 'error', 'ssh-keyscan HOST | covey config set git.knownHosts'],
+  [0o600, undefined, 'error', 'ssh-keyscan HOST | covey cluster config set git.knownHosts'],
+  [0o600, ' \n', 'error', 'ssh-keyscan HOST | covey cluster config set git.knownHosts'],
   [0o644, 'host key', 'error', 'chmod 600 /s/id'],
 ])('rates a git key with mode %j and known_hosts %j as %s', (mode, knownHosts, state, hint) => {
   const finding = checkGitSshFiles('/s', mode, knownHosts);

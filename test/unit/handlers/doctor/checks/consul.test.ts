@@ -41,7 +41,7 @@ describe('the Consul checks', () => {
     expect(checkConsulMembers([...members, { name: 'n3', state: 'failed' }])).toMatchObject({
       state: 'error',
       found: 'not alive: n3',
-      hint: expect.stringContaining('covey remove n3'),
+      hint: expect.stringContaining('covey node remove n3'),
     });
   });
 

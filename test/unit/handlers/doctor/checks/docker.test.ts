@@ -152,7 +152,7 @@ it('warns about an app started by an older version if its service names can reso
     found:
       'shop_master.12345 may reach containers of blog by the name api: an older version of covey started the app',
     apps: [expect.objectContaining({ app: 'shop_master.12345', reason: 'service-name-ambiguous' })],
-    hint: expect.stringContaining('covey deploy'),
+    hint: expect.stringContaining('covey app deploy'),
   });
   expect(findAmbiguousServiceNames(apps).map(({ other }) => other)).toEqual(['blog']);
 });

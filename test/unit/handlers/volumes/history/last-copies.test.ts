@@ -31,7 +31,7 @@ it('refuses to let a node leave with the only copy of a retained snapshot', asyn
   await expect(wait((node) => (node === 'n3' ? [safety] : [newest]))).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining(safety),
-    hint: expect.stringContaining('`covey leave n3 --abandon-snapshots`'),
+    hint: expect.stringContaining('`covey node leave n3 --abandon-snapshots`'),
   });
 });
 
