@@ -10,6 +10,7 @@ import {
   NODES,
   type PublishedApp,
   publish,
+  record,
   requestVia,
   runOn,
 } from './support.ts';
@@ -70,6 +71,7 @@ it('a restore from backup brings back the app’s data, its exact image and the 
     'Saved the cluster data in Consul as of ',
   );
   await must('node2', 'covey', 'backup', app.name);
+  expect(await must('node2', 'covey', 'backups')).toMatch(new RegExp(`${app.name} .* node2 `));
   expect(await must('node2', 'covey', 'exec', app.name, '--', 'ls', '/data')).toBe('notes\ntmp\n');
 
   await destroy(app.http);
@@ -84,7 +86,9 @@ it('a restore from backup brings back the app’s data, its exact image and the 
 
   const restoreOutput = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
   expect(restoreOutput).toContain('Restored 1 of 1 apps.');
+  expect(await record(app.name)).toMatchObject({ master: 'node2', commit: app.commit });
   expect((await release()).body).toBe(originalRelease);
+  expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
   expect(await must('node2', 'covey', 'exec', app.name, '--', 'ls', '/data', '/cache')).toBe(
     '/cache:\n\n/data:\ndump\nnotes\n',
   );

@@ -16,8 +16,6 @@ import {
 } from './support.ts';
 
 const HOST = 'deploy.lab';
-/** This directory exists only on node2, so all backup commands run there. */
-const BACKUPS = '/var/lib/buttervolume/elsewhere';
 let app: PublishedApp;
 let firstRecord: Record<string, unknown>;
 
@@ -25,11 +23,7 @@ beforeAll(async () => {
   app = await publish('deploy', { release: 'one' });
   await destroy(app.http);
 });
-afterAll(async () => {
-  await destroy(app.http);
-  await runOn('node1', ['consul', 'kv', 'delete', 'covey/backup-store']);
-  await runOn('node2', ['rm', '-r', BACKUPS]);
-});
+afterAll(() => destroy(app.http));
 
 describe('a new app', () => {
   it('is not deployed by `--plan`, which only prints the plan', async () => {
@@ -264,22 +258,8 @@ describe('an app that follows its branch', () => {
   });
 });
 
-it('the slave sends a backup to the configured backup store', async () => {
-  // A repository left by an earlier run would belong to another cluster.
-  await must('node2', 'sh', '-c', `rm -rf ${BACKUPS} && mkdir ${BACKUPS}`);
-  const input = 'RESTIC_PASSWORD=correct horse battery staple\n';
-  const set = await runOn('node2', ['covey', 'backup-store', BACKUPS], { input });
-  expect([set.exitCode, set.stderr]).toEqual([0, '']);
-  const { exitCode, stdout } = await covey('node2', 'backup', app.name);
-  expect([exitCode, stdout]).toEqual([0, expect.stringContaining(`${app.name}: done`)]);
-  expect((await covey('node2', 'backups')).stdout).toMatch(new RegExp(`${app.name} .* node2 `));
-});
-
 describe('destroy', () => {
-  let lastRecord: Record<string, unknown> | undefined;
-
   it('removes everything of the app except its snapshots', async () => {
-    lastRecord = await record(app.name);
     const { exitCode } = await covey('node2', 'destroy', app.http, 'master', '--yes');
     expect(exitCode).toBe(0);
     expect(await record(app.name)).toBeUndefined();
@@ -292,13 +272,5 @@ describe('destroy', () => {
       expect((await requestVia(node, { host: HOST })).status).toBe(503);
     }
     expect(await must('node1', 'ls', '/var/lib/buttervolume/snapshots')).toContain(`${app.project}_data@`);
-  });
-
-  it('can be reverted by restoring the app from its backup', async () => {
-    const restoreArgs = ['restore', '--all', '--from-backup', '--yes'];
-    const { exitCode, stderr } = await covey('node2', ...restoreArgs);
-    expect([exitCode, stderr]).toEqual([0, '']);
-    expect(await record(app.name)).toMatchObject({ master: 'node2', commit: lastRecord?.commit });
-    expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
   });
 });

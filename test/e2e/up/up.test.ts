@@ -122,17 +122,16 @@ it('rolls the variables back with the code', async () => {
 });
 
 it('restores the data and the variables from a backup, after the app and its snapshots are gone', async () => {
-  const master = String((await record(APP))?.master);
-  // Only the master has the backup directory, and a slave would upload the backup.
-  await laptop.covey(APP, 'move', APP, '--to', master, '--no-slave');
-  await must(master, 'mkdir', BACKUPS);
+  // The slave uploads the backup, and only that node has the directory.
+  const slave = String((await record(APP))?.slave);
+  await must(slave, 'mkdir', BACKUPS);
   const store = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
-  const { exitCode, stderr } = await runOn(master, store, { input: 'RESTIC_PASSWORD=correct horse battery' });
+  const { exitCode, stderr } = await runOn(slave, store, { input: 'RESTIC_PASSWORD=correct horse battery' });
   expect(exitCode, stderr).toBe(0);
-  await must(master, 'covey', 'backup', APP);
+  await must(slave, 'covey', 'backup', APP);
   await removeApp(APP);
-  await must(master, 'consul', 'kv', 'delete', '-recurse', `covey/secrets/${APP}/`);
-  await must(master, 'covey', 'restore', APP, '--from-backup', '--yes');
+  await must(slave, 'consul', 'kv', 'delete', '-recurse', `covey/secrets/${APP}/`);
+  await must(slave, 'covey', 'restore', APP, '--from-backup', '--yes');
   expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
   expect(await inContainer(`cat ${markers}`)).toBe('kept\nkept\nkept\n');
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(FIRST_PASSWORD);
