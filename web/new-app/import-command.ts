@@ -18,6 +18,7 @@ export function importCommandOf({
   const host = SSH_SERVER.test(server) ? server : 'USER@HOST';
   const path = directory.startsWith('/') ? directory : '/DIRECTORY';
   return [
+    'app',
     'import',
     /:\d+$/.test(host) ? `ssh://${host}${path}` : `${host}:${path}`,
     ...optionalFlag('--name', name),

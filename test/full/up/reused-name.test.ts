@@ -59,7 +59,7 @@ afterAll(clean);
 it('clears the notice of a failed first deploy with the command that it names', async () => {
   const { http } = await publish('reused-broken', { compose: compose('echo x > /data/notes; exit 1') });
   expect((await up(http)).exitCode).not.toBe(0);
-  expect(await runSuggestion('snapshot delete')).toContain('Deleted 1 snapshot on node1.');
+  expect(await runSuggestion('snapshot remove')).toContain('Deleted 1 snapshot on node1.');
   await expect.poll(notices, WAIT).toEqual([]);
 });
 
@@ -79,13 +79,13 @@ it("keeps a destroyed app's data and backups for a new app of its name, until th
   expect(JSON.parse((await covey('node2', 'status', '--json')).stdout).backedUpAt ?? {}).not.toHaveProperty(
     APP,
   );
-  await runSuggestion('restore');
+  await runSuggestion('snapshot restore');
   expect(await inApp('cat /data/notes')).toBe('last\n');
   await expect.poll(notices, WAIT).toEqual([]);
 
   await cli('snapshot', 'delete', APP, '--all', '--yes', '--wait');
   expect(await cli('snapshots', APP)).not.toContain('@+');
   await cli('destroy', APP, '--yes', '--wait');
-  expect(await runSuggestion('snapshot delete')).toMatch(/Deleted \d+ snapshots on node1, node2/);
+  expect(await runSuggestion('snapshot remove')).toMatch(/Deleted \d+ snapshots on node1, node2/);
   expect((await covey('node2', 'snapshots', APP)).stderr).toContain('no snapshot');
 });

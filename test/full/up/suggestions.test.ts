@@ -87,7 +87,7 @@ it("the command after a restore of an unknown snapshot lists the app's snapshots
     `${APP}_data@2020-01-01T00:00:00.000001`,
     '--yes',
   );
-  expect(await laptop.paste(suggestionIn(output, 'snapshots'))).toContain('+before-rollback');
+  expect(await laptop.paste(suggestionIn(output, 'snapshot list'))).toContain('+before-rollback');
 });
 
 it('the commands for a stopped app and for a cordon end those states', async () => {

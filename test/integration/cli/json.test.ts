@@ -114,7 +114,7 @@ test('ca --json prints the files that it wrote, or a conflict error', async () =
   const bundle = ['ca', 'bundle', 'node9', '--address', '10.0.0.9', '--like', like, '--dir', dir];
   const bundled = await covey([...bundle, '--out', `${dir}/node9.join`, '--json']);
   expect(lines(bundled.stdout)).toEqual([{ bundle: `${dir}/node9.join` }]);
-  expect(page).toContain('`ca bundle`: `{bundle}`');
+  expect(page).toContain('`cluster ca bundle`: `{bundle}`');
   const again = await covey(init);
   expect(again).toMatchObject({ exitCode: 73, stdout: '' });
   expect(lines(again.stderr)).toEqual([

@@ -45,7 +45,7 @@ it('sends a piped value unchanged unless --trim is set, and prints how to deploy
   expect(requests.at(-1)).toMatchObject({ app: '', repo: 'https://git.example.com/shop', branch: 'master' });
   expect([stdout, stderr]).toEqual([
     `Saved secret key for ${app}. The next deploy passes it to web, db. To deploy now:\n` +
-      `  covey ${peerArgs(served).join(' ')} deploy https://git.example.com/shop master --same-commit`,
+      `  covey ${peerArgs(served).join(' ')} app deploy https://git.example.com/shop master --same-commit`,
     '',
   ]);
 });

@@ -98,7 +98,7 @@ test('a migration requires a source app and copies its data', () => {
 test('a restore identifies the backup by its time', () => {
   const at = Date.UTC(2026, 2, 1, 9);
   expect(initialCall({ kind: 'backup', app, at })?.command).toEqual([
-    ...['restore', app.name, '--from-backup', '--at', '2026-03-01T09:00:00.000Z'],
+    ...['backup', 'restore', app.name, '--at', '2026-03-01T09:00:00.000Z'],
   ]);
 });
 

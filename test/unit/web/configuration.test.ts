@@ -91,7 +91,7 @@ test.each([
   ['me@old', 'me@old'],
   ['me@old:2222', 'ssh://me@old:2222'],
 ])('the import command for %s connects to %s', (server, destination) => {
-  const [, location = ''] = importCommandOf({ ...EMPTY_IMPORT, server, directory: '/srv/a b' });
+  const [, , location = ''] = importCommandOf({ ...EMPTY_IMPORT, server, directory: '/srv/a b' });
   expect(parseImportLocation(location)).toEqual({ destination, directory: '/srv/a b' });
 });
 
