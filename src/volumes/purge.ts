@@ -5,8 +5,7 @@ import type { Logger } from '../lib/logger.ts';
 import { logStateLoss, openStateFile } from '../lib/state-file.ts';
 import { selectExpiredLabeledSnapshots } from './labeled-retention.ts';
 import type { ReplicationStates } from './replicas.ts';
-import { selectExpiredSnapshots } from './retention.ts';
-import { type SetRetention, selectExpiredSetMembers } from './set-retention.ts';
+import { type SetRetention, selectExpiredSnapshots } from './retention.ts';
 import { isReplicationSnapshot } from './sets.ts';
 import { snapshotsOfVolumes } from './snapshot-list.ts';
 import { assertSnapshotName, newestSnapshotOf, type SnapshotName } from './snapshot-name.ts';
@@ -86,7 +85,9 @@ export function createPurger(deps: {
     sets,
     isOnlyPeriodic = false,
   }: PurgeRequest): Promise<PurgePlan & { isDoubted?: boolean }> {
-    const all = await store.snapshots(volume);
+    const alike = sets?.alike ?? [volume];
+    const group = await snapshotsOfVolumes(store, [volume, ...alike, ...(sets?.replicated ?? [])]);
+    const all = group.filter((each) => each.volume === volume);
     const held = (reason: string) => ({ snapshots: all.length, remove: [], held: reason });
     const clockProblem = checkClock(volume, all);
     if (clockProblem !== null) return { ...held(clockProblem), isDoubted: true };
@@ -95,18 +96,10 @@ export function createPurger(deps: {
     if (partner !== null && !all.some(({ name }) => common.includes(name)))
       return held(`this node and ${partner} have no known snapshot in common yet`);
     if (releases === null) return held('the releases that the app can roll back to are unknown');
-    const replicated = (sets?.alike ?? [volume]).flatMap((each) => replicas.snapshots(each));
+    const replicated = alike.flatMap((each) => replicas.snapshots(each));
     const referenced = new Set([...replicated, ...releases]);
     const isProtected = (name: string) => referenced.has(name) || pins.isPinned(name);
-    const options = { ages, now: Date.now(), isProtected };
-    const expired = sets
-      ? selectExpiredSetMembers(
-          await snapshotsOfVolumes(store, [volume, ...sets.replicated, ...sets.alike]),
-          volume,
-          sets,
-          options,
-        )
-      : selectExpiredSnapshots(all, options);
+    const expired = selectExpiredSnapshots(group, volume, { ages, now: Date.now(), isProtected, sets });
     const remove = isOnlyPeriodic
       ? expired.filter((name) => isReplicationSnapshot(assertSnapshotName(name)))
       : expired;

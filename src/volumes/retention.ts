@@ -1,9 +1,32 @@
+import { HOUR_MS, MINUTE_MS } from '../lib/durations.ts';
+import { isReplicationSnapshot, newestCompleteSet } from './sets.ts';
 import { bySnapshotDate, type SnapshotName } from './snapshot-name.ts';
 
 export type RetentionCandidate = SnapshotName & {
   /** A writable snapshot is the remainder of an interrupted transfer. */
   subvolume: { readonly: boolean };
 };
+
+/** The volumes of an app whose snapshots are created in sets. */
+export interface SetRetention {
+  /** The volumes that a failover needs a complete set of. */
+  replicated: readonly string[];
+  /** The volumes that have the same retention pattern as the purged volume. */
+  alike: readonly string[];
+}
+
+interface RetentionOptions {
+  /** In milliseconds, ascending. If empty, the pattern retains everything. */
+  ages: readonly number[];
+  /** In unix milliseconds. Snapshots with a later date are retained. */
+  now: number;
+  isProtected: (name: string) => boolean;
+  /** Present if the volume's snapshots are members of sets. */
+  sets?: SetRetention | undefined;
+}
+
+/** The sets of replications are all retained for 5 minutes, then one of every 5 minutes. */
+const THINNING_AGES_MS = [5 * MINUTE_MS, HOUR_MS];
 
 /**
  * Returns the snapshots of one volume that its retention pattern does not cover, oldest first. The
@@ -26,28 +49,53 @@ export type RetentionCandidate = SnapshotName & {
  *   snapshots would appear to be from the same moment.
  * - A snapshot that is retained anyway does not fill a period either. It may be deleted later, and
  *   another snapshot of its period must then remain.
- * @param ages in milliseconds, ascending. If empty, nothing expires.
- * @param now in unix milliseconds. Snapshots with a later date are retained.
+ *
+ * If the snapshots are members of sets, those that replication created are also thinned out before
+ * the pattern's first age. The newest complete set never expires. A member expires only together
+ * with the members that have the same pattern, so that the retained sets stay complete.
+ * @param snapshots those of the volume and of the volumes in `sets`. Others are ignored.
  */
 export function selectExpiredSnapshots(
   snapshots: readonly RetentionCandidate[],
-  {
-    ages,
-    now,
-    isProtected,
-  }: { ages: readonly number[]; now: number; isProtected: (name: string) => boolean },
+  volume: string,
+  options: RetentionOptions,
 ): string[] {
-  const groups = Map.groupBy(snapshots.filter(canExpire).toSorted(bySnapshotDate), ({ kind, mark }) =>
-    kind === 'plain' ? kind : `${kind}@${mark}`,
+  const { replicated = [], alike = [] } = options.sets ?? {};
+  const complete = snapshots.filter(({ subvolume }) => subvolume.readonly);
+  const newestSet = new Set(newestCompleteSet(complete, replicated).map(({ name }) => name));
+  const isProtected = (name: string) => newestSet.has(name) || options.isProtected(name);
+  const candidates = complete
+    .filter((each) => each.volume === volume || alike.includes(each.volume))
+    .filter(canExpire)
+    .sort(bySnapshotDate);
+  const allSeries = Map.groupBy(candidates, (each) => `${each.volume}@${each.kind}@${each.mark}`);
+  const expired = new Set(
+    [...allSeries.values()].flatMap((series) => selectExpired(series, { ...options, isProtected })),
   );
-  return [...groups.values()]
-    .flatMap((series) => {
-      const unprotected = series.slice(0, -1).filter(({ name }) => !isProtected(name));
-      const retained = new Set(selectRetained(unprotected, ages, now, withSyntheticDates(series)));
-      return unprotected.filter((each) => !retained.has(each));
-    })
-    .sort(bySnapshotDate)
+  const retainedMembers = candidates.filter(
+    (each) => options.sets && each.kind === 'plain' && !expired.has(each),
+  );
+  const retainedDates = new Set(retainedMembers.map(({ at }) => at));
+  return candidates
+    .filter((each) => each.volume === volume && expired.has(each) && !retainedDates.has(each.at))
     .map(({ name }) => name);
+}
+
+/** @param series the plain snapshots of one volume, or its sent markers for one host, oldest first */
+function selectExpired(
+  series: readonly Dated[],
+  { ages, now, isProtected, sets }: RetentionOptions,
+): Dated[] {
+  const unprotected = series.slice(0, -1).filter(({ name }) => !isProtected(name));
+  const synthetic = withSyntheticDates(series);
+  const outside = (pattern: readonly number[]) => {
+    const retained = new Set(selectRetained(unprotected, pattern, now, synthetic));
+    return unprotected.filter((each) => !retained.has(each));
+  };
+  if (sets === undefined) return outside(ages);
+  const [firstAge = Number.POSITIVE_INFINITY] = ages;
+  const thinning = [...THINNING_AGES_MS.filter((age) => age < firstAge), firstAge, Number.POSITIVE_INFINITY];
+  return [...outside(ages), ...outside(thinning).filter(isReplicationSnapshot)];
 }
 
 interface Dated extends RetentionCandidate {
@@ -55,8 +103,7 @@ interface Dated extends RetentionCandidate {
 }
 
 function canExpire(snapshot: RetentionCandidate): snapshot is Dated {
-  const { kind, at, subvolume } = snapshot;
-  return (kind === 'plain' || kind === 'sent') && at !== null && subvolume.readonly;
+  return (snapshot.kind === 'plain' || snapshot.kind === 'sent') && snapshot.at !== null;
 }
 
 /**

@@ -114,7 +114,7 @@ export function expiredBackupIds(
   const defaults = { volume: '', kind: 'plain', mark: null, subvolume: { readonly: true } } as const;
   const candidates = backups.map(({ id, at }) => ({ ...defaults, name: id, at: at * 1_000 }));
   const isProtected = (id: string) => backups.some((each) => each.id === id && each.at === proven);
-  const ids = selectExpiredSnapshots(candidates, {
+  const ids = selectExpiredSnapshots(candidates, defaults.volume, {
     ages: parseRetention(keep),
     now: Date.now(),
     isProtected,

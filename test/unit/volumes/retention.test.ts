@@ -29,6 +29,7 @@ const expired = (
 ) =>
   selectExpiredSnapshots(
     names.map((name) => named(name)),
+    'db',
     { ages, now, isProtected: (name) => pinned.includes(name) },
   );
 
@@ -78,16 +79,16 @@ describe('snapshot retention', () => {
     ['a partially received snapshot', [named(old, false), named(ago(1))]],
     ['the newest sent marker for each host', [named(`${old}@a`), named(`${old}@b`), named(ago(1))]],
   ])('never expires %s', (_, snapshots) => {
-    expect(selectExpiredSnapshots(snapshots, { ages: DEFAULT, now: NOW, isProtected: () => false })).toEqual(
-      [],
-    );
+    expect(
+      selectExpiredSnapshots(snapshots, 'db', { ages: DEFAULT, now: NOW, isProtected: () => false }),
+    ).toEqual([]);
   });
 
   it('does not treat a writable snapshot as the newest', () => {
     const snapshots = [named(old), named(ago(1), false)];
-    expect(selectExpiredSnapshots(snapshots, { ages: DEFAULT, now: NOW, isProtected: () => false })).toEqual(
-      [],
-    );
+    expect(
+      selectExpiredSnapshots(snapshots, 'db', { ages: DEFAULT, now: NOW, isProtected: () => false }),
+    ).toEqual([]);
   });
 
   it('evaluates sent markers per host, separately from plain snapshots', () => {
@@ -154,7 +155,7 @@ interface Scenario {
 function run({ snapshots: all, ages, protectedOnes }: Scenario, now = NOW, among = all) {
   const pinned = new Set(protectedOnes.map((index) => all[index]?.name));
   const isProtected = (name: string) => pinned.has(name);
-  return { removed: new Set(selectExpiredSnapshots(among, { ages, now, isProtected })), isProtected };
+  return { removed: new Set(selectExpiredSnapshots(among, 'db', { ages, now, isProtected })), isProtected };
 }
 const always = (property: (scenario: Scenario & { later: number }) => void) =>
   fc.assert(fc.property(scenarios, property), { numRuns: 500 });
@@ -173,7 +174,7 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
 
   it('expires only complete, dated snapshots that are plain or sent markers, each once', () => {
     always((scenario) => {
-      const listed = selectExpiredSnapshots(scenario.snapshots, {
+      const listed = selectExpiredSnapshots(scenario.snapshots, 'db', {
         ages: scenario.ages,
         now: NOW,
         isProtected: () => false,
@@ -221,7 +222,7 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
       const newest = newestSnapshotOf(all.filter(isCompletePlain));
       const plain = all.filter((each) => isCompletePlain(each) && each !== newest);
       const removed = new Set(
-        selectExpiredSnapshots(all, { ages: DEFAULT, now: NOW, isProtected: () => false }),
+        selectExpiredSnapshots(all, 'db', { ages: DEFAULT, now: NOW, isProtected: () => false }),
       );
       for (const each of plain) {
         const age = ageOf(each);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { selectExpiredSetMembers } from '../../../src/volumes/set-retention.ts';
+import { selectExpiredSnapshots } from '../../../src/volumes/retention.ts';
 import {
   isReplicationSnapshot,
   newestCompleteSet,
@@ -61,7 +61,7 @@ it.each([0, 1, 9_999, 10_000])(
   },
 );
 
-describe('selectExpiredSetMembers', () => {
+describe('the retention of sets', () => {
   const both = { replicated: ['a', 'b'], alike: ['a', 'b'] };
   const setAt = (at: number) => [snapshotAt('a', at), snapshotAt('b', at)];
   const everyHalfMinute = (count: number) =>
@@ -75,7 +75,7 @@ describe('selectExpiredSetMembers', () => {
   ) {
     const options = { ages, now: START / 1000 + afterMs, isProtected: (name: string) => name === pinned };
     return ['a', 'b'].reduce((remaining, volume) => {
-      const expired = selectExpiredSetMembers(remaining, volume, sets, options);
+      const expired = selectExpiredSnapshots(remaining, volume, { ...options, sets });
       return remaining.filter(({ name }) => !expired.includes(name));
     }, snapshots);
   }

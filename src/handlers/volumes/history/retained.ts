@@ -7,7 +7,6 @@ import { volumesWithReplicas } from '../../../engine/planner/replica.ts';
 import { parseRetention } from '../../../lib/durations.ts';
 import { selectExpiredLabeledSnapshots } from '../../../volumes/labeled-retention.ts';
 import { selectExpiredSnapshots } from '../../../volumes/retention.ts';
-import { selectExpiredSetMembers } from '../../../volumes/set-retention.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
 import {
   bySnapshotDate,
@@ -58,11 +57,9 @@ export function retainedHistoryOf(app: HistoryOwner, names: readonly string[], n
       const plain = series.filter((each) => each.kind === 'plain' && each !== last);
       return plain.map(({ name }) => name).filter((name) => !isProtected(name));
     }
-    const options = { ages: parseRetention(retention.pattern), now, isProtected };
     const { sets } = setRetentionOn(record.master, record, volume);
-    return sets
-      ? selectExpiredSetMembers(all, volume, sets, options)
-      : selectExpiredSnapshots(series, options);
+    const ages = parseRetention(retention.pattern);
+    return selectExpiredSnapshots(all, volume, { ages, now, isProtected, sets });
   }
 
   return [...Map.groupBy(all, ({ volume }) => volume)].flatMap(([volume, series]) => {

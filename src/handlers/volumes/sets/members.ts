@@ -1,7 +1,7 @@
 import { replicationIntervalMs, retentionOn, snapshotIntervalMs } from '../../../app/definition/schedules.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { ClusterView } from '../../../cluster/view.ts';
-import type { SetRetention } from '../../../volumes/set-retention.ts';
+import type { SetRetention } from '../../../volumes/retention.ts';
 
 /** Returns the volumes that are snapshotted together. Only an app with settings has any. */
 const setVolumesOf = (record: AppRecord): readonly string[] => (record.settings ? record.volumes : []);

@@ -62,7 +62,7 @@ async function setUp() {
     dataAfterPurge: async () => {
       if (await store.exists(VOLUME)) await store.snapshot(VOLUME);
       const all = await store.snapshots(VOLUME);
-      const expired = selectExpiredSnapshots(all, {
+      const expired = selectExpiredSnapshots(all, VOLUME, {
         ages: [1, 2],
         now: Date.now() + 3e11,
         isProtected: () => false,
