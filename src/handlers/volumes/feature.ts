@@ -1,7 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
-import { MINUTE_MS } from '../../lib/durations.ts';
 import { logFailedWrite } from '../../lib/state-file.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -17,10 +16,9 @@ import { openPastSnapshots } from './history/past-snapshots.ts';
 import { createIdleReplicas, newestSnapshotOn } from './jobs/idle-replicas.ts';
 import { interimPurgeJobs } from './jobs/interim-purge-jobs.ts';
 import { purgeJobs } from './jobs/purge-jobs.ts';
-import { createVolumeReplicator } from './jobs/replicate-volume.ts';
 import { replicationJobs, replicationPermissionJobs } from './jobs/replication-jobs.ts';
-import { setReplicationJobs } from './jobs/set-replication-jobs.ts';
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
+import { createSnapshotChooser } from './jobs/snapshots-to-send.ts';
 import { createLastStateSender, type SendLastState } from './last-state/last-state.ts';
 import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
@@ -90,8 +88,8 @@ export async function volumesFeature({
     replicas,
     newestOn: (slave, volume) => newestSnapshotOn(gossip, slave, volume),
   });
-  const replicate = createVolumeReplicator(store, transfers);
-  const replication = { node, gate, replicas, replicate, idle, logger };
+  const choose = createSnapshotChooser({ store, sets, pins, replicas, gate, logger });
+  const replication = { node, gate, store, sets, replicas, choose, handOff, idle, logger };
   const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, checkClock });
@@ -146,11 +144,10 @@ export async function volumesFeature({
     ],
     streams: transfers,
     jobs: () => [
-      // Short intervals have their own slots, so that they never wait for the many other volumes.
-      replicationJobs(replication, (every) => every < MINUTE_MS),
-      replicationJobs(replication, (every) => every >= MINUTE_MS),
+      replicationJobs(replication, 'frequent'),
+      replicationJobs(replication, 'infrequent'),
       replicationPermissionJobs(replication),
-      setReplicationJobs({ node, gate, store, sets, replicas, handOff, idle, logger }),
+      replicationJobs(replication, 'sets'),
       snapshotJobs({
         sets,
         node,

@@ -8,6 +8,7 @@ import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { isCatchingUpAfterDeploy } from './sets/catching-up.ts';
+import { usesSnapshotSets } from './sets/members.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
 const MIN_LATE_AGE_MS = 60_000;
@@ -22,7 +23,7 @@ export function replicationProblems(
   now: number,
 ): Problem[] {
   const deployed = new Map(records.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
-  const withSets = new Set(records.filter(({ record }) => record.settings).map(({ name }) => name));
+  const withSets = new Set(records.filter(({ record }) => usesSnapshotSets(record)).map(({ name }) => name));
   return rows.flatMap(({ app, volume, master, slave, intervalMs, lastReplicatedAt, error }) => {
     const report = currentReportOf(nodes, master);
     if (intervalMs <= 0 || report === undefined) return [];

@@ -5,7 +5,7 @@ import { parseRecord } from '../../../src/app/record.ts';
 import { createDataSizeCache } from '../../../src/handlers/nodes/placement/data-sizes.ts';
 import { createIdleReplicas } from '../../../src/handlers/volumes/jobs/idle-replicas.ts';
 import { interimPurgeJobs } from '../../../src/handlers/volumes/jobs/interim-purge-jobs.ts';
-import { createVolumeReplicator } from '../../../src/handlers/volumes/jobs/replicate-volume.ts';
+import { createSnapshotChooser } from '../../../src/handlers/volumes/jobs/snapshots-to-send.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../src/lib/durations.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createPurger } from '../../../src/volumes/purge.ts';
@@ -15,6 +15,7 @@ import { assertSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { openSnapshotPins } from '../../../src/volumes/transfer/pins.ts';
 import { isVolumeUnchangedSince } from '../../../src/volumes/unchanged.ts';
+import { WITHOUT_SETS } from '../../support/replication.ts';
 import { pathOutsideStore, store, useStore } from '../../support/store-fixture.ts';
 
 useStore();
@@ -109,21 +110,11 @@ it('sorts a periodic snapshot last, and leaves it unmarked, after the clock was 
 
 it('creates one snapshot an hour while the slave has never been reached', async () => {
   const { pins, replicas } = await setUp();
-  const replicate = createVolumeReplicator(store, { pins, handOff: () => Promise.reject(new Error('down')) });
-  const job = {
-    volume: 'db',
-    to: 'node2',
-    every: 5_000,
-    mandate: { app: 'shop', fence: null, operation: 'x' },
-  };
+  const choose = createSnapshotChooser({ ...WITHOUT_SETS, store, pins, replicas, logger });
+  const group = { app: 'shop', index: 1, volumes: ['db'], to: 'node2', every: 5_000, isSet: false };
   for (let round = 0; round < 4; round++) {
     await overwriteInCache();
-    const { pending } = replicas.of('db', 'node2');
-    const sent = replicate(
-      { ...job, pending },
-      { signal, onSnapshot: (made) => replicas.recordPending('db', 'node2', made) },
-    );
-    await expect(sent).rejects.toThrow('down');
+    await choose(group, signal);
     vi.advanceTimersByTime(25 * MINUTE_MS);
   }
   expect(await names()).toHaveLength(2);

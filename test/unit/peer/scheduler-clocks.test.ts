@@ -11,6 +11,7 @@ import { snapshotJobs } from '../../../src/handlers/volumes/jobs/snapshot-jobs.t
 import { createLogger } from '../../../src/lib/logger.ts';
 import { openPurgeTimes } from '../../../src/volumes/purge.ts';
 import { openReplicationStates } from '../../../src/volumes/replicas.ts';
+import { WITHOUT_SETS } from '../../support/replication.ts';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
@@ -35,12 +36,17 @@ it.each<[string, CreateJobKind, number]>([
   [
     'replications',
     async (directory) =>
-      replicationJobs({
-        node: 'node1',
-        replicas: await openReplicationStates(directory, logger),
-        replicate: unexpectedCall,
-        logger,
-      }),
+      replicationJobs(
+        {
+          ...WITHOUT_SETS,
+          node: 'node1',
+          replicas: await openReplicationStates(directory, logger),
+          choose: unexpectedCall,
+          handOff: unexpectedCall,
+          logger,
+        },
+        'infrequent',
+      ),
     HOUR,
   ],
   [

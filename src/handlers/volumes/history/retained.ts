@@ -16,7 +16,7 @@ import {
   parseSnapshotName,
   type SnapshotName,
 } from '../../../volumes/snapshot-name.ts';
-import { setRetentionOn } from '../sets/members.ts';
+import { setRetentionOn, usesSnapshotSets } from '../sets/members.ts';
 
 /** An app, and what else determines which of its snapshots are retained. */
 export interface HistoryOwner extends NamedRecord {
@@ -98,7 +98,7 @@ export function selectSnapshotsToFetch(
   const { record } = app;
   const local = parseSnapshotNames(own);
   const ownNames = new Set(own);
-  const setVolumes = record.settings ? volumesWithReplicas(record) : [];
+  const setVolumes = usesSnapshotSets(record) ? volumesWithReplicas(record) : [];
   const newestSet = newestCompleteSet(local, setVolumes);
 
   return [...Map.groupBy(history, ({ volume }) => volume)].flatMap(([volume, series]) => {

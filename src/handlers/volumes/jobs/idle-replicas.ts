@@ -5,16 +5,9 @@ import { syncFilesystem } from '../../../volumes/btrfs.ts';
 import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
+import type { ReplicationGroup } from '../sets/members.ts';
 
-/** Volumes that are replicated together. */
-interface ReplicationRound {
-  volumes: readonly string[];
-  to: string;
-  /** The index of the app's record. */
-  index: number;
-  /** The interval, in milliseconds. */
-  every: number;
-}
+type ReplicationRound = Omit<ReplicationGroup, 'app' | 'isSet'>;
 
 /** Completes the rounds of idle volumes without a process, a connection, Consul or a state file. */
 export interface IdleReplicas {

@@ -4,6 +4,7 @@ import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import type { PurgeRequest, Purger } from '../../../volumes/purge.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
+import { setVolumesOf } from '../sets/members.ts';
 import { type PurgeJobDeps, purgeAndLog, readPurgeRequest, volumesToPurge } from './purge-jobs.ts';
 
 /** A volume is purged after this many of its intervals, but at most once a minute. */
@@ -89,7 +90,7 @@ export function interimPurgeJobs(
 
 /** Returns undefined if the daily purge is enough. */
 function purgeIntervalMs(record: AppRecord, volume: string): number | undefined {
-  const isInSets = Boolean(record.settings) && record.volumes.includes(volume);
+  const isInSets = setVolumesOf(record).includes(volume);
   const shortest = Math.min(
     ...(isInSets ? record.volumes : [volume])
       .flatMap((each) => [replicationIntervalMs(record, each), snapshotIntervalMs(record, each)])

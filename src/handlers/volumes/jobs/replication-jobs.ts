@@ -1,52 +1,55 @@
 import { randomUUID } from 'node:crypto';
-import { replicationIntervalMs } from '../../../app/definition/schedules.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../../cluster/view.ts';
+import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
+import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
-import type { ReplicationState, ReplicationStates } from '../../../volumes/replicas.ts';
-import type { Mandate } from '../../../volumes/transfer/send.ts';
-import type { JobKind } from '../../job.ts';
+import type { ReplicationStates } from '../../../volumes/replicas.ts';
+import type { VolumeStore } from '../../../volumes/store.ts';
+import type { JobKind, ScheduledJob } from '../../job.ts';
+import { groupsToReplicate, type ReplicationGroup, usesSnapshotSets } from '../sets/members.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
+import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 import type { IdleReplicas } from './idle-replicas.ts';
-
-/** A volume that this node periodically replicates to another node. */
-export interface VolumeToReplicate {
-  app: string;
-  index: number;
-  volume: string;
-  to: string;
-  /** The interval, in milliseconds. */
-  every: number;
-}
-
-/**
- * Sends a volume's state if it has changed. The result's `at` is the time of the state that both
- * nodes now have, in Unix milliseconds.
- */
-export type ReplicateIfChanged = (
-  job: Pick<VolumeToReplicate, 'volume' | 'to' | 'every'> & {
-    mandate: Mandate;
-    pending: ReplicationState['pending'];
-  },
-  options: { onSnapshot: (made: { snapshot: string; at: number }) => Promise<void>; signal: AbortSignal },
-) => Promise<{ at: number; snapshot: string; bytes: number; parent?: string | null; durationMs?: number }>;
+import type { ChooseSnapshots, SnapshotsToSend } from './snapshots-to-send.ts';
 
 export interface ReplicationJobDeps {
   node: string;
+  gate: ReplicationGate;
+  store: Pick<VolumeStore, 'newest'>;
+  sets: Pick<SnapshotSets, 'createdVolumes'>;
   replicas: ReplicationStates;
-  replicate: ReplicateIfChanged;
+  choose: ChooseSnapshots;
+  handOff: SendVolumeToNode;
   /** If absent, every round contacts the slave. */
   idle?: IdleReplicas;
-  /** If absent, every round waits for Consul. */
-  gate?: Pick<ReplicationGate, 'needsNoConsul'>;
   logger: Logger;
+}
+
+/** More parallel transfers would only slow each other down. */
+const SINGLE_VOLUME_QUEUE = { failure: 'Cannot replicate the volume', concurrency: 2 };
+
+/** Short intervals have their own slots, so that they never wait for the many other volumes. */
+const QUEUES = {
+  frequent: SINGLE_VOLUME_QUEUE,
+  infrequent: SINGLE_VOLUME_QUEUE,
+  // Initial copies take long, and must leave room for the short rounds of other apps.
+  sets: { failure: "Cannot replicate the app's volumes", concurrency: 8 },
+};
+
+function queueOf({ isSet, every }: ReplicationGroup): keyof typeof QUEUES {
+  if (isSet) return 'sets';
+  return every < MINUTE_MS ? 'frequent' : 'infrequent';
 }
 
 /** The first retry is quick, because most failures are transient. */
 const RETRY_MS = { first: 2_000, longest: 60_000 };
+
+/** The longest delay is short, so that a slave catches up soon after it returns. */
+const SET_RETRY_MS = { ...RETRY_MS, longest: 15_000 };
 
 /** Volumes that were never replicated start at random times within this period. */
 const FIRST_RUN_SPREAD_MS = 10_000;
@@ -54,19 +57,27 @@ const FIRST_RUN_SPREAD_MS = 10_000;
 /** A sync time further in the future than this shows that the clock has been set back. */
 const CLOCK_TOLERANCE_MS = 2_000;
 
-/**
- * Replicates the volumes of this master's apps to their slaves, each at its own interval.
- * @param includes selects the volumes by their interval in milliseconds
- */
-export function replicationJobs(
-  { node, replicas, replicate, idle, gate, logger }: ReplicationJobDeps,
-  includes: (every: number) => boolean = () => true,
-): JobKind {
-  /** The start times for volumes that were never replicated. */
+/** Replicates the groups of one queue from this master to their slaves, each at its own interval. */
+export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QUEUES): JobKind {
+  const { node, gate, store, sets, replicas, choose, handOff, idle, logger } = deps;
+  /** The start times for single volumes that were never replicated. */
   const firstTimes = new Map<string, number>();
+  /** For each app, the time of the last replicated state, and the record's index at that time. */
+  const lastRounds = new Map<string, { at: number; index: number }>();
   let prunedFor: ClusterView | undefined;
 
-  async function dueAt({ volume, to, every }: VolumeToReplicate, key: string): Promise<number> {
+  /**
+   * A set is due at once after a deploy, a restart of the peer, or a clock that was set back, and
+   * while a snapshot is waiting to be sent.
+   */
+  function setDueAt({ app, index, every, volumes, to }: ReplicationGroup): number {
+    if (volumes.some((volume) => replicas.of(volume, to).pending !== null)) return 0;
+    const last = lastRounds.get(app);
+    return last?.index === index && last.at <= Date.now() ? last.at + every : 0;
+  }
+
+  /** A single volume follows its stored state, so a deploy or a restart does not make it due. */
+  async function volumeDueAt(volume: string, { to, every }: ReplicationGroup, key: string): Promise<number> {
     const now = Date.now();
     // The replica's age is unknown in this case, so the volume is replicated again.
     if (replicas.of(volume, to).equalAt > now + CLOCK_TOLERANCE_MS)
@@ -82,57 +93,101 @@ export function replicationJobs(
     return pending ? Math.min(now, equalAt + every) : equalAt + every;
   }
 
-  async function replicateOnce(job: VolumeToReplicate, signal: AbortSignal): Promise<'done'> {
-    const { app, volume, to, every } = job;
-    const round = { ...job, volumes: [volume] };
+  /** A set's job runs during operations, and asks the gate. A single volume's job waits for the app's lock. */
+  async function scheduleOf(group: ReplicationGroup): Promise<Omit<ScheduledJob, 'run'>> {
+    const { app, to, every } = group;
+    const [volume] = group.volumes;
+    if (group.isSet || volume === undefined) {
+      const key = JSON.stringify([app, to]);
+      return { key, subject: { app, to }, due: setDueAt(group), retry: SET_RETRY_MS, waitsForLock: false };
+    }
+    const key = JSON.stringify([app, volume, to]);
+    return {
+      key,
+      subject: { app, volume, to },
+      due: await volumeDueAt(volume, group, key),
+      retry: { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) },
+      needsNoConsul: () => gate.needsNoConsul(app),
+    };
+  }
+
+  /** Returns whether the round of a set may complete without a transfer if its volumes are unchanged. */
+  async function maySetBeIdle({ app, volumes, to }: ReplicationGroup): Promise<boolean> {
+    // An idle app must pass the gate once after each operation, in case Consul fails later.
+    if (!gate.isSettled(app)) return false;
+    // A newer set of the same state needs a transfer too.
+    for (const volume of volumes)
+      if ((await store.newest(volume))?.name !== replicas.of(volume, to).snapshot) return false;
+    return true;
+  }
+
+  /** A volume is in sync only when the slave has the complete group, which a failover needs. */
+  async function send(group: ReplicationGroup, { snapshots, at }: SnapshotsToSend, signal: AbortSignal) {
+    const { app, volumes, to } = group;
+    const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
+    const transfers = [];
+    for (const volume of volumes) {
+      const options = { signal, mandate, snapshot: snapshots[volume], report: () => undefined };
+      transfers.push({ volume, ...(await handOff(volume, to, options)) });
+    }
+    for (const [volume, snapshot] of Object.entries(snapshots))
+      await logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot }));
+    idle?.recordTransfer(group);
+    const bytes = transfers.reduce((sum, each) => sum + each.bytes, 0);
+    if (bytes === 0) return;
+    if (group.isSet) logger.debug({ app, to, snapshots, bytes }, 'Replicated the volumes');
+    else logger.info({ app, to, ...transfers[0] }, 'Replicated the volume');
+  }
+
+  async function replicateOnce(listed: ReplicationGroup, signal: AbortSignal): Promise<'done' | 'soon'> {
+    const { app, index, to, isSet } = listed;
+    const group = isSet ? { ...listed, volumes: await sets.createdVolumes(listed.volumes) } : listed;
+    const isBlocked = async () => isSet && !(await gate.isOpen(app, signal));
     try {
-      if (await idle?.confirm(round, signal)) return 'done';
-      const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
-      const done = await replicate(
-        { volume, to, every, mandate, pending: replicas.of(volume, to).pending },
-        { signal, onSnapshot: (made) => logFailedWrite(logger, replicas.recordPending(volume, to, made)) },
-      );
-      await logFailedWrite(logger, replicas.recordInSync(volume, to, done));
-      idle?.recordTransfer(round);
-      const { snapshot, bytes, parent, durationMs } = done;
-      if (bytes > 0)
-        logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated the volume');
+      const mayBeIdle = !isSet || (await maySetBeIdle(group));
+      let at = mayBeIdle && idle ? await idle.confirm(group, signal) : null;
+      if (at === null) {
+        const chosen = (await isBlocked()) ? null : await choose(group, signal);
+        if (chosen === null) return 'soon';
+        await send(group, chosen, signal);
+        at = chosen.at;
+      }
+      lastRounds.set(app, { at, index });
       return 'done';
     } catch (thrown) {
+      signal.throwIfAborted();
+      // An operation that has started meanwhile may have removed a volume or changed the slave.
+      if (await isBlocked()) return 'soon';
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
-      if (!signal.aborted) await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));
+      for (const volume of group.volumes)
+        await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));
       throw thrown;
     }
   }
 
   return {
-    failure: 'Cannot replicate the volume',
-    // More parallel transfers would only slow each other down.
-    concurrency: 2,
+    ...QUEUES[queue],
     jobs: async (view) => {
       const recordedVolumes = view === prunedFor ? undefined : replicatedVolumesIn(view);
       if (recordedVolumes) await logFailedWrite(logger, replicas.retain(recordedVolumes));
       prunedFor = view;
+      const groups = groupsToReplicate(node, view).filter((group) => queueOf(group) === queue);
+      const apps = new Set(groups.map(({ app }) => app));
+      for (const app of lastRounds.keys()) if (!apps.has(app)) lastRounds.delete(app);
       return Promise.all(
-        volumesToReplicate(node, view)
-          .filter(({ every }) => includes(every))
-          .map(async (job) => {
-            const { app, index, volume, to, every } = job;
-            const key = JSON.stringify([app, volume, to]);
-            const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
-            const subject = { app, volume, to };
-            const run = (signal: AbortSignal) => replicateOnce(job, signal);
-            const needsNoConsul = () => gate?.needsNoConsul(app) ?? false;
-            return { key, subject, version: index, due: await dueAt(job, key), retry, run, needsNoConsul };
-          }),
+        groups.map(async (group) => ({
+          ...(await scheduleOf(group)),
+          version: group.index,
+          run: (signal: AbortSignal) => replicateOnce(group, signal),
+        })),
       );
     },
   };
 }
 
 /**
- * Passes the gate once after each operation on an app with automatic failover, so that `replicationJobs`
- * can continue if Consul fails later.
+ * Passes the gate once after each operation on an app with automatic failover, so that the jobs of its
+ * single volumes can continue if Consul fails later.
  */
 export function replicationPermissionJobs({ node, gate }: { node: string; gate: ReplicationGate }): JobKind {
   return {
@@ -140,7 +195,9 @@ export function replicationPermissionJobs({ node, gate }: { node: string; gate: 
     concurrency: 1,
     jobs: (view) =>
       recordedAppsIn(view)
-        .filter(({ record }) => record.master === node && !record.settings && automaticFailoverOf(record))
+        .filter(
+          ({ record }) => record.master === node && !usesSnapshotSets(record) && automaticFailoverOf(record),
+        )
         .filter(({ name }) => !gate.isSettled(name))
         .map(({ name: app }) => ({
           key: app,
@@ -150,15 +207,4 @@ export function replicationPermissionJobs({ node, gate }: { node: string; gate: 
           run: async (signal) => ((await gate.isOpen(app, signal)) ? 'done' : 'later'),
         })),
   };
-}
-
-export function volumesToReplicate(node: string, view: ClusterView): VolumeToReplicate[] {
-  return recordedAppsIn(view).flatMap(({ name, index, record }) => {
-    const to = record.slave;
-    // The volumes of an app with settings are replicated as sets, by `setReplicationJobs`.
-    if (record.master !== node || to === null || to === node || record.settings) return [];
-    return record.volumes
-      .map((volume) => ({ app: name, index, volume, to, every: replicationIntervalMs(record, volume) }))
-      .filter(({ every }) => every > 0);
-  });
 }

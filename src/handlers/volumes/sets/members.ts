@@ -1,13 +1,17 @@
 import { replicationIntervalMs, retentionOn, snapshotIntervalMs } from '../../../app/definition/schedules.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import type { ClusterView } from '../../../cluster/view.ts';
+import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { SetRetention } from '../../../volumes/retention.ts';
 
-/** Returns the volumes that are snapshotted together. Only an app with settings has any. */
-const setVolumesOf = (record: AppRecord): readonly string[] => (record.settings ? record.volumes : []);
+/** Whether the app's volumes are snapshotted together. Otherwise, each is a group of one. */
+export const usesSnapshotSets = (record: AppRecord): boolean => Boolean(record.settings);
+
+/** Returns the volumes that are snapshotted together. */
+export const setVolumesOf = (record: AppRecord): readonly string[] =>
+  usesSnapshotSets(record) ? record.volumes : [];
 
 /** Returns the volumes that are replicated together. */
-export const replicatedSetVolumesOf = (record: AppRecord): string[] =>
+const replicatedSetVolumesOf = (record: AppRecord): string[] =>
   setVolumesOf(record).filter((volume) => replicationIntervalMs(record, volume) > 0);
 
 /** Returns the volumes that periodic sets contain. The others are only in those of operations. */
@@ -19,13 +23,41 @@ export const periodicSetVolumesOf = (record: AppRecord): string[] =>
 /** Returns the record of an app whose volumes are snapshotted together, or undefined. */
 export function setRecordIn(view: ClusterView | undefined, app: string): AppRecord | undefined {
   const found = view?.apps.find(({ name }) => name === app);
-  return found && 'record' in found && found.record.settings ? found.record : undefined;
+  return found && 'record' in found && usesSnapshotSets(found.record) ? found.record : undefined;
 }
 
 /** Returns the volumes of which a failover of the app needs one complete set. */
 export function failoverSetVolumesIn(view: ClusterView | undefined, app: string): string[] {
   const record = setRecordIn(view, app);
   return record ? replicatedSetVolumesOf(record) : [];
+}
+
+/** Volumes that this node periodically replicates together to another node. */
+export interface ReplicationGroup {
+  app: string;
+  /** The index of the app's record. */
+  index: number;
+  volumes: readonly string[];
+  to: string;
+  /** The shortest interval of the volumes, in milliseconds. */
+  every: number;
+  /** False for a single volume of an app that does not use sets. */
+  isSet: boolean;
+}
+
+export function groupsToReplicate(node: string, view: ClusterView): ReplicationGroup[] {
+  return recordedAppsIn(view).flatMap(({ name: app, index, record }) => {
+    const to = record.slave;
+    const isSet = usesSnapshotSets(record);
+    const replicated = record.volumes.filter((volume) => replicationIntervalMs(record, volume) > 0);
+    if (record.master !== node || to === null || to === node || replicated.length === 0) return [];
+    // A failover must not find a replica with only a part of the imported data.
+    if (isSet && record.importing) return [];
+    return (isSet ? [replicated] : replicated.map((volume) => [volume])).map((volumes) => {
+      const every = Math.min(...volumes.map((volume) => replicationIntervalMs(record, volume)));
+      return { app, index, volumes, to, every, isSet };
+    });
+  });
 }
 
 /** Returns the field that a purge request needs for a volume whose snapshots are in sets. */

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { formatDeployDate, parseRecord } from '../../../../src/app/record.ts';
-import { volumesToReplicate } from '../../../../src/handlers/volumes/jobs/replication-jobs.ts';
 import { volumesToSnapshot } from '../../../../src/handlers/volumes/jobs/snapshot-jobs.ts';
 import { replicationProblems } from '../../../../src/handlers/volumes/problems.ts';
-import { failoverSetVolumesIn } from '../../../../src/handlers/volumes/sets/members.ts';
+import { failoverSetVolumesIn, groupsToReplicate } from '../../../../src/handlers/volumes/sets/members.ts';
 import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
 import { formatSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
 
@@ -34,8 +33,15 @@ it.each([
   expect(failoverSetVolumesIn(viewWith(fields), 'shop')).toEqual(volumes);
 });
 
-it('the volumes of an app with settings are not replicated one by one', () => {
-  expect(volumesToReplicate('n1', viewWith({}))).toEqual([]);
+it('the replicated volumes of an app with settings are one group, at their shortest interval', () => {
+  const schedules = [
+    { volume: 'a', replicate: '1h' },
+    { volume: 'b', replicate: 'off' },
+    { volume: 'c', replicate: '10s' },
+  ];
+  expect(groupsToReplicate('n1', viewWith({ schedules }))).toEqual([
+    { app: 'shop', index: 1, volumes: ['a', 'c'], to: 'n2', every: 10_000, isSet: true },
+  ]);
 });
 
 it('an app with settings has one scheduled snapshot job, at the shortest interval', () => {

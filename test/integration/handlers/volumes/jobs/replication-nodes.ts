@@ -8,8 +8,8 @@ import { loadConfig } from '../../../../../src/config/load.ts';
 import { createKv, type Kv } from '../../../../../src/consul/kv.ts';
 import { createLocks, type Locks } from '../../../../../src/consul/lock.ts';
 import { openFences } from '../../../../../src/engine/guards/fences.ts';
-import { createVolumeReplicator } from '../../../../../src/handlers/volumes/jobs/replicate-volume.ts';
 import { replicationJobs } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
+import { createSnapshotChooser } from '../../../../../src/handlers/volumes/jobs/snapshots-to-send.ts';
 import { createSnapshotAdmission } from '../../../../../src/handlers/volumes/transfers/admission.ts';
 import {
   startVolumeTransfers,
@@ -23,6 +23,7 @@ import { openReplicationStates, type ReplicationStates } from '../../../../../sr
 import { openVolumeStore, type VolumeStore } from '../../../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../../../support/btrfs.ts';
 import { startConsul, type TestConsul } from '../../../../support/consul.ts';
+import { WITHOUT_SETS } from '../../../../support/replication.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../../../peer/support.ts';
 
 export const MB = 1024 * 1024;
@@ -124,16 +125,21 @@ export async function setUpReplication(masterDisk?: BtrfsMount) {
   async function start(): Promise<{ replicas: ReplicationStates; stop: () => Promise<void> }> {
     const replicas = await openReplicationStates(state, logger);
     const controller = new AbortController();
-    const kind = replicationJobs({
-      node: 'node1',
-      replicas,
-      replicate: async (job, options) => {
-        const sent = await createVolumeReplicator(store, transfers)(job, options);
-        bytes.push(sent.bytes);
-        return sent;
+    const kind = replicationJobs(
+      {
+        ...WITHOUT_SETS,
+        node: 'node1',
+        replicas,
+        choose: createSnapshotChooser({ ...WITHOUT_SETS, store, pins: transfers.pins, replicas, logger }),
+        handOff: async (volume, to, options) => {
+          const sent = await transfers.handOff(volume, to, options);
+          bytes.push(sent.bytes);
+          return sent;
+        },
+        logger,
       },
-      logger,
-    });
+      'frequent',
+    );
     const running = runScheduler(
       {
         kinds: [kind],

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { createVolumeReplicator } from '../../../../../src/handlers/volumes/jobs/replicate-volume.ts';
+import { createSnapshotChooser } from '../../../../../src/handlers/volumes/jobs/snapshots-to-send.ts';
 import type { VolumeTransfers } from '../../../../../src/handlers/volumes/transfers/volume-transfers.ts';
 import { createPurger } from '../../../../../src/volumes/purge.ts';
-import type { ReplicationStates } from '../../../../../src/volumes/replicas.ts';
+import { openReplicationStates, type ReplicationStates } from '../../../../../src/volumes/replicas.ts';
 import type { VolumeStore } from '../../../../../src/volumes/store.ts';
+import { WITHOUT_SETS } from '../../../../support/replication.ts';
+import { logger } from '../../../peer/support.ts';
 import { MB, POLL_OPTIONS, setUpReplication, useNodes } from './replication-nodes.ts';
 
 useNodes();
@@ -84,15 +86,22 @@ describe('replicating a restored volume', () => {
    */
   async function setUpRestoredVolume() {
     const fixture = await setUpReplication();
-    const { name, store, transfers, write } = fixture;
-    const job = { volume: 'db', to: 'node2', every: 3_600_000 };
-    const replicate = (pending: { snapshot: string; at: number } | null) => {
+    const { name, store, state, transfers, write } = fixture;
+    const replicas = await openReplicationStates(state, logger);
+    const choose = createSnapshotChooser({ ...WITHOUT_SETS, store, pins: transfers.pins, replicas, logger });
+    const group = { app: name, index: 1, volumes: ['db'], to: 'node2', every: 3_600_000, isSet: false };
+    const replicate = async (pending: { snapshot: string; at: number } | null) => {
+      if (pending) await replicas.recordPending('db', 'node2', pending);
+      const snapshot = (await choose(group, signal()))?.snapshots.db;
       const mandate = { app: name, fence: null, operation: 'replicate-x' };
-      const onSnapshot = async () => undefined;
-      return createVolumeReplicator(store, transfers)(
-        { ...job, mandate, pending },
-        { onSnapshot, signal: signal() },
-      );
+      const sent = await transfers.handOff('db', 'node2', {
+        mandate,
+        snapshot,
+        signal: signal(),
+        report: () => undefined,
+      });
+      await replicas.recordInSync('db', 'node2', { at: Date.now(), snapshot: sent.snapshot });
+      return sent;
     };
     await write('good');
     const { snapshot: good } = await replicate(null);

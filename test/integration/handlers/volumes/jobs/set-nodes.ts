@@ -1,7 +1,8 @@
 import { JOURNAL_PREFIX } from '../../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
 import { openContainerFreezer } from '../../../../../src/docker/freezer.ts';
-import { setReplicationJobs } from '../../../../../src/handlers/volumes/jobs/set-replication-jobs.ts';
+import { replicationJobs } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
+import { createSnapshotChooser } from '../../../../../src/handlers/volumes/jobs/snapshots-to-send.ts';
 import { createReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { createSnapshotSets } from '../../../../../src/handlers/volumes/sets/snapshot-sets.ts';
 import { openReplicationStates } from '../../../../../src/volumes/replicas.ts';
@@ -46,16 +47,21 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
     lease: { covers: () => false, forbids: () => false },
     consulHasLeader: () => true,
   });
-  const kind = setReplicationJobs({
-    node: 'node1',
-    gate,
-    store,
-    sets,
-    replicas,
-    logger,
-    handOff: (volume, to, options) =>
-      faults.has(volume) ? Promise.reject(faults.get(volume)) : transfers.handOff(volume, to, options),
-  });
+  const choose = createSnapshotChooser({ store, sets, pins: transfers.pins, replicas, gate, logger });
+  const kind = replicationJobs(
+    {
+      choose,
+      node: 'node1',
+      gate,
+      store,
+      sets,
+      replicas,
+      logger,
+      handOff: (volume, to, options) =>
+        faults.has(volume) ? Promise.reject(faults.get(volume)) : transfers.handOff(volume, to, options),
+    },
+    'sets',
+  );
   const round = async () => (await kind.jobs(view))[0]?.run(AbortSignal.timeout(30_000));
 
   /** Stores the journal of a deploy whose only step has started. */

@@ -5,15 +5,16 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../../src/app/record.ts';
 import type { ClusterView, ViewedApp } from '../../../../../src/cluster/view.ts';
 import {
-  type ReplicateIfChanged,
+  type ReplicationJobDeps,
   replicationJobs,
   replicationPermissionJobs,
-  volumesToReplicate,
 } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
+import { groupsToReplicate } from '../../../../../src/handlers/volumes/sets/members.ts';
 import { createReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import { openReplicationStates } from '../../../../../src/volumes/replicas.ts';
+import { WITHOUT_SETS } from '../../../../support/replication.ts';
 import { startSchedule } from '../../../../support/schedule.ts';
 
 const MINUTE = 60_000;
@@ -35,14 +36,14 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
   record: record(more),
 });
 
-describe('volumesToReplicate', () => {
-  const job = { app: 'shop', index: 1, volume: 'db', to: 'node2', every: 1_000 };
+describe('groupsToReplicate', () => {
+  const job = { app: 'shop', index: 1, volumes: ['db'], to: 'node2', every: 1_000, isSet: false };
   it.each<[string, ViewedApp, unknown[]]>([
     ['lists the volumes of an app whose master is this node', shop(), [job]],
     [
       'gives each volume its own interval',
       shop({ volumes: ['db', 'files'] }),
-      [job, { ...job, volume: 'files', every: HOUR }],
+      [job, { ...job, volumes: ['files'], every: HOUR }],
     ],
     [
       'skips a volume whose replication is off',
@@ -53,7 +54,7 @@ describe('volumesToReplicate', () => {
     ['skips an app without a slave', shop({ slave: null }), []],
     ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, jobs) => {
-    expect(volumesToReplicate('node1', viewWith(app))).toEqual(jobs);
+    expect(groupsToReplicate('node1', viewWith(app))).toEqual(jobs);
   });
 });
 
@@ -67,11 +68,10 @@ describe('the next replication', () => {
       await replicas.recordInSync('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
     if (options.pending)
       await replicas.recordPending('db', 'node2', { snapshot: options.pending, at: Date.now() });
-    const replicate: ReplicateIfChanged = async () => Promise.reject(new Error('not now'));
+    const fail = async () => Promise.reject(new Error('not now'));
+    const deps = { ...WITHOUT_SETS, node: 'node1', replicas, choose: fail, handOff: fail, logger };
     const schedules = [{ volume: 'db', replicate: options.every ?? '1h' }];
-    const [job] = await replicationJobs({ node: 'node1', replicas, replicate, logger }).jobs(
-      viewWith(shop({ schedules })),
-    );
+    const [job] = await replicationJobs(deps, 'infrequent').jobs(viewWith(shop({ schedules })));
     return { due: (job?.due ?? 0) - Date.now(), equalAt: replicas.of('db', 'node2').equalAt };
   };
 
@@ -92,21 +92,23 @@ describe('the next replication', () => {
   });
 });
 
-/** Starts the scheduler of node1. `world.replicate` stands for the transfer. */
+/** Starts the scheduler of node1. `world.transfer` stands for the transfer. */
 async function setUp(view: ClusterView | undefined, directory?: string) {
   const state = directory ?? (await mkdtemp(path.join(tmpdir(), 'covey-replication-')));
   const replicas = await openReplicationStates(state, createLogger({ level: 'silent' }));
-  const sent: Parameters<ReplicateIfChanged>[0][] = [];
-  const world = {
-    steps: 0,
-    replicate: (async () => {
-      const at = Date.now();
-      return { at, snapshot: `db@${at}`, bytes: 1, parent: null, durationMs: 1 };
-    }) as ReplicateIfChanged,
+  const sent: { volume: string; to: string; snapshot?: string; mandate: unknown }[] = [];
+  const world = { steps: 0, transfer: async (_: AbortSignal): Promise<void> => undefined };
+  const choose: ReplicationJobDeps['choose'] = async ({ volumes: [volume = ''], to }) => {
+    const { snapshot, at } = replicas.of(volume, to).pending ?? {
+      snapshot: `db@${Date.now()}`,
+      at: Date.now(),
+    };
+    return { snapshots: { [volume]: snapshot }, at };
   };
-  const replicate: ReplicateIfChanged = async (job, options) => {
-    sent.push(job);
-    return world.replicate(job, options);
+  const handOff: ReplicationJobDeps['handOff'] = async (volume, to, { snapshot = '', mandate, signal }) => {
+    sent.push({ volume, to, snapshot, mandate });
+    await world.transfer(signal);
+    return { snapshot, bytes: 1 };
   };
   const logger = createLogger({ level: 'silent' });
   onTestFinished(() => rm(state, { recursive: true, force: true }));
@@ -121,8 +123,9 @@ async function setUp(view: ClusterView | undefined, directory?: string) {
     lease: { covers: () => true, forbids: () => false },
     consulHasLeader: () => undefined,
   });
-  const deps = { node: 'node1', gate, replicas, replicate, logger };
-  const schedule = startSchedule([replicationJobs(deps), replicationPermissionJobs(deps)], view);
+  const deps = { ...WITHOUT_SETS, node: 'node1', gate, replicas, choose, handOff, logger };
+  const queues = [replicationJobs(deps, 'frequent'), replicationJobs(deps, 'infrequent')];
+  const schedule = startSchedule([...queues, replicationPermissionJobs(deps)], view);
   return { state, replicas, world, sent, gate, ...schedule };
 }
 
@@ -153,7 +156,6 @@ describe('scheduled replication', () => {
     expect(sent[0]).toMatchObject({
       volume: 'db',
       to: 'node2',
-      pending: null,
       mandate: { app: 'shop', fence: null },
     });
     const first = replicas.of('db', 'node2').equalAt;
@@ -175,24 +177,24 @@ describe('scheduled replication', () => {
 
   it('stores the error, and retries with the pending snapshot', async () => {
     const { world, sent, replicas, change } = await setUp(undefined);
-    world.replicate = async (_, { onSnapshot }) => {
-      await onSnapshot({ snapshot: 'db@1', at: 1 });
+    await replicas.recordPending('db', 'node2', { snapshot: 'db@1', at: 1 });
+    world.transfer = async () => {
       throw new CoveyError('unavailable', 'node2 is away');
     };
     change(viewWith(shop()));
     await expect.poll(() => replicas.of('db', 'node2').failure?.error).toBe('node2 is away');
-    world.replicate = async () => ({ at: 2, snapshot: 'db@1', bytes: 1, parent: null, durationMs: 1 });
-    await expect.poll(() => sent.length, { timeout: 5_000 }).toBeGreaterThanOrEqual(2);
-    expect(sent[1]?.pending).toEqual({ snapshot: 'db@1', at: 1 });
-    await expect
-      .poll(() => replicas.of('db', 'node2'))
-      .toEqual({ equalAt: 2, snapshot: 'db@1', failure: null, pending: null });
+    const states: unknown[] = [];
+    world.transfer = async () => void states.push(replicas.of('db', 'node2'));
+    // The replicated state is old, so the next round follows at once and sees the result of the retry.
+    await expect.poll(() => states.length, { timeout: 5_000 }).toBeGreaterThanOrEqual(2);
+    expect(sent[1]?.snapshot).toBe('db@1');
+    expect(states[1]).toEqual({ equalAt: 1, snapshot: 'db@1', failure: null, pending: null });
   });
 
   it('aborts the transfer and deletes the state when the app is destroyed', async () => {
     const { world, sent, change, replicas } = await setUp(undefined);
     let aborted = false;
-    world.replicate = (_, { signal }) =>
+    world.transfer = (signal) =>
       new Promise((_resolve, reject) =>
         signal.addEventListener('abort', () => {
           aborted = true;

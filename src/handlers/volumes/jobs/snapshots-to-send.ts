@@ -1,0 +1,118 @@
+import { HOUR_MS } from '../../../lib/durations.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { logFailedWrite } from '../../../lib/state-file.ts';
+import type { ReplicationStates } from '../../../volumes/replicas.ts';
+import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../../volumes/store.ts';
+import type { SnapshotPins } from '../../../volumes/transfer/pins.ts';
+import { isSnapshotOfCurrentVolume, isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
+import type { ReplicationGroup } from '../sets/members.ts';
+import type { ReplicationGate } from '../sets/replication-gate.ts';
+import type { SnapshotSets } from '../sets/snapshot-sets.ts';
+
+/** The snapshots to send by volume, and the time of their state in Unix milliseconds. */
+export interface SnapshotsToSend {
+  snapshots: Record<string, string>;
+  at: number;
+}
+
+/**
+ * Finds or creates the snapshots for a round of replication, and records new ones as pending. Returns
+ * null if an operation has started to change the app.
+ */
+export type ChooseSnapshots = (
+  group: ReplicationGroup,
+  signal: AbortSignal,
+) => Promise<SnapshotsToSend | null>;
+
+interface SnapshotChoiceDeps {
+  store: VolumeStore;
+  sets: Pick<SnapshotSets, 'create' | 'findCurrent'>;
+  pins: Pick<SnapshotPins, 'common'>;
+  replicas: ReplicationStates;
+  gate: Pick<ReplicationGate, 'isOpen'>;
+  logger: Logger;
+}
+
+/** Nothing is purged without a common snapshot, so new snapshots are at least this far apart. */
+const FIRST_COPY_INTERVAL_MS = HOUR_MS;
+
+/**
+ * An unsent set is resent for this long instead of creating new ones. That completes a set of which
+ * the slave has a part, and avoids freezes and snapshots while the slave is down.
+ */
+const MAX_PENDING_SET_AGE_MS = HOUR_MS;
+
+export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots {
+  const { store, sets, pins, replicas, gate, logger } = deps;
+
+  /**
+   * If the volume is unchanged since the newest common snapshot, that snapshot is offered again,
+   * because the slave may have lost it.
+   *
+   * An unsent snapshot is sent again if it is recent enough or the volume is unchanged, but never if a
+   * restore has replaced its state. The snapshot is created before the transfer blocks purges, so that
+   * they can run even if each round starts as soon as the previous one finishes.
+   */
+  async function chooseSingle(volume: string, { to, every }: ReplicationGroup, signal: AbortSignal) {
+    const at = Date.now();
+    const isUnchanged = (snapshot: string) => isVolumeUnchangedSince(store, volume, snapshot, { signal });
+    const { pending } = replicas.of(volume, to);
+    const common = pins.common(volume, to).at(-1);
+    if (pending && (await isUnchanged(pending.snapshot))) return { ...pending, at };
+    if (common !== undefined && (await isUnchanged(common))) return { snapshot: common, at };
+    const maxAgeMs = common === undefined ? Math.max(every, FIRST_COPY_INTERVAL_MS) : every;
+    if (
+      pending &&
+      at - pending.at < maxAgeMs &&
+      (await isSnapshotOfCurrentVolume(store, volume, pending.snapshot, { signal }))
+    )
+      return pending;
+    const created = { snapshot: await store.snapshot(volume, { signal, isPeriodic: true }), at };
+    await logFailedWrite(logger, replicas.recordPending(volume, to, created));
+    return created;
+  }
+
+  /** Returns the set of a failed round, unless it is too old or a restore has replaced its state. */
+  async function findPendingSet(
+    { volumes, to }: ReplicationGroup,
+    signal: AbortSignal,
+  ): Promise<SnapshotsToSend | null> {
+    const snapshots: Record<string, string> = {};
+    let at = 0;
+    for (const volume of volumes) {
+      const { pending } = replicas.of(volume, to);
+      if (pending === null || Math.abs(Date.now() - pending.at) > MAX_PENDING_SET_AGE_MS) return null;
+      if (!(await store.exists(volume))) return null;
+      if (!(await isSnapshotOfCurrentVolume(store, volume, pending.snapshot, { signal }))) return null;
+      snapshots[volume] = pending.snapshot;
+      at = pending.at;
+    }
+    const dates = new Set(Object.values(snapshots).map((name) => assertSnapshotName(name).at));
+    return dates.size === 1 ? { snapshots, at } : null;
+  }
+
+  async function chooseSet(group: ReplicationGroup, signal: AbortSignal): Promise<SnapshotsToSend | null> {
+    const { app, volumes, to } = group;
+    const at = Date.now();
+    const current = await sets.findCurrent(app, volumes, { signal });
+    const pending = current ? null : await findPendingSet(group, signal);
+    if (pending) return pending;
+    const snapshots = current ?? (await sets.create(app, volumes, { signal, isForReplication: true }));
+    // The journal records a step before it runs, so this proves that none preceded the snapshots.
+    if (!(await gate.isOpen(app, signal))) return null;
+    for (const [volume, snapshot] of Object.entries(snapshots)) {
+      if (replicas.of(volume, to).snapshot !== snapshot)
+        await logFailedWrite(logger, replicas.recordPending(volume, to, { snapshot, at }));
+    }
+    return { snapshots, at };
+  }
+
+  return async (group, signal) => {
+    const [volume] = group.volumes;
+    if (volume === undefined) return { snapshots: {}, at: Date.now() };
+    if (group.isSet) return chooseSet(group, signal);
+    const { snapshot, at } = await chooseSingle(volume, group, signal);
+    return { snapshots: { [volume]: snapshot }, at };
+  };
+}
