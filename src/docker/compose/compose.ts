@@ -2,55 +2,50 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { withoutAppliedSettings } from '../../app/settings/apply.ts';
-import { type CommandOptions, type CommandResult, runCommand } from '../../lib/command.ts';
+import { type CommandResult, runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
-import { previewNetworkOwner, withoutPreviewNetwork, withPreviewNetwork } from '../preview/network.ts';
+import { previewNetworkOwner, withPreviewNetwork } from '../preview/network.ts';
 import { withContainerLinks } from '../scoped-names.ts';
 import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './base-images.ts';
 import { explainMissingBuildEndpoint, showsMissingBuildEndpoint } from './build-endpoint.ts';
-import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadComposeModel } from './load-model.ts';
-import type { ModelSource } from './missing-values.ts';
+import { explainMissingPlugin, type LoadOptions } from './load-model.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
 import { type OneOffContainer, type OneOffTemplate, planOneOffTemplate } from './one-off.ts';
+import type {
+  BuildableModel,
+  ComposeRunOptions,
+  OpenedRelease,
+  RunCompose,
+  RunnableModel,
+} from './opened-release.ts';
 import {
   type DeclaredImage,
   declaredImagesOf,
-  PINNED_FILE,
   type PinOptions,
   pinModel,
   tenantOfPinnedModel,
-  unpinModel,
 } from './pinned.ts';
 import { type PlainNetwork, plainNetworksOf } from './plain-networks.ts';
-import { readPreviewHosts, toPreviewModel } from './preview.ts';
+import { openPlainRelease } from './plain-release.ts';
+import { readPreviewHosts } from './preview.ts';
 import { runCompose } from './program.ts';
 import {
-  envFileStamp,
   findComposeFile,
-  isPinnedRelease,
   readPinnedModel,
   selectServices,
   withPullAlways,
   writePinnedModel,
 } from './release-files.ts';
-import { requiredSecretFiles, withoutSecretsAsFiles, withSecretsAsFiles } from './release-secrets.ts';
+import { requiredSecretFiles, withSecretsAsFiles } from './release-secrets.ts';
 import { readReleaseSettings } from './release-settings.ts';
 import type { SecretFiles } from './secret-files.ts';
 import { withRedactedMessage } from './settings/redact.ts';
-import {
-  type LocalSource,
-  openReleaseWithSettings,
-  type ReleaseWithSettings,
-  type RunnableModel,
-  withoutSummary,
-} from './settings/releases.ts';
+import { type LocalSource, openReleaseWithSettings, withoutSummary } from './settings/releases.ts';
 import type { VariableStore } from './settings/value-files.ts';
-import { loadOnce } from './source-cache.ts';
 import { buildStrictly } from './strict-build.ts';
 import { startTimeoutMs } from './timeouts.ts';
 import { scaleArguments, type UpOptions, upArguments } from './up-arguments.ts';
@@ -233,6 +228,8 @@ interface ScaleOptions {
   retained: readonly Pick<Container, 'service' | 'links'>[];
 }
 
+type FileOptions = ComposeRunOptions & Pick<UpOptions, 'keepSecretFiles'> & { isStop?: boolean };
+
 type ComposeCommand<O = object> = (
   dir: string,
   project: string,
@@ -294,10 +291,6 @@ export const tenantLoginEnv = (
     ? {}
     : { DOCKER_CONFIG: path.join(dockerConfig, 'tenants', tenant) };
 
-/** Returns the options that pass the model of a release with settings to compose. */
-const inputOptions = (runnable: RunnableModel | undefined): Pick<CommandOptions, 'input' | 'redact'> =>
-  runnable ? { input: serializeModel(withoutSummary(runnable.model)), redact: runnable.redact } : {};
-
 export function createCompose(settings: ComposeSettings = {}): Compose {
   const env = () => ({
     ...dockerEnvironment(settings),
@@ -308,60 +301,36 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     ...settings.env,
   });
 
-  async function compose(
-    dir: string,
-    project: string,
+  function compose(
+    { dir, project, flags }: { dir: string; project: string; flags: readonly string[] },
     args: string[],
-    options: ComposeOptions &
-      NamingOptions &
-      Pick<CommandOptions, 'env' | 'input' | 'timeoutMs' | 'redact'> &
-      ProfileSelection,
+    options: ComposeRunOptions,
   ): Promise<CommandResult> {
-    const hasSettings = (await readReleaseSettings(dir)) !== undefined;
-    if (!hasSettings) await findComposeFile(dir);
-    const files = [
-      ...(options.input === undefined ? [] : ['--project-directory', dir, '--file', '-']),
-      // The model of a release with settings is complete, so `.env` must not configure compose.
-      ...(hasSettings ? ['--env-file', '/dev/null'] : []),
-    ];
+    const files = options.input === undefined ? [] : ['--project-directory', dir, '--file', '-'];
     const naming = options.underscores ? ['--compatibility'] : [];
     const profiles = (options.profiles ?? []).flatMap((name) => ['--profile', name]);
     const plain = ['--ansi', 'never', '--progress', 'plain'];
-    const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files];
+    const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files, ...flags];
     const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env(), ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
     return runCompose(settings.program, [...global, ...args], { ...runOptions, label });
   }
 
-  const sourceOf = (
+  /** Opens a release for one call. Nothing else in this file depends on whether it has settings. */
+  async function open(
     dir: string,
     project: string,
-    signal: AbortSignal | undefined,
-    runnable?: RunnableModel,
-  ): ModelSource => ({
-    dir,
-    ...(runnable && { file: PINNED_FILE }),
-    config: async (flags, profiles) => {
-      const load = () =>
-        compose(dir, project, ['config', ...flags], {
-          signal,
-          profiles,
-          timeoutMs: 2 * MINUTE_MS,
-          ...inputOptions(runnable),
-        });
-      if (runnable || (await isPinnedRelease(dir))) return load();
-      return loadOnce(['config', dir, project, flags, profiles, await envFileStamp(dir)], load);
-    },
-  });
-
-  /** Returns undefined for a release without settings. */
-  async function withSettings(
-    dir: string,
-    project: string,
-    { signal, local }: DockerCallOptions & { local?: LocalSource | undefined },
-  ): Promise<ReleaseWithSettings | undefined> {
+    options: DockerCallOptions & LoadOptions & { local?: LocalSource | undefined },
+  ): Promise<OpenedRelease> {
+    const { signal, profiles, local } = options;
     const release = local?.release ?? (await readReleaseSettings(dir));
-    if (release === undefined) return undefined;
+    if (release === undefined) {
+      const run: RunCompose = async (args, runOptions) => {
+        await findComposeFile(dir);
+        return compose({ dir, project, flags: [] }, args, runOptions);
+      };
+      return openPlainRelease({ dir, project, run }, options);
+    }
     const { driver, variables: store, secrets } = settings;
     if (driver === undefined)
       throw new CoveyError(
@@ -371,6 +340,10 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     return openReleaseWithSettings({
       dir,
       project,
+      // The model is complete, so `.env` must not configure compose.
+      run: (args, runOptions) =>
+        compose({ dir, project, flags: ['--env-file', '/dev/null'] }, args, runOptions),
+      profiles,
       driver,
       release,
       localVariables: local?.variables,
@@ -379,31 +352,6 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       call: { env: env(), program: settings.program, signal },
     });
   }
-
-  /** Returns the model with `$` doubled in values, so that it can be passed to compose again. */
-  async function escapedConfig(
-    dir: string,
-    project: string,
-    options: ComposeOptions & LoadOptions,
-    load = loadComposeModel,
-  ): Promise<unknown> {
-    const model = withoutAppliedSettings(await load(sourceOf(dir, project, options.signal), options));
-    const hosts = (await isPinnedRelease(dir)) ? undefined : await readPreviewHosts(dir);
-    return hosts ? toPreviewModel(model, { hosts, project, dir }) : model;
-  }
-
-  const effectiveConfig = async (dir: string, project: string, options: ComposeOptions & LoadOptions) =>
-    unescapeDollars(await escapedConfig(dir, project, options));
-
-  const config: Compose['config'] = async (dir, project, { allProfiles = false, ...options } = {}) => {
-    const release = await withSettings(dir, project, options);
-    if (release) return unescapeDollars((await release.declared({ ...options, allProfiles })).model);
-    return allProfiles
-      ? unescapeDollars(await escapedConfig(dir, project, { ...options, profiles: ['*'] }))
-      : unpinModel(
-          withoutPreviewNetwork(withoutSecretsAsFiles(await effectiveConfig(dir, project, options))),
-        );
-  };
 
   async function existsLocally(
     kind: 'image' | 'container',
@@ -426,53 +374,34 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     return startTimeoutMs(model);
   }
 
-  /** Provides the release's files. `work` gets the model if the release has settings. */
-  async function whileStarting<T>(
+  /** Provides the release's files while `work` creates, starts or stops its containers. */
+  async function withFiles<T>(
     dir: string,
     project: string,
-    work: (runnable?: RunnableModel) => Promise<T>,
-    { signal, keepSecretFiles }: DockerCallOptions & Pick<UpOptions, 'keepSecretFiles'> = {},
+    work: (runnable: RunnableModel) => Promise<T>,
+    { keepSecretFiles, isStop, ...options }: FileOptions = {},
   ): Promise<T> {
-    const release = await withSettings(dir, project, { signal });
-    const start = () => (release ? release.whileStarting(work) : work());
-    if (keepSecretFiles) return start();
+    const release = await open(dir, project, options);
+    const start = () => release.whileStarting(work);
+    if (keepSecretFiles || (isStop && !release.needsFilesToStop)) return start();
     const model = settings.secrets && (await readPinnedModel(dir));
     const files = requiredSecretFiles(model);
     if (files.length === 0 || !settings.secrets) return start();
     return settings.secrets.withFiles(
       { dir, project, owner: tenantOfPinnedModel(model), files },
       start,
-      signal,
+      options.signal,
     );
   }
 
-  /**
-   * Runs a `docker compose` command that creates or starts containers, and so needs the secrets.
-   */
-  const composeWithSecrets: typeof compose = (dir, project, args, options) =>
-    whileStarting(
-      dir,
-      project,
-      (runnable) => compose(dir, project, args, { ...options, ...inputOptions(runnable) }),
-      options,
-    );
-
-  /** Runs a `docker compose` command that stops containers. */
-  async function stopWith(
-    dir: string,
-    project: string,
-    args: string[],
-    options: ComposeOptions,
-  ): Promise<void> {
-    const release = await withSettings(dir, project, options);
-    // Hooks may use variables, and compose needs the networks that the pinned file names.
-    await (release ? composeWithSecrets : compose)(dir, project, args, options);
-  }
+  /** Runs a `docker compose` command that creates, starts or stops containers. */
+  const runWithFiles = (dir: string, project: string, args: string[], options: FileOptions) =>
+    withFiles(dir, project, ({ run }) => run(args, options), options);
 
   /** Builds the services of a model, and returns the base images of each one. */
   async function buildModel(
     { dir, project }: { dir: string; project: string },
-    { model, redact }: RunnableModel,
+    { model, redact, run }: BuildableModel,
     { services: selected, ...buildOptions }: NonNullable<Parameters<Compose['build']>[2]>,
   ): Promise<Record<string, BaseImages>> {
     const { network, alias, tenant, cgroup, newest, onLine, ...options } = buildOptions;
@@ -515,9 +444,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         if (alias) build.tags = [...(build.tags ?? []), alias(name)];
       }
       const args = ['build', ...(newest ? ['--pull'] : []), ...(selected ?? [])];
-      await compose(dir, project, args, { ...commandOptions, input: serializeModel(input) }).catch(
-        redactError,
-      );
+      await run(args, { ...commandOptions, input: serializeModel(input) }).catch(redactError);
     }
     const bases: Record<string, BaseImages> = {};
     for (const { name, build } of built) {
@@ -528,18 +455,22 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
   }
 
   return {
-    config,
-    withSecrets: (dir, project, work, options) => whileStarting(dir, project, () => work(), options),
+    async config(dir, project, { allProfiles = false, fromSource = false, ...options } = {}) {
+      const release = await open(dir, project, options);
+      return (await release.declared({ allProfiles, fromSource })).config;
+    },
+
+    withSecrets: (dir, project, work, options) => withFiles(dir, project, () => work(), options),
 
     async images(dir, project, options = {}) {
-      const release = await withSettings(dir, project, options);
-      const model = release ? await release.structure() : await escapedConfig(dir, project, options);
-      return declaredImagesOf(unescapeDollars(model), project);
+      const release = await open(dir, project, options);
+      return declaredImagesOf(unescapeDollars(await release.structure()), project);
     },
 
     async pin(dir, project, pinOptions, { signal } = {}) {
       const { secrets } = settings;
-      const toPinned = async (declared: unknown) => {
+      const release = await open(dir, project, { signal });
+      await release.pin(async (declared) => {
         const consumer = { dir, project, owner: pinOptions.tenant?.name };
         const withSecretMounts = secrets
           ? await withSecretsAsFiles(declared, consumer, secrets, signal)
@@ -547,21 +478,10 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         const isPreview = (await readPreviewHosts(dir)) !== undefined;
         const model = pinModel(withSecretMounts, { ...pinOptions, isPreview });
         return isPreview ? withPreviewNetwork(model) : model;
-      };
-      // Include the services of all profiles, because a script of the release may run one of them.
-      const runnable = await (await withSettings(dir, project, { signal }))?.pin(toPinned);
-      if (runnable === undefined) {
-        const declared = await escapedConfig(dir, project, { signal }, loadAllProfiles);
-        await writePinnedModel(dir, project, await toPinned(declared));
-      }
-      // If compose cannot load the pinned file, fail now, before the running release is stopped.
-      await loadComposeModel(sourceOf(dir, project, signal, runnable));
+      });
     },
 
-    async redactor(dir, project, options = {}) {
-      const release = await withSettings(dir, project, options);
-      return release ? release.redactor() : (text) => text;
-    },
+    redactor: async (dir, project, options = {}) => (await open(dir, project, options)).redactor(),
 
     async version({ signal } = {}) {
       const runOptions = { env: env(), signal, label: 'docker compose version' };
@@ -571,10 +491,9 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async pull(dir, project, { missing, newest, force, tenant, services: selected, ...options } = {}) {
       const { signal, onLine } = options;
-      const allProfiles = options.profiles !== undefined;
-      const runnable = await (await withSettings(dir, project, options))?.declared({ allProfiles });
-      const declaredModel = runnable ? unescapeDollars(runnable.model) : await config(dir, project, options);
-      const declared = Object.entries(services.parse(declaredModel).services);
+      const release = await open(dir, project, options);
+      const { config, load, run } = await release.declared();
+      const declared = Object.entries(services.parse(config).services);
       const toPull: { service: string; image: string }[] = [];
       for (const [service, { image, build, pull_policy: policy }] of declared) {
         if (!image || (!force && (build || policy === 'never' || policy === 'build'))) continue;
@@ -584,16 +503,12 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       if (toPull.length === 0) return;
       const needsRegistry = tenant !== undefined || force;
       const isForced = needsRegistry || newest;
-      const model = isForced
-        ? withPullAlways(withoutSummary(runnable?.model ?? (await escapedConfig(dir, project, options))))
-        : undefined;
       const pullOptions = {
-        ...inputOptions(runnable),
-        ...(isForced && { input: serializeModel(model) }),
+        ...(isForced && { input: serializeModel(withPullAlways(withoutSummary(await load()))) }),
         env: tenantLoginEnv(settings, tenant),
+        timeoutMs: 60 * MINUTE_MS,
       };
-      const pull = (names: readonly string[]) =>
-        compose(dir, project, ['pull', ...names], { ...options, ...pullOptions, timeoutMs: 60 * MINUTE_MS });
+      const pull = (names: readonly string[]) => run(['pull', ...names], { ...options, ...pullOptions });
       try {
         await pull(toPull.map(({ service }) => service));
         return;
@@ -615,24 +530,22 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async build(dir, project, options = {}) {
-      const build = (runnable: RunnableModel) => buildModel({ dir, project }, runnable, options);
-      const release = await withSettings(dir, project, options);
-      if (release) return release.whileBuilding(build, { allProfiles: options.profiles !== undefined });
-      return build({ model: await escapedConfig(dir, project, options), redact: (text) => text });
+      const release = await open(dir, project, options);
+      return release.whileBuilding((buildable) => buildModel({ dir, project }, buildable, options));
     },
 
     async unchangedBuilds(dir, project, { before, signal }) {
-      const inputsOf = async (each: string) => (await withSettings(each, project, { signal }))?.buildInputs();
-      const [next = [], previous] = [await inputsOf(dir), await inputsOf(before)];
+      const inputsOf = async (each: string) => (await open(each, project, { signal })).buildInputs();
+      const [next, previous] = [await inputsOf(dir), await inputsOf(before)];
       return [...next].flatMap(([name, inputs]) =>
-        isDeepStrictEqual(inputs, previous?.get(name)) ? [name] : [],
+        isDeepStrictEqual(inputs, previous.get(name)) ? [name] : [],
       );
     },
 
     async create(dir, project, { scale, ...options } = {}) {
       await prepareStart(dir, project, options);
       const scaling = scale ? ['--no-recreate', ...scaleArguments(scale)] : [];
-      await composeWithSecrets(dir, project, ['create', '--no-build', ...scaling], {
+      await runWithFiles(dir, project, ['create', '--no-build', ...scaling], {
         ...options,
         timeoutMs: 15 * MINUTE_MS,
       });
@@ -640,33 +553,25 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async start(dir, project, { services: selected = [], ...options } = {}) {
       const timeoutMs = await prepareStart(dir, project, options);
-      await composeWithSecrets(dir, project, ['start', ...selected], { ...options, timeoutMs });
+      await runWithFiles(dir, project, ['start', ...selected], { ...options, timeoutMs });
     },
 
     async up(dir, project, { services: selected, forceRecreate, ...options } = {}) {
       const args = upArguments({ ...options, forceRecreate });
       const commandOptions = { ...options, timeoutMs: await prepareStart(dir, project, options) };
-      const start = async (runnable?: RunnableModel) => {
+      const start = async ({ load, run }: RunnableModel) => {
         // Load the model only now: compose reads secret variables into it from the secret files.
-        const partialModel =
-          selected &&
-          serializeModel(
-            selectServices(runnable?.model ?? (await escapedConfig(dir, project, options)), selected),
-          );
-        await compose(dir, project, args, {
-          ...commandOptions,
-          ...inputOptions(runnable),
-          ...(partialModel && { input: partialModel }),
-        });
+        const partialModel = selected && serializeModel(selectServices(await load(), selected));
+        await run(args, { ...commandOptions, ...(partialModel && { input: partialModel }) });
       };
-      await whileStarting(dir, project, start, options);
+      await withFiles(dir, project, start, options);
     },
 
     async scaleUp(dir, project, { scale, retained, ...options }) {
       const model = await readPinnedModel(dir);
       if (model) await writePinnedModel(dir, project, withContainerLinks(model, retained));
       const args = ['up', '--detach', '--no-build', '--no-recreate', ...scaleArguments(scale)];
-      await composeWithSecrets(dir, project, args, {
+      await runWithFiles(dir, project, args, {
         ...options,
         timeoutMs: await prepareStart(dir, project, options),
       });
@@ -674,26 +579,28 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
 
     async createOneOffTemplate(dir, project, { signal, profiles, ...container }) {
       await prepareStart(dir, project, { signal });
-      const create = async (runnable?: RunnableModel) => {
-        const full = runnable?.model ?? (await escapedConfig(dir, project, { signal, profiles }));
-        const { model, args, template } = planOneOffTemplate(full, container);
-        const input = inputOptions({ model, redact: runnable?.redact ?? ((text) => text) });
-        await compose(dir, project, args, { signal, ...input }).catch(async (thrown: unknown) => {
+      const create = async ({ load, run }: RunnableModel) => {
+        const { model, args, template } = planOneOffTemplate(await load(), container);
+        const input = serializeModel(withoutSummary(model));
+        await run(args, { signal, input }).catch(async (thrown: unknown) => {
           // The start fails on purpose. The error matters only if the container was not created.
           if (signal?.aborted || !(await existsLocally('container', container.name, signal))) throw thrown;
         });
         return template;
       };
-      return whileStarting(dir, project, create, { signal });
+      return withFiles(dir, project, create, { signal, profiles });
     },
 
     async stop(dir, project, options = {}) {
-      await stopWith(dir, project, ['stop'], options);
+      await runWithFiles(dir, project, ['stop'], { ...options, isStop: true });
     },
 
     async down(dir, project, { removeVolumes = false, ...options } = {}) {
       const volumes = removeVolumes ? ['--volumes'] : [];
-      await stopWith(dir, project, ['down', '--remove-orphans', ...volumes], options);
+      await runWithFiles(dir, project, ['down', '--remove-orphans', ...volumes], {
+        ...options,
+        isStop: true,
+      });
     },
   };
 }

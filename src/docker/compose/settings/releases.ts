@@ -5,12 +5,15 @@ import { type ProjectModel, projectModelSchema } from '../../../app/settings/mod
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import { SUMMARY_KEY } from '../../../app/settings/summary.ts';
 import type { AppVariable, VariableSet } from '../../../app/settings/variables.ts';
+import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { readKeptMounts, withKeptMounts } from '../kept-mounts.ts';
-import { serializeModel } from '../model.ts';
-import { declaredImagesOf } from '../pinned.ts';
+import { type LoadOptions, loadComposeModel } from '../load-model.ts';
+import { serializeModel, unescapeDollars } from '../model.ts';
+import type { OpenedRelease, Redact, RunCompose, RunnableModel } from '../opened-release.ts';
+import { declaredImagesOf, PINNED_FILE } from '../pinned.ts';
 import { readPreviewHosts, toPreviewModel } from '../preview.ts';
 import {
   ENV_FILE,
@@ -45,9 +48,10 @@ export interface LocalSource {
   variables: readonly AppVariable[];
 }
 
-export interface ReleaseWithSettingsInput {
+interface ReleaseWithSettingsInput extends Pick<LoadOptions, 'profiles'> {
   dir: string;
   project: string;
+  run: RunCompose;
   driver: string;
   release: ReleaseSettings;
   /** Set for a user's directory. */
@@ -58,39 +62,10 @@ export interface ReleaseWithSettingsInput {
   call: DockerCall;
 }
 
-/** A model for compose's standard input, and the filter for compose's output. */
-export interface RunnableModel {
-  model: unknown;
-  redact: (text: string) => string;
-}
-
-/** The models of a release of an app with settings. In all of them, `$` is escaped. */
-export interface ReleaseWithSettings {
-  /** Returns the model before pinning. `allProfiles` adds the services of inactive profiles. */
-  declared(options?: { allProfiles?: boolean; fromSource?: boolean }): Promise<RunnableModel>;
-  /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
-  structure(): Promise<unknown>;
-  /**
-   * Writes the pinned file.
-   * @param pinModel converts the model with all profiles
-   * @returns the model that a start will use
-   */
-  pin(pinModel: (model: unknown) => Promise<unknown>): Promise<RunnableModel>;
-  /** Returns the filter for the output of the release's containers and scripts. */
-  redactor(): Promise<RunnableModel['redact']>;
-  /** Returns the result of `buildInputsOf`. */
-  buildInputs(): Promise<Map<string, unknown>>;
-  /** Runs `work` with the model for builds, whose secrets are files in memory. */
-  whileBuilding<T>(
-    work: (runnable: RunnableModel) => Promise<T>,
-    options?: { allProfiles?: boolean },
-  ): Promise<T>;
-  /** Runs `work` with the model that starts the containers, after writing its files to memory. */
-  whileStarting<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
-}
-
-export function openReleaseWithSettings(input: ReleaseWithSettingsInput): ReleaseWithSettings {
-  const { dir, project, driver, release, localVariables, store, secretsDirectory, call } = input;
+/** Opens a release with settings, whose complete model compose gets on its standard input. */
+export function openReleaseWithSettings(input: ReleaseWithSettingsInput): OpenedRelease {
+  const { dir, project, run, driver, release, localVariables, store, secretsDirectory, call } = input;
+  const needsAllProfiles = input.profiles !== undefined;
   const holder = { app: release.app, owner: release.owner, version: release.settings.variables?.version };
   const isLocal = localVariables !== undefined;
   const directory = valueDirectoryOf(secretsDirectory ?? '/run/covey-secrets', project);
@@ -113,9 +88,13 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     return holder.version === undefined ? undefined : requireStore().read(holder, call.signal);
   }
 
+  const redactorOf = (model: unknown, set: VariableSet | undefined): Redact =>
+    createValueRedactor(set?.variables ?? [], [release.app, project, ...serviceAndImageNames(model)]);
+
   const runnable = (model: unknown, set: VariableSet | undefined): RunnableModel => ({
-    model,
-    redact: createValueRedactor(set?.variables ?? [], [release.app, project, ...serviceAndImageNames(model)]),
+    load: async () => model,
+    run: (args, { input = serializeModel(withoutSummary(model)), ...options }) =>
+      run(args, { ...options, input, redact: redactorOf(model, set) }),
   });
 
   async function loadSource(set: VariableSet | undefined) {
@@ -161,27 +140,27 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
     return { model: withGitDirectoryCovered(model, releaseRoot), files, declared: active };
   }
 
-  const declared: ReleaseWithSettings['declared'] = async ({
-    allProfiles = false,
-    fromSource = false,
-  } = {}) => {
+  async function loadDeclared({ allProfiles = false, fromSource = false } = {}) {
     const set = await readVariables();
     if (!fromSource && (await isPinned())) {
-      const revealed = await reveal(set);
-      return runnable(
-        allProfiles ? { ...Object(revealed.declared), ...Object(revealed.model) } : revealed.declared,
-        set,
-      );
+      const { declared, model } = await reveal(set);
+      return { model: allProfiles ? { ...Object(declared), ...Object(model) } : declared, set };
     }
     const { active, all } = await loadSource(set);
-    return runnable(allProfiles ? await all() : active, set);
-  };
+    return { model: allProfiles ? await all() : active, set };
+  }
 
   return {
-    declared,
+    // Hooks may use variables, and compose needs the networks that the pinned file names.
+    needsFilesToStop: true,
+
+    async declared(options) {
+      const { model, set } = await loadDeclared({ allProfiles: needsAllProfiles, ...options });
+      return { ...runnable(model, set), config: unescapeDollars(model) };
+    },
 
     async structure() {
-      if (!(await isPinned())) return (await declared()).model;
+      if (!(await isPinned())) return (await loadDeclared()).model;
       const pinned = projectModelSchema.parse(await readPinnedModel(dir));
       const running = Object.entries(pinned.services).filter(([, { profiles }]) => !profiles?.length);
       return { ...pinned, services: Object.fromEntries(running) };
@@ -204,23 +183,25 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
         ...concealed,
         ...(created.length > 0 && { [MOUNT_POINTS_KEY]: created }),
       });
-      return runnable(model, set);
+      const config = (flags: readonly string[]) =>
+        runnable(model, set).run(['config', ...flags], { signal: call.signal, timeoutMs: 2 * MINUTE_MS });
+      await loadComposeModel({ dir, file: PINNED_FILE, config });
     },
 
     async redactor() {
-      return runnable(await readPinnedModel(dir), await readVariables()).redact;
+      return redactorOf(await readPinnedModel(dir), await readVariables());
     },
 
     async buildInputs() {
-      const { model } = await declared();
-      const envFiles = await envFilesForBuilds(model, releaseRoot, (await readVariables())?.variables ?? []);
+      const { model, set } = await loadDeclared();
+      const envFiles = await envFilesForBuilds(model, releaseRoot, set?.variables ?? []);
       return buildInputsOf(model, { root: dir, project, envFiles });
     },
 
-    async whileBuilding(work, options) {
-      const { model, redact } = await declared(options);
+    async whileBuilding(work) {
+      const { model, set } = await loadDeclared({ allProfiles: needsAllProfiles });
       const readSecret = (name: string) => requireStore().readSecret(holder, name, call.signal);
-      const envFiles = await envFilesForBuilds(model, releaseRoot, (await readVariables())?.variables ?? []);
+      const envFiles = await envFilesForBuilds(model, releaseRoot, set?.variables ?? []);
       return withScratchDirectory(async (scratch) =>
         withSourceOnlyContexts(
           await withBuildSecretFiles(withoutSummary(model), scratch, readSecret, {
@@ -228,7 +209,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Releas
             texts: envFiles.all,
           }),
           { ...releaseRoot, envFiles: envFiles.inContexts, signal: call.signal },
-          (buildable) => work({ model: buildable, redact }),
+          (buildable) => work({ model: buildable, redact: redactorOf(model, set), run }),
         ),
       );
     },

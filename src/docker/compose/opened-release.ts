@@ -1,0 +1,51 @@
+import type { CommandOptions, CommandResult } from '../../lib/command.ts';
+import type { LoadOptions } from './load-model.ts';
+
+export interface ComposeRunOptions
+  extends Pick<CommandOptions, 'signal' | 'onLine' | 'env' | 'input' | 'timeoutMs' | 'redact'>,
+    Pick<LoadOptions, 'profiles'> {
+  underscores?: boolean | undefined;
+}
+
+/** Runs a `docker compose` command for a release's project. */
+export type RunCompose = (args: string[], options: ComposeRunOptions) => Promise<CommandResult>;
+
+export type Redact = (text: string) => string;
+
+export interface RunnableModel {
+  load(): Promise<unknown>;
+  /** Runs compose with this model unless `input` has another, and redacts the output. */
+  run: RunCompose;
+}
+
+/** `run` does not redact the output, and needs the model as its `input`. */
+export type BuildableModel = { model: unknown; redact: Redact; run: RunCompose };
+
+/**
+ * A release directory, opened for one call of `Compose`. It hides whether the app has settings. In
+ * all models except `config`, `$` is escaped.
+ */
+export interface OpenedRelease {
+  /** Whether compose needs the complete model and the secret files to stop the containers too. */
+  needsFilesToStop: boolean;
+  /** Returns the model before pinning. `config` and the options are those of `Compose.config`. */
+  declared(options?: {
+    allProfiles?: boolean;
+    fromSource?: boolean;
+  }): Promise<RunnableModel & { config: unknown }>;
+  /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
+  structure(): Promise<unknown>;
+  /**
+   * Writes the pinned file. Fails if compose cannot load it, before the running release is stopped.
+   * @param pinModel converts the model with all profiles, because a script may run any service
+   */
+  pin(pinModel: (model: unknown) => Promise<unknown>): Promise<void>;
+  /** Returns the filter for the output of the release's containers and scripts. */
+  redactor(): Promise<Redact>;
+  /** Returns the result of `buildInputsOf`, without the services whose inputs are unknown. */
+  buildInputs(): Promise<Map<string, unknown>>;
+  /** Runs `work` with the model for builds, whose secrets are files. */
+  whileBuilding<T>(work: (buildable: BuildableModel) => Promise<T>): Promise<T>;
+  /** Runs `work` with the model that starts the containers, after writing its variables to memory. */
+  whileStarting<T>(work: (runnable: RunnableModel) => Promise<T>): Promise<T>;
+}
