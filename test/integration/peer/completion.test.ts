@@ -77,15 +77,7 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
   }
 
   test('completes commands, options, choices and paths', async () => {
-    expect(await tab('covey s')).toEqual([
-      'status',
-      'source',
-      'secret',
-      'stop',
-      'start',
-      'snapshot',
-      'snapshots',
-    ]);
+    expect(await tab('covey s')).toEqual(['status', 'start', 'stop', 'secret', 'snapshot']);
     expect(await tab('covey deploy --m')).toEqual(['--master']);
     expect(await tab('covey maintenance ')).toEqual(['on', 'off']);
     expect(await tab('covey check do')).toEqual(['docs']);
