@@ -7,8 +7,9 @@ import {
   withOperation,
 } from '../../app/history.ts';
 import { APP_PREFIX, LAST_KNOWN_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
-import type { Kv, KvOp } from '../../consul/kv.ts';
+import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
+import { updateKey } from '../../consul/update-key.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -247,9 +248,6 @@ export function joinObservers(
 /** The longest time for which a history update may delay the release of an app's lock. */
 const HISTORY_TIMEOUT_MS = 3_000;
 
-/** A write only fails if another succeeds. Each peer writes an app's light entries one at a time. */
-const MAX_HISTORY_ATTEMPTS = 20;
-
 interface HistoryTarget {
   kv: Pick<Kv, 'get' | 'transaction'>;
   logger: Logger;
@@ -268,15 +266,10 @@ export async function updateHistory(
 ): Promise<boolean> {
   const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
   try {
-    for (let attempt = 1; attempt <= MAX_HISTORY_ATTEMPTS; attempt++) {
-      const found = await kv.get(key, { signal, consistent: true });
-      const value = formatOperations(change(found ? parseHistoryOrEmpty(key, found.value, logger) : []));
-      const write: KvOp = { op: 'cas', key, value, index: found?.modifyIndex ?? 0 };
-      const written = await kv.transaction(guard ? [guard, write] : [write], signal);
-      if (written.ok) return found === undefined;
-      if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(app);
-    }
-    logger.warn({ app }, `Cannot add the operation to the history: ${key} keeps changing`);
+    const update = (entry: KvEntry | undefined) =>
+      formatOperations(change(entry ? parseHistoryOrEmpty(key, entry.value, logger) : []));
+    const options = { signal, others: guard && [guard], rejectedError: () => lockLostError(app) };
+    return (await updateKey(kv, key, update, options)) === undefined;
   } catch (thrown) {
     logger.warn({ app }, `Cannot add the operation to the history: ${asCoveyError(thrown).message}`);
   }

@@ -1,5 +1,7 @@
 import type { Memory } from '../../cluster/memory.ts';
+import type { KvEntry } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
+import { updateKey } from '../../consul/update-key.ts';
 import {
   BROKEN_MASTER_DELAY_MS,
   FAILOVER_HEAD_START_MS,
@@ -34,7 +36,6 @@ export async function revokeLease(
   signal: AbortSignal,
 ): Promise<void> {
   const { kv, node, memory, time = whileAwakeClock } = deps;
-  const key = leaseKey(holder);
   while (time.now() < notBefore) {
     signal.throwIfAborted();
     await time.sleep(notBefore - time.now(), signal);
@@ -53,19 +54,16 @@ export async function revokeLease(
   // A master that is slow before its handover may have asked for a confirmation.
   if (isReleased) await time.sleep((await deps.withdraw()) + TIMER_SLACK_MS, signal);
   if ((await deps.withdraw()) > 0) throw leaseRenewedError(holder);
-  for (;;) {
-    const found = await kv.get(key, { signal, consistent: true });
+  const revoke = (found: KvEntry | undefined) => {
     const lease = found && parseLease(found.value);
-    if (isReleased && lease && leaseReleases(lease, app)) return;
+    if (isReleased && lease && leaseReleases(lease, app)) return undefined;
     if (isReleased || !found || lease?.incarnation !== incarnation || lease.counter !== counter)
       throw leaseRenewedError(holder);
     // `takes` changes the value, because Consul keeps the old index if a value is unchanged.
-    const revoked = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };
-    const write = { op: 'cas', key, value: formatLease(revoked), index: found.modifyIndex } as const;
-    const written = await kv.transaction([lock.guard, write], signal);
-    if (written.ok) return;
-    if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(lock.key);
-  }
+    return formatLease({ ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 });
+  };
+  const rejectedError = () => lockLostError(lock.key);
+  await updateKey(kv, leaseKey(holder), revoke, { signal, others: [lock.guard], rejectedError });
 }
 
 function leaseRenewedError(holder: string): CoveyError {

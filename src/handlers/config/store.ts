@@ -7,7 +7,8 @@ import {
 } from '../../app/keys.ts';
 import { loadBaseDomain } from '../../cluster/base-domain.ts';
 import { CLUSTER_SETTING_KEYS, isSecretSetting, parseSettingKey } from '../../config/cluster-keys.ts';
-import type { Kv, KvOp } from '../../consul/kv.ts';
+import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
+import { updateKey } from '../../consul/update-key.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -15,6 +16,7 @@ import type { Vault } from '../secrets/index.ts';
 import {
   loadSettingsDocument,
   missingSettingSecretError,
+  parseSettingsDocument,
   type SettingsDocument,
   type StoredSetting,
   settingSecretId,
@@ -78,8 +80,9 @@ export function createSettingsStore(deps: {
         : { value: text };
       added[key] = { ...content, changed: Date.now(), by };
     }
-    for (;;) {
-      const { settings, index } = (await loadSettingsDocument(kv, signal)) ?? { ...cache.get(), index: 0 };
+    let settings: SettingsDocument = {};
+    const update = async (entry: KvEntry | undefined) => {
+      settings = entry ? parseSettingsDocument(entry.value) : cache.get().settings;
       // A typing error must not look as if a credential had been removed.
       const unknown = removed.find((key) => !CLUSTER_SETTING_KEYS.includes(key) && !(key in settings));
       if (unknown !== undefined)
@@ -94,15 +97,13 @@ export function createSettingsStore(deps: {
       for (const [key, { secret }] of entries) {
         if (secret === undefined) continue;
         // If Consul has lost the document, it may have lost the secrets too.
-        const text = values.get(key)?.text ?? (index === 0 ? await cache.reveal(key) : undefined);
+        const text = values.get(key)?.text ?? (entry ? undefined : await cache.reveal(key));
         if (text !== undefined) await vault.set(settingSecretId(secret), Buffer.from(text), by, signal);
       }
-      const write: KvOp = { op: 'cas', key: CLUSTER_SETTINGS_KEY, value, index };
-      const result = await kv.transaction([write, ...others], signal);
-      if (result.ok) return settings;
-      if (((await loadSettingsDocument(kv, signal))?.index ?? 0) === index)
-        throw rejectedError(result.failures);
-    }
+      return value;
+    };
+    await updateKey(kv, CLUSTER_SETTINGS_KEY, update, { signal, others, rejectedError });
+    return settings;
   }
 
   return {
@@ -169,11 +170,7 @@ const tooLargeError = (): CoveyError =>
     },
   );
 
-const rejectedError = (failures: readonly { why: string }[]): CoveyError =>
-  new CoveyError(
-    'failed',
-    `Consul did not store the settings: ${failures.map(({ why }) => why).join('; ')}.`,
-    {
-      hint: 'Run `covey node doctor` to check Consul.',
-    },
-  );
+const rejectedError = (reason: string): CoveyError =>
+  new CoveyError('failed', `Consul did not store the settings: ${reason}.`, {
+    hint: 'Run `covey node doctor` to check Consul.',
+  });

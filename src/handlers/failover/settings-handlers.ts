@@ -30,7 +30,7 @@ export function failoverHandler({
     const obstacle = settings.automatic ? ifAvailable(() => failoverObstacleOf(memory, existing)) : undefined;
     const written = ifAvailable(() => reportedWritesOf(memory.nodes(), existing).paths) ?? [];
     settings.unreplicated.push(...written);
-    const test = failoverTestRow(app, (await readFailoverTest(kv, existing, signal)).state);
+    const test = failoverTestRow(app, await readFailoverTest(kv, existing, signal));
     return { app, master, slave: slave ?? '', settings, obstacle: obstacle ?? '', test };
   };
 }

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { FAILOVER_TEST_PREFIX, parseKeyValue } from '../../app/keys.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
+import { updateKey } from '../../consul/update-key.ts';
 import type { FailoverTest } from '../../generated/covey/v1/FailoverTest.ts';
 import { unlessInvalid } from '../../lib/errors.ts';
 
@@ -44,29 +45,31 @@ export function failoverTestOf(states: FailoverTestStates, { name, record }: Nam
   return state && (state.created_at ?? 0) === (record.created_at ?? 0) ? state : {};
 }
 
+const stateIn = (entry: KvEntry | undefined, app: NamedRecord): FailoverTestState =>
+  failoverTestOf(parseFailoverTests(entry ? [entry] : []), app);
+
 export async function readFailoverTest(
   kv: Pick<Kv, 'get'>,
   app: NamedRecord,
   signal: AbortSignal,
-): Promise<{ state: FailoverTestState; index: number }> {
-  const entry = await kv.get(`${FAILOVER_TEST_PREFIX}${app.name}`, { signal, consistent: true });
-  const state = failoverTestOf(parseFailoverTests(entry ? [entry] : []), app);
-  return { state, index: entry?.modifyIndex ?? 0 };
+): Promise<FailoverTestState> {
+  return stateIn(await kv.get(`${FAILOVER_TEST_PREFIX}${app.name}`, { signal, consistent: true }), app);
 }
 
 /** Changes an app's state without losing a concurrent change, and returns the new state. */
 export async function updateFailoverTest(
-  kv: Pick<Kv, 'get' | 'cas'>,
+  kv: Pick<Kv, 'get' | 'transaction'>,
   app: NamedRecord,
   change: (state: FailoverTestState) => FailoverTestState,
   signal: AbortSignal,
 ): Promise<FailoverTestState> {
-  for (;;) {
-    const { state, index } = await readFailoverTest(kv, app, signal);
-    const next = { ...change(state), created_at: app.record.created_at };
-    const key = `${FAILOVER_TEST_PREFIX}${app.name}`;
-    if ((await kv.cas(key, JSON.stringify(next), index, signal)) !== undefined) return next;
-  }
+  let next: FailoverTestState = {};
+  const update = (entry: KvEntry | undefined) => {
+    next = { ...change(stateIn(entry, app)), created_at: app.record.created_at };
+    return JSON.stringify(next);
+  };
+  await updateKey(kv, `${FAILOVER_TEST_PREFIX}${app.name}`, update, { signal });
+  return next;
 }
 
 export function failoverTestRow(app: string, { schedule, last }: FailoverTestState): FailoverTest {

@@ -57,7 +57,7 @@ const SUPERSEDED = { state: 'canceled', text: 'Not deployed: superseded or withd
 const isSameCommit = (a: OpenStatus, b: OpenStatus): boolean => a.app === b.app && a.commit === b.commit;
 
 export function createCommitStatuses(deps: {
-  kv: Pick<Kv, 'get' | 'cas'>;
+  kv: Pick<Kv, 'get' | 'transaction'>;
   sendStatus: SendCommitStatus;
 }): CommitStatuses {
   const { kv, sendStatus } = deps;

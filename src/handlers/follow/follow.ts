@@ -21,7 +21,8 @@ import {
 import { gitSourceOf } from '../../app/settings/settings.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
-import type { Kv } from '../../consul/kv.ts';
+import type { Kv, KvEntry } from '../../consul/kv.ts';
+import { updateKey } from '../../consul/update-key.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -203,7 +204,7 @@ export async function deriveWebhookSecret(
 
 /** Applies the compose file's `x-covey.follow`, unless `covey app follow` has overridden it. */
 export async function followAsDeclared(
-  kv: Pick<Kv, 'get' | 'cas' | 'remove'>,
+  kv: Pick<Kv, 'get' | 'transaction' | 'remove'>,
   { name: app, record }: Pick<ExistingRecord, 'name' | 'record'>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -221,7 +222,7 @@ export async function followAsDeclared(
 
 /** Asks the master to check for a new commit now. Does nothing if automatic deploys are off. */
 export async function requestBranchCheck(
-  kv: Pick<Kv, 'get' | 'cas'>,
+  kv: Pick<Kv, 'get' | 'transaction'>,
   app: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -233,7 +234,7 @@ export async function requestBranchCheck(
  * creates the previews.
  */
 export async function recordMergeRequests(
-  kv: Pick<Kv, 'get' | 'cas'>,
+  kv: Pick<Kv, 'get' | 'transaction'>,
   app: string,
   reports: readonly MergeRequestReport[],
   signal: AbortSignal,
@@ -248,7 +249,7 @@ export async function recordMergeRequests(
 
 /** Excludes a commit from automatic deploys, because an operator has rolled it back. */
 export async function skipCommit(
-  kv: Pick<Kv, 'get' | 'cas'>,
+  kv: Pick<Kv, 'get' | 'transaction'>,
   app: string,
   commit: string,
   signal: AbortSignal,
@@ -265,21 +266,19 @@ const nextRequestTime = (before: Follow | undefined): number =>
  * `change` returns undefined, nothing is written.
  */
 export async function changeFollow(
-  kv: Pick<Kv, 'get' | 'cas'>,
+  kv: Pick<Kv, 'get' | 'transaction'>,
   app: string,
   signal: AbortSignal,
   change: (before: Follow | undefined) => Follow | undefined,
 ): Promise<Follow | undefined> {
-  const key = `${FOLLOW_PREFIX}${app}`;
-  for (;;) {
-    const entry = await kv.get(key, { signal, consistent: true });
-    const before = entry && tryParseFollow(app, entry.value);
-    const next = change(before);
+  let next: Follow | undefined;
+  const update = (entry: KvEntry | undefined) => {
+    next = change(entry && tryParseFollow(app, entry.value));
     const value = next && formatFollow(next);
-    if (value === undefined || value === entry?.value) return next;
-    if ((await kv.cas(key, value, entry?.modifyIndex ?? 0, signal)) !== undefined) return next;
-    signal.throwIfAborted();
-  }
+    return value === entry?.value ? undefined : value;
+  };
+  await updateKey(kv, `${FOLLOW_PREFIX}${app}`, update, { signal });
+  return next;
 }
 
 /** Treats an unreadable value as disabled. Each peer logs such a value elsewhere. */

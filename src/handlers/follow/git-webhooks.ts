@@ -28,7 +28,7 @@ import type { FollowWatcher } from './follow-watcher.ts';
 import { type GitWebhookEvent, parseGitWebhook } from './webhook-payloads.ts';
 
 export interface GitWebhookDeps {
-  kv: Pick<Kv, 'get' | 'cas'>;
+  kv: Pick<Kv, 'get' | 'transaction'>;
   vault: Pick<Vault, 'derive'>;
   follows: Pick<FollowWatcher, 'get'>;
   view: () => ClusterView | undefined;

@@ -4,7 +4,8 @@ import { APP_PREFIX, MAINTENANCE_MARK, MAINTENANCE_PREFIX } from '../../app/keys
 import { maintenanceMarkAfterChange } from '../../app/maintenance.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
-import type { Kv, KvOp } from '../../consul/kv.ts';
+import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
+import { updateKey } from '../../consul/update-key.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
 import type { MaintenanceReply } from '../../generated/covey/v1/MaintenanceReply.ts';
 import type { MaintenanceRequest__Output } from '../../generated/covey/v1/MaintenanceRequest.ts';
@@ -58,13 +59,8 @@ export async function setMaintained(
 ): Promise<void> {
   const key = `${MAINTENANCE_PREFIX}${app}`;
   const change: KvOp = value === undefined ? { op: 'delete', key } : { op: 'set', key, value };
-  for (;;) {
-    const mark = await kv.get(MAINTENANCE_MARK, { signal, consistent: true });
-    const nextMark = { key: MAINTENANCE_MARK, value: maintenanceMarkAfterChange(mark, app, Date.now()) };
-    const ops: KvOp[] = [{ op: 'cas', ...nextMark, index: mark?.modifyIndex ?? 0 }, change];
-    if ((await kv.transaction(ops, signal)).ok) return;
-    // A concurrent change to another app has updated the mark, so retry.
-  }
+  const nextMark = (mark: KvEntry | undefined) => maintenanceMarkAfterChange(mark, app, Date.now());
+  await updateKey(kv, MAINTENANCE_MARK, nextMark, { signal, others: [change] });
 }
 
 /** Returns a notice for each app whose maintenance state was written back after Consul lost it. */

@@ -15,7 +15,8 @@ import type { AppRecord } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { type AppRecords, assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
-import type { Kv, KvOp } from '../../../consul/kv.ts';
+import type { Kv, KvEntry, KvOp } from '../../../consul/kv.ts';
+import { updateKey } from '../../../consul/update-key.ts';
 import { assertInDeployScope } from '../../../engine/operations/deploy-scope.ts';
 import { assertTenantOwnsApp, formerOwnerWrite } from '../../../engine/operations/ownership.ts';
 import { liveMember, resolvePlacement } from '../../../engine/operations/placement.ts';
@@ -303,18 +304,11 @@ export async function changePushed(
   change: (before: PushedBranch | undefined) => PushedBranch | undefined,
   extraOps: readonly KvOp[] = [],
 ): Promise<void> {
-  const key = `${PUSHED_PREFIX}${app}`;
-  for (;;) {
-    const entry = await kv.get(key, { signal, consistent: true });
+  const update = (entry: KvEntry | undefined) => {
     const next = change(entry && parsePushed(app, entry.value));
     const value = next && formatPushed(next);
-    if (value === entry?.value) return;
-    const index = entry?.modifyIndex ?? 0;
-    const op: KvOp =
-      value === undefined || next?.nodes.length === 0
-        ? { op: 'delete-cas', key, index }
-        : { op: 'cas', key, value, index };
-    if ((await kv.transaction([op, ...extraOps], signal)).ok) return;
-    signal.throwIfAborted();
-  }
+    if (value === entry?.value) return undefined;
+    return next?.nodes.length ? value : null;
+  };
+  await updateKey(kv, `${PUSHED_PREFIX}${app}`, update, { signal, others: extraOps });
 }

@@ -40,9 +40,9 @@ async function startPeer() {
   const written: string[] = [];
   const recordingKv = {
     ...kv,
-    cas: (...args: Parameters<typeof kv.cas>) => {
-      written.push(args[0]);
-      return kv.cas(...args);
+    transaction: (...args: Parameters<typeof kv.transaction>) => {
+      written.push(...args[0].map(({ key }) => key));
+      return kv.transaction(...args);
     },
   };
   for (const [name, record] of Object.entries(apps))
