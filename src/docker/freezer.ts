@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { formatDuration } from '../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep, sleepOrThrow } from '../lib/sleep.ts';
+import { pollUntil } from '../lib/retry.ts';
+import { sleep } from '../lib/sleep.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../lib/state-file.ts';
 import {
   containerIdOf,
@@ -97,14 +98,10 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
   /** A health check that starts during a freeze fails, which must not make a container unhealthy. */
   async function avoidHealthChecks(containers: readonly Container[], signal: AbortSignal): Promise<void> {
     const checked = containers.filter(({ health }) => health === 'healthy');
-    const deadline = performance.now() + HEALTH_CHECK_WAIT_MS.longest;
-    while (performance.now() < deadline) {
-      const areDue = await Promise.all(
-        checked.map(({ id }) => engine.isCriticalHealthCheckDue(id, { signal })),
-      );
-      if (!areDue.includes(true)) return;
-      await sleepOrThrow(HEALTH_CHECK_WAIT_MS.poll, signal);
-    }
+    const isDue = ({ id }: Container) => engine.isCriticalHealthCheckDue(id, { signal });
+    const isNoneDue = async () => !(await Promise.all(checked.map(isDue))).includes(true);
+    const { poll: intervalMs, longest: timeoutMs } = HEALTH_CHECK_WAIT_MS;
+    await pollUntil(isNoneDue, { intervalMs, timeoutMs }, signal);
   }
 
   /** Returns the cgroups to freeze once they are listed on disk, or why a freeze is impossible. */

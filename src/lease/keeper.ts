@@ -5,6 +5,7 @@ import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
+import { poll } from '../lib/retry.ts';
 import { logFailedWrite } from '../lib/state-file.ts';
 import { createLeaseConfirmations, type RequestConfirmation } from './confirmations.ts';
 import { createLeaseEnforcer, type RestartApp } from './enforcer.ts';
@@ -245,14 +246,14 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   }
 
   async function confirmLoop(): Promise<void> {
-    while (!signal.aborted) {
+    const confirm = async () => {
       if (time.now() - renewedAt > LEASE_CONFIRM_AFTER_MS && covered.size > 0) {
         await requestConfirmations(signal);
         // A restarted peer needs the epochs. `close` stores the last state itself.
         if (!signal.aborted && !isHeld()) void persist(true);
       }
-      await time.sleep(LEASE_CONFIRM_INTERVAL_MS, signal);
-    }
+    };
+    await poll(confirm, { intervalMs: LEASE_CONFIRM_INTERVAL_MS, clock: time }, signal);
   }
 
   /**
@@ -372,7 +373,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
 
   async function renewLoop(): Promise<void> {
     const errors = createLogFilter();
-    while (!signal.aborted) {
+    const sync = async () => {
       let done = false;
       try {
         done = await syncLease();
@@ -385,8 +386,10 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         if (isStateUnknown) cover({ apps: [...(desiredApps() ?? [])] });
       }
       if (done && (covered.size === 0 || isHeld())) void enforcer.startAgain(start, signal);
-      await time.sleep(done ? LEASE_RENEW_INTERVAL_MS : LEASE_RENEW_RETRY_MS, signal);
-    }
+      return done;
+    };
+    const times = { intervalMs: LEASE_RENEW_INTERVAL_MS, retryMs: LEASE_RENEW_RETRY_MS, clock: time };
+    await poll(sync, times, signal);
   }
 
   return {

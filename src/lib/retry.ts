@@ -1,6 +1,7 @@
+import { type Clock, systemClock } from './clock.ts';
 import { asCoveyError, type CoveyError } from './errors.ts';
 import { createLogFilter } from './log-filter.ts';
-import { sleep, sleepUntilTick } from './sleep.ts';
+import { sleepOrThrow, sleepUntilTick } from './sleep.ts';
 
 /** The range of an exponential backoff, in milliseconds. */
 export interface BackoffRange {
@@ -18,23 +19,25 @@ interface PollOptions {
   retryMs?: number;
   /** Runs the task together with other frequent checks. See `sleepUntilTick`. Default: false. */
   isAligned?: boolean;
+  /** Whether the first run also waits for `intervalMs`. Default: false. */
+  waitsFirst?: boolean;
+  clock?: Pick<Clock, 'sleep'>;
   /** Whether `onError` also gets an error that repeats the previous one. Default: false. */
   reportRepeats?: boolean;
-  /** Is not called after the signal has aborted. */
-  onError(error: CoveyError): void;
+  /** Is not called after the signal has aborted. Without it, an error stops the loop and is thrown. */
+  onError?(error: CoveyError): void;
 }
 
 /**
  * Runs a task immediately and then repeatedly, until the signal aborts. A task that returns false
  * has not finished its work, and runs again after `retryMs`.
  */
-export async function poll(
-  task: () => Promise<unknown>,
-  { intervalMs, retryMs = intervalMs, isAligned = false, reportRepeats = false, onError }: PollOptions,
-  signal: AbortSignal,
-): Promise<void> {
+export async function poll(task: () => unknown, options: PollOptions, signal: AbortSignal): Promise<void> {
+  const { intervalMs, retryMs = intervalMs, clock = systemClock, reportRepeats, onError } = options;
+  const wait = (ms: number) => (options.isAligned ? sleepUntilTick(ms, signal) : clock.sleep(ms, signal));
   const errors = createLogFilter();
   let failures = 0;
+  if (options.waitsFirst) await wait(intervalMs);
   while (!signal.aborted) {
     let delayMs: number;
     try {
@@ -42,10 +45,28 @@ export async function poll(
       failures = 0;
       errors.clear();
     } catch (thrown) {
+      if (!onError) throw thrown;
       const error = asCoveyError(thrown);
       if (!signal.aborted && (reportRepeats || errors.isNew(error.message))) onError(error);
       delayMs = backoffDelay(++failures, { first: retryMs, longest: intervalMs });
     }
-    await (isAligned ? sleepUntilTick : sleep)(delayMs, signal);
+    await wait(delayMs);
   }
+}
+
+/**
+ * Checks a condition immediately and then repeatedly. Returns false if it is still not met after
+ * `timeoutMs`. Rejects with an `AbortError` if the signal aborts.
+ */
+export async function pollUntil(
+  isMet: () => boolean | Promise<boolean>,
+  { intervalMs, timeoutMs }: { intervalMs: number; timeoutMs: number },
+  signal: AbortSignal,
+): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  while (!(await isMet())) {
+    if (performance.now() >= deadline) return false;
+    await sleepOrThrow(intervalMs, signal);
+  }
+  return true;
 }

@@ -1,5 +1,5 @@
 import { asCoveyError, type CoveyError } from './errors.ts';
-import { sleepUntilTick } from './sleep.ts';
+import { poll } from './retry.ts';
 import { createWatched } from './watched.ts';
 
 /** The result of one poll: its value, or the reason why it failed. */
@@ -29,7 +29,7 @@ export function createSharedPoll<T>(
   }
 
   async function run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
+    const refresh = async () => {
       const now = performance.now();
       const result = await read(lastValue(), signal).then(
         (value) => ({ value }),
@@ -38,8 +38,8 @@ export function createSharedPoll<T>(
       if (signal.aborted) return;
       startedAt = now;
       last.set(result);
-      await sleepUntilTick(intervalMs, signal);
-    }
+    };
+    await poll(refresh, { intervalMs, isAligned: true }, signal);
   }
 
   function subscribe(): () => void {

@@ -1,7 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { isHoldFinished } from '../app/hold.ts';
 import type { ClusterView } from '../cluster/view.ts';
-import { sleep } from '../lib/sleep.ts';
+import { poll } from '../lib/retry.ts';
 
 const CHECK_INTERVAL_MS = 10_000;
 /** The peer is idle if it has used less than this share of a core since the last check. */
@@ -56,8 +56,5 @@ export async function collectGarbageWhileIdle(
   const check = createIdleCollector(nodeRuntime, () =>
     [...(view()?.holds?.values() ?? [])].some((hold) => !isHoldFinished(hold)),
   );
-  while (!signal.aborted) {
-    await sleep(CHECK_INTERVAL_MS, signal);
-    if (!signal.aborted) check();
-  }
+  await poll(check, { intervalMs: CHECK_INTERVAL_MS, waitsFirst: true }, signal);
 }

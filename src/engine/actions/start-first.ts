@@ -5,7 +5,7 @@ import { countConnectionsTo, readNodeConnections } from '../../docker/connection
 import type { Container, Engine } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import type { SetReplacements } from '../../proxy/replacements.ts';
 import { createLineReporter } from './action.ts';
@@ -122,13 +122,10 @@ async function waitForPortClients(
   const containers = (await engine.containers({ project, signal })).filter(({ id }) => old.includes(id));
   const addresses = containers.flatMap(({ networks }) => Object.values(networks));
   const startedAt = performance.now();
-  for (;;) {
-    const waitedMs = performance.now() - startedAt;
-    const isIdle =
-      waitedMs >= PORT_QUIET_MS && countConnectionsTo(await readNodeConnections(), addresses) === 0;
-    if (isIdle || waitedMs >= cutover.drain) return;
-    await sleepOrThrow(PORT_POLL_INTERVAL_MS, signal);
-  }
+  const isIdle = async () =>
+    performance.now() - startedAt >= PORT_QUIET_MS &&
+    countConnectionsTo(await readNodeConnections(), addresses) === 0;
+  await pollUntil(isIdle, { intervalMs: PORT_POLL_INTERVAL_MS, timeoutMs: cutover.drain }, signal);
 }
 
 async function routeToReplacements(

@@ -9,7 +9,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { problemText } from '../../lib/problem.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
 import { type Journal, openJournal, readJournal, startedStepsOf, unfinishedSteps } from '../journal.ts';
@@ -196,8 +196,7 @@ export async function recoverAbandonedOperations(
 ): Promise<void> {
   /** When this node last tried to recover each app, as a `performance.now()` value. */
   const lastAttempts = new Map<string, number>();
-  while (!signal.aborted) {
-    await sleepOrThrow(intervals.pollMs, signal);
+  const recoverAll = async () => {
     const entries = await deps.kv.list(JOURNAL_PREFIX, { signal });
     const apps = entries.map(({ key }) => key.slice(JOURNAL_PREFIX.length));
     for (const app of lastAttempts.keys()) if (!apps.includes(app)) lastAttempts.delete(app);
@@ -217,7 +216,8 @@ export async function recoverAbandonedOperations(
         if (error.code !== 'locked') deps.logger.warn({ app }, error.message);
       }
     }
-  }
+  };
+  await poll(recoverAll, { intervalMs: intervals.pollMs, waitsFirst: true }, signal);
 }
 
 /**

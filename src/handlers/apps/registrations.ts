@@ -6,7 +6,7 @@ import type { ServiceRegistry } from '../../consul/registration.ts';
 import { registerChecks } from '../../engine/actions/routes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 
@@ -28,7 +28,7 @@ export async function reconcileRegistrations(
   signal: AbortSignal,
 ): Promise<void> {
   const { node, registration, locks, view, logger, every: intervalMs = POLL_INTERVAL_MS } = deps;
-  while (!signal.aborted) {
+  const registerOutdated = async () => {
     const services = await registration.registered(signal);
     for (const { app, isCurrent } of services) {
       if (app === undefined || isCurrent) continue;
@@ -48,6 +48,6 @@ export async function reconcileRegistrations(
         );
       }
     }
-    await sleep(intervalMs, signal);
-  }
+  };
+  await poll(registerOutdated, { intervalMs }, signal);
 }

@@ -1,6 +1,6 @@
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import type { CaddyDetour } from '../../proxy/caddy/caddy.ts';
 import {
   internalIssuerMatcher,
@@ -88,20 +88,20 @@ export function createCertificateReissuer({
     { certificate: root }: RootKeyPair,
     signal: AbortSignal,
   ): Promise<void> {
-    const deadline = Date.now() + times.longest;
-    for (let missing = batch; ; await sleepOrThrow(times.every, signal)) {
+    let missing = batch;
+    const areIssued = async () => {
       const isPresent = await Promise.all(missing.map((each) => isIssued(each, root)));
       missing = missing.filter((_, index) => !isPresent[index]);
-      if (missing.length === 0) return;
-      if (Date.now() > deadline)
-        throw new CoveyError(
-          'failed',
-          `Caddy did not reissue the certificates of ${missing.map(({ name }) => name).join(', ')}.`,
-          {
-            hint: "They do not chain to the cluster's root CA. Run `docker logs covey-caddy` to see the cause.",
-          },
-        );
-    }
+      return missing.length === 0;
+    };
+    if (await pollUntil(areIssued, { intervalMs: times.every, timeoutMs: times.longest }, signal)) return;
+    throw new CoveyError(
+      'failed',
+      `Caddy did not reissue the certificates of ${missing.map(({ name }) => name).join(', ')}.`,
+      {
+        hint: "They do not chain to the cluster's root CA. Run `docker logs covey-caddy` to see the cause.",
+      },
+    );
   }
 
   async function isIssued(

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
-import { type Memory, withFixedNodes } from '../../cluster/memory.ts';
+import { ifAvailable, type Memory, withFixedNodes } from '../../cluster/memory.ts';
 import { nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
@@ -27,6 +27,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { failoverSituationOf } from './readiness.ts';
 
@@ -185,15 +186,8 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
     }
   }
 
-  while (!signal.aborted) {
-    try {
-      checkMasters();
-    } catch (thrown) {
-      // There is nothing to decide until the records and members have been read from Consul.
-      if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-    }
-    await deps.time.sleep(CHECK_INTERVAL_MS, signal);
-  }
+  // There is nothing to decide until the records and members have been read from Consul.
+  await poll(() => ifAvailable(checkMasters), { intervalMs: CHECK_INTERVAL_MS, clock: deps.time }, signal);
   await Promise.all(running.values());
 }
 

@@ -4,7 +4,7 @@ import { cachedPeers, nodesWithout } from '../../cluster/node-support.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { defineChecks, okFinding, warningFinding } from '../../lib/check.ts';
 import { sinceBootClock } from '../../lib/clock.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { LEASE_CONFIRMATION_CAPABILITY } from '../../observed/facts.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
@@ -142,12 +142,8 @@ export function failoverFeature(
         lease.follow(watched.view.get, withStopHistory(engine, reconciler.startWithLease));
         await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);
       },
-      'presence of nodes': async (signal) => {
-        while (!signal.aborted) {
-          presence.observe(performance.now());
-          await sleep(OBSERVE_INTERVAL_MS, signal);
-        }
-      },
+      'presence of nodes': (signal) =>
+        poll(() => presence.observe(performance.now()), { intervalMs: OBSERVE_INTERVAL_MS }, signal),
     },
     periodicChecks: [...watchdogChecks, rebuilds.check],
     problems: (cluster) => [

@@ -4,6 +4,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { poll } from '../../lib/retry.ts';
 import type { Fact } from '../../observed/facts.ts';
 
 /** Why this node cannot run apps although its peer works. `since` is a reading of the clock. */
@@ -52,7 +53,7 @@ export async function watchNodeFault(deps: NodeFaultDeps, signal: AbortSignal): 
     return { part: 'store', cause, since: last?.part === 'store' ? last.since : time.now() };
   }
 
-  while (!signal.aborted) {
+  const check = async () => {
     const fault = await findFault();
     if (last === null || fault?.cause !== last?.cause) {
       if (fault) logger.error({ reason: docker.error }, `This node cannot run apps: ${fault.cause}`);
@@ -62,8 +63,8 @@ export async function watchNodeFault(deps: NodeFaultDeps, signal: AbortSignal): 
     last = fault;
     docker.checks += 1;
     if (!isPinging) void ping();
-    await time.sleep(CHECK_INTERVAL_MS, signal);
-  }
+  };
+  await poll(check, { intervalMs: CHECK_INTERVAL_MS, clock: time }, signal);
 }
 
 /** Writes nothing, so that the disk of an idle node stays idle. */

@@ -4,7 +4,8 @@ import { liveMemberNames } from '../../cluster/view.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
+import { pollUntil } from '../../lib/retry.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
 import { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from '../volumes/index.ts';
 import {
@@ -85,16 +86,11 @@ async function waitUntilLeft(
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const deadline = Date.now() + timeouts.acknowledge;
   const state = async () => (await members()).find(({ name }) => name === node)?.state ?? 'left';
-  while ((await state()) !== 'left') {
-    if (Date.now() > deadline) {
-      logger.warn({ target: node }, 'The local Consul agent does not report yet that the node has left');
-      return false;
-    }
-    await sleepOrThrow(LEFT_POLL_INTERVAL_MS, signal);
-  }
-  return true;
+  const times = { intervalMs: LEFT_POLL_INTERVAL_MS, timeoutMs: timeouts.acknowledge };
+  if (await pollUntil(async () => (await state()) === 'left', times, signal)) return true;
+  logger.warn({ target: node }, 'The local Consul agent does not report yet that the node has left');
+  return false;
 }
 
 const FAILOVER_HINT =

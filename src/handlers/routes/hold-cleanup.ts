@@ -4,7 +4,7 @@ import { type Kv, type KvEntry, untilKeyExists } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 
 export interface HoldCleanupDeps {
   kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove' | 'watch'>;
@@ -61,7 +61,7 @@ export async function cleanUpHolds(
       );
   };
 
-  while (!signal.aborted) {
+  const cleanUpAll = async () => {
     const entries = await kv.list(HOLD_PREFIX, { signal, consistent: true });
     for (const key of seen.keys()) if (!entries.some((entry) => entry.key === key)) seen.delete(key);
     for (const entry of entries) {
@@ -72,8 +72,8 @@ export async function cleanUpHolds(
       });
     }
     if (entries.length === 0) await untilKeyExists(kv, HOLD_PREFIX, signal);
-    await sleep(every, signal);
-  }
+  };
+  await poll(cleanUpAll, { intervalMs: every }, signal);
 }
 
 /**

@@ -12,7 +12,7 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { type FailoverTestStates, failoverTestRows } from '../failover/index.ts';
 import type { ProblemSource } from '../feature.ts';
@@ -51,10 +51,8 @@ export function statusHandler(deps: StatusDeps): RpcHandlers['Cluster']['Status'
 
 /** Keeps the times of problems up to date while no client calls Status, until the signal aborts. */
 export async function pollProblems(deps: StatusDeps, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
-    await sleep(POLL_INTERVAL_MS, signal);
-    ifAvailable(() => statusReply(deps));
-  }
+  const update = () => ifAvailable(() => statusReply(deps));
+  await poll(update, { intervalMs: POLL_INTERVAL_MS, waitsFirst: true }, signal);
 }
 
 const REASON_ORDER = Object.keys(STATUS_REASONS);

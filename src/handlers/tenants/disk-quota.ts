@@ -14,7 +14,7 @@ import {
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import type { Fact } from '../../observed/facts.ts';
 
 /** A measurement reads every directory of a volume, so it runs rarely. */
@@ -121,7 +121,7 @@ export function createTenantDisks(deps: {
       })),
 
     async run(signal) {
-      while (!signal.aborted) {
+      const measureAll = async () => {
         const latest = new Map<string, Measurement>();
         for (const tenant of projects().keys()) {
           try {
@@ -132,8 +132,8 @@ export function createTenantDisks(deps: {
           }
         }
         measurements = latest;
-        await sleep(MEASURE_INTERVAL_MS, signal);
-      }
+      };
+      await poll(measureAll, { intervalMs: MEASURE_INTERVAL_MS }, signal);
     },
   };
 }

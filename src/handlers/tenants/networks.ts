@@ -3,7 +3,7 @@ import { tenantBridgeName } from '../../docker/compose/tenancy.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 
@@ -125,12 +125,8 @@ export function createTenantNetworks({
       /**
        * Also runs periodically, because no event signals that a network's grace period has expired.
        */
-      const periodically = async () => {
-        while (!signal.aborted) {
-          await sleep(graceMs, signal);
-          if (!signal.aborted) await attempt(containers.get());
-        }
-      };
+      const periodically = () =>
+        poll(() => attempt(containers.get()), { intervalMs: graceMs, waitsFirst: true }, signal);
       await Promise.all([onChanges(), periodically()]);
     },
   };

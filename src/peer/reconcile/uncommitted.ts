@@ -10,6 +10,7 @@ import { LEASE_RENEW_TIMEOUT_MS, LEASE_STOP_AFTER_MS } from '../../lease/timing.
 import { type Clock, sinceBootClock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { poll } from '../../lib/retry.ts';
 import { decideReconciliation, masterOfViewedApp } from './decide.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
@@ -163,15 +164,15 @@ export function createUncommittedGuard(deps: {
     recreatesVolumes: (app) => started.get(app)?.isScripted ?? false,
     run: async (start, signal) => {
       const checking = new Map<StartedApp, Promise<void>>();
-      while (!signal.aborted) {
+      const checkAll = () => {
         // Check the apps concurrently, because one may have to stop while another is starting.
         for (const [app, entry] of started) {
           if (checking.has(entry)) continue;
           const done = checkApp(app, entry, start, signal).finally(() => checking.delete(entry));
           checking.set(entry, done);
         }
-        await time.sleep(CHECK_INTERVAL_MS, signal);
-      }
+      };
+      await poll(checkAll, { intervalMs: CHECK_INTERVAL_MS, clock: time }, signal);
       await Promise.all(checking.values());
     },
   };

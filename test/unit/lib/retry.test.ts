@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { backoffDelay, poll } from '../../../src/lib/retry.ts';
+import { backoffDelay, poll, pollUntil } from '../../../src/lib/retry.ts';
 
 it('the backoff starts at the first delay and doubles up to the longest', () => {
   const delays = [1, 2, 3, 4, 5_000].map((failures) => backoffDelay(failures, { first: 100, longest: 500 }));
@@ -50,4 +50,26 @@ it('poll waits for the interval after a success', async () => {
   const options = { intervalMs: 3_600_000, retryMs: 1, onError: () => undefined };
   await poll(async () => ++runs, options, AbortSignal.timeout(30));
   expect(runs).toBe(1);
+});
+
+it('poll without onError stops at the first error, and waits first if waitsFirst is set', async () => {
+  const calls: (number | 'run')[] = [];
+  const clock = { sleep: async (ms: number) => void calls.push(ms) };
+  const task = () => {
+    if (calls.push('run') > 2) throw new Error('broken');
+  };
+  const polling = poll(task, { intervalMs: 5, waitsFirst: true, clock }, new AbortController().signal);
+  await expect(polling).rejects.toThrow('broken');
+  expect(calls).toEqual([5, 'run', 5, 'run']);
+});
+
+it('pollUntil returns whether the condition was met in time, and rejects after an abort', async () => {
+  const { signal } = new AbortController();
+  const times = { intervalMs: 1, timeoutMs: 60_000 };
+  let checks = 0;
+  expect(await pollUntil(() => ++checks === 3, times, signal)).toBe(true);
+  expect(await pollUntil(() => false, { ...times, timeoutMs: 5 }, signal)).toBe(false);
+  await expect(pollUntil(() => false, times, AbortSignal.abort())).rejects.toMatchObject({
+    name: 'AbortError',
+  });
 });

@@ -1,6 +1,6 @@
 import { createClaims } from '../../../consul/claims.ts';
 import { createConsulEvents } from '../../../consul/events.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { poll } from '../../../lib/retry.ts';
 import type { Core, Feature } from '../../feature.ts';
 import { runEventBridge } from './event-bridge.ts';
 import { eventHandler, eventsHandler } from './handlers.ts';
@@ -38,12 +38,12 @@ export function createNodeEventBridge(
         });
       },
       // Every peer does this, which is harmless.
-      'pruning of old events': async (signal) => {
-        while (!signal.aborted) {
-          await sleepOrThrow(PRUNE_INTERVAL_MS, signal);
-          await claims.prune(new Date(), signal);
-        }
-      },
+      'pruning of old events': (signal) =>
+        poll(
+          () => claims.prune(new Date(), signal),
+          { intervalMs: PRUNE_INTERVAL_MS, waitsFirst: true },
+          signal,
+        ),
     },
     close: () => claims.close(),
   } satisfies Feature;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type ClusterView, recordOf } from '../../../cluster/view.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { poll } from '../../../lib/retry.ts';
 import type { Core } from '../../feature.ts';
 import { readSavedLogHandler, savedLogsHandler } from './node-handlers.ts';
 import type { RedactorDeps } from './release-redactor.ts';
@@ -26,11 +26,11 @@ export function createNodeSavedLogs(core: Core, redactorDeps: RedactorDeps) {
 
   async function sweepRegularly(signal: AbortSignal): Promise<void> {
     await proxies.waitForView(signal);
-    while (!signal.aborted) {
+    const sweep = async () => {
       const names = appNamesIn(watched.view.get());
       await store.sweep((app) => names.includes(app), Date.now());
-      await sleep(SWEEP_INTERVAL_MS, signal);
-    }
+    };
+    await poll(sweep, { intervalMs: SWEEP_INTERVAL_MS }, signal);
   }
 
   const deps = { node, store, saver, engine };

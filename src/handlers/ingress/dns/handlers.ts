@@ -5,6 +5,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { isPrivateAddress } from '../../../lib/ip-addresses.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type CredentialDeps, loadCredentials, writeWithCredentials } from '../credentials.ts';
@@ -73,12 +74,10 @@ async function setZone(
   await writeWithCredentials(deps, { key: DNS_ZONE_PREFIX + zone, previous, settings, credentials }, signal);
   if (names.length === 0) return await releaseNames(deps, settings, Promise.resolve(provider), signal);
 
-  const deadline = performance.now() + FIRST_UPDATE_TIMEOUT_MS;
-  while (performance.now() < deadline) {
-    if ((await loadDnsZones(deps.kv, signal)).some(({ state }) => state.applied === settings.version))
-      return warnings;
-    await sleepOrThrow(POLL_MS, signal);
-  }
+  const isApplied = async () =>
+    (await loadDnsZones(deps.kv, signal)).some(({ state }) => state.applied === settings.version);
+  if (await pollUntil(isApplied, { intervalMs: POLL_MS, timeoutMs: FIRST_UPDATE_TIMEOUT_MS }, signal))
+    return warnings;
   return [
     ...warnings,
     'The settings are stored, but the records are not updated yet. Run `covey cluster dns show` later.',

@@ -1,5 +1,5 @@
 import { FLOATING_IP_KEY } from '../../../app/keys.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { poll } from '../../../lib/retry.ts';
 import { createWatched } from '../../../lib/watched.ts';
 import { publishedFactsOf } from '../../../observed/node-facts.ts';
 import { createPeerClients } from '../../../rpc/peer-client.ts';
@@ -85,13 +85,13 @@ export function createFloatingIp(
 
   async function observeHolder({ settings }: StoredFloatingIp, signal: AbortSignal): Promise<void> {
     let heldAt = performance.now();
-    while (!signal.aborted) {
+    const observe = () => {
       if (floatingIpHolder(nodesFor(settings))) heldAt = performance.now();
       const wasOverdue = isOverdue;
       isOverdue = performance.now() - heldAt > MAX_MOVE_MS;
       if (isOverdue !== wasOverdue) watched.memory.set();
-      await sleep(OBSERVE_INTERVAL_MS, signal);
-    }
+    };
+    await poll(observe, { intervalMs: OBSERVE_INTERVAL_MS }, signal);
   }
 
   ingress.addMethod({

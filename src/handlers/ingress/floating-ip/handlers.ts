@@ -3,7 +3,7 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { canonicalAddress } from '../../../lib/ip-addresses.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type CredentialDeps, writeWithCredentials } from '../credentials.ts';
 import { runHook } from '../hook.ts';
@@ -56,9 +56,8 @@ export function setFloatingIpHandler(deps: SetFloatingIpDeps): RpcHandlers['Clus
     );
     if (settings === undefined) return {};
 
-    const deadline = performance.now() + ASSIGNMENT_TIMEOUT_MS;
-    while (!floatingIpHolder(nodesFor(settings)) && performance.now() < deadline)
-      await sleepOrThrow(POLL_MS, signal);
+    const isAssigned = () => Boolean(floatingIpHolder(nodesFor(settings)));
+    await pollUntil(isAssigned, { intervalMs: POLL_MS, timeoutMs: ASSIGNMENT_TIMEOUT_MS }, signal);
     const reply = describeFloatingIp(await loadFloatingIp(kv, signal), nodesFor(settings));
     if ((await deps.members()).filter(({ state }) => state !== 'left').length >= 3) return reply;
     const warning =

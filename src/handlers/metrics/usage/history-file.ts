@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { writeIfChanged } from '../../../lib/files.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { poll } from '../../../lib/retry.ts';
 import { loadState, logFailedWrite, logStateLoss } from '../../../lib/state-file.ts';
 import type { SeriesEntries } from './series-store.ts';
 
@@ -47,12 +47,7 @@ export async function openUsageHistoryFile(
   const save = () => logFailedWrite(logger, write());
   return {
     save,
-    run: async (signal) => {
-      while (!signal.aborted) {
-        await sleep(SAVE_INTERVAL_MS, signal);
-        if (!signal.aborted) await save();
-      }
-    },
+    run: (signal) => poll(save, { intervalMs: SAVE_INTERVAL_MS, waitsFirst: true }, signal),
   };
 }
 

@@ -6,7 +6,7 @@ import {
   splitImageName,
 } from '../../../docker/images/image-name.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { poll } from '../../../lib/retry.ts';
 
 /** The time from sending an image to creating its app, in which the other images are sent. */
 const UNUSED_LIFETIME_MS = 6 * HOUR_MS;
@@ -65,12 +65,6 @@ export function createImportedImageCleanup({
   return {
     sweep,
     retain: (repository) => void expiries.set(repository, now() + UNUSED_LIFETIME_MS),
-    async run(signal) {
-      await sleep(SWEEP_INTERVAL_MS, signal);
-      while (!signal.aborted) {
-        await sweep(signal);
-        await sleep(SWEEP_INTERVAL_MS, signal);
-      }
-    },
+    run: (signal) => poll(() => sweep(signal), { intervalMs: SWEEP_INTERVAL_MS, waitsFirst: true }, signal),
   };
 }

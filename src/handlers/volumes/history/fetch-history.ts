@@ -6,7 +6,7 @@ import type { EngineContext } from '../../../engine/context.ts';
 import { readJournal } from '../../../engine/journal.ts';
 import { type BackgroundRunner, runWithoutLock } from '../../../engine/operations/background-preparation.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { poll } from '../../../lib/retry.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
 import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import { isReplicationSnapshot } from '../../../volumes/sets.ts';
@@ -182,13 +182,8 @@ async function whileAllowed<T>(
       );
   }
   const finished = new AbortController();
-  async function guard(): Promise<void> {
-    for (;;) {
-      await sleep(GUARD_INTERVAL_MS, finished.signal); // the delay is intended
-      if (finished.signal.aborted) return;
-      await assertAllowed();
-    }
-  }
+  const guard = () =>
+    poll(assertAllowed, { intervalMs: GUARD_INTERVAL_MS, waitsFirst: true }, finished.signal);
   await assertAllowed();
   const guarding = guard().catch((thrown: unknown) => stop.abort(thrown));
   const result = await transfer().finally(() => finished.abort());
