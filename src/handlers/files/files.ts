@@ -83,7 +83,7 @@ async function findHolder(
 const toFilesMessage = (item: VolumeEntry | Buffer) =>
   Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: ENTRY_KINDS[item.kind] } };
 
-const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
+const ENTRY_KINDS = { file: 'FILE', directory: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
 
 /** Reads files from a volume, a snapshot or a release directory on this node. */
 export function volumeFilesHandler({

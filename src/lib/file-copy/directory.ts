@@ -1,5 +1,5 @@
 import { type BigIntStats, constants } from 'node:fs';
-import { lstat, open, readlink } from 'node:fs/promises';
+import { type FileHandle, lstat, open, readlink } from 'node:fs/promises';
 import { ifExists } from '../files.ts';
 import { type ByteString, byteStringToBuffer, type FileOwner, pathNames, toByteString } from './entries.ts';
 
@@ -18,7 +18,7 @@ export interface TreeRoot {
   name: ByteString;
 }
 
-/** Linux's O_PATH. It needs no permission to list the directory. */
+/** Linux's O_PATH. It needs no permission to read, and does not open a device or a pipe. */
 const O_PATH = 0o10000000;
 
 const IS_LINUX = process.platform === 'linux';
@@ -32,6 +32,14 @@ export async function openDirectory(path: Buffer): Promise<OpenDirectory> {
     pathOf: (name) => byteStringToBuffer(`${prefix}/${name}`),
     [Symbol.asyncDispose]: () => handle.close(),
   };
+}
+
+/** Opens a regular file for reading. Returns null if it has just become a link, a device or a pipe. */
+export async function openRegularFile(path: Buffer): Promise<FileHandle | null> {
+  // O_NONBLOCK keeps the call from waiting forever for a pipe.
+  if (!IS_LINUX) return open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  await using found = await open(path, O_PATH | constants.O_NOFOLLOW);
+  return (await found.stat()).isFile() ? await open(`/proc/self/fd/${found.fd}`, constants.O_RDONLY) : null;
 }
 
 /** Opens the directory that contains `path` in a tree, without following any symbolic link. */

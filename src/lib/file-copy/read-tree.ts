@@ -1,8 +1,8 @@
-import { type BigIntStats, constants } from 'node:fs';
-import { type FileHandle, lstat, open, opendir, readlink } from 'node:fs/promises';
+import type { BigIntStats } from 'node:fs';
+import { type FileHandle, lstat, opendir, readlink } from 'node:fs/promises';
 import { CoveyError } from '../errors.ts';
 import { ifExists } from '../files.ts';
-import { fileKindOf, openDirectory, type TreeRoot } from './directory.ts';
+import { fileKindOf, openDirectory, openRegularFile, type TreeRoot } from './directory.ts';
 import {
   appendPath,
   type ByteString,
@@ -16,7 +16,9 @@ import { describeFileError } from './file-errors.ts';
 interface ReadTreeOptions {
   /** The root's path in error messages. */
   shownAs: ByteString;
-  signal: AbortSignal;
+  /** Only lists the entries of a directory, without their contents. Default: false. */
+  isShallow?: boolean;
+  signal?: AbortSignal;
 }
 
 interface Walk extends ReadTreeOptions {
@@ -42,13 +44,15 @@ export async function measureTree(root: TreeRoot, options: ReadTreeOptions): Pro
 }
 
 async function* visit({ parent, name }: TreeRoot, path: ByteString, walk: Walk): AsyncGenerator<TreeItem> {
-  walk.signal.throwIfAborted();
+  walk.signal?.throwIfAborted();
   const file = parent.pathOf(name);
   const unlessDeleted = <T>(operation: Promise<T>) => (path === '' ? operation : ifExists(operation));
   try {
     const stats = await unlessDeleted(lstat(file, { bigint: true }));
     if (stats === undefined) return;
-    if (stats.isDirectory()) {
+    if (walk.isShallow && path !== '') {
+      yield entryOf(path, stats);
+    } else if (stats.isDirectory()) {
       await using directory = await unlessDeleted(openDirectory(file));
       if (directory === undefined) return;
       yield entryOf(path, stats);
@@ -60,10 +64,9 @@ async function* visit({ parent, name }: TreeRoot, path: ByteString, walk: Walk):
     } else if (!stats.isFile()) {
       yield entryOf(path, stats);
     } else if (walk.withContents) {
-      // O_NONBLOCK keeps the call from waiting forever if the file has just become a pipe.
-      const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-      await using handle = await unlessDeleted(open(file, flags));
+      await using handle = await unlessDeleted(openRegularFile(file));
       if (handle === undefined) return;
+      if (handle === null) throw changedError(appendPath(walk.shownAs, path), 'replaced');
       const entry = fileEntryOf(path, await handle.stat({ bigint: true }), walk);
       yield entry;
       yield* readFileContents(handle, entry.size, appendPath(walk.shownAs, path));
@@ -108,11 +111,13 @@ export async function* readFileContents(
   for (let position = 0; position < size; ) {
     const buffer = Buffer.allocUnsafe(Math.min(COPY_CHUNK_BYTES, size - position));
     const { bytesRead } = await handle.read(buffer, 0, buffer.length, position);
-    if (bytesRead === 0)
-      throw new CoveyError('failed', `${quotePath(shownAs)} was truncated while it was being copied.`, {
-        hint: 'Stop the program that writes to the file, and run the command again.',
-      });
+    if (bytesRead === 0) throw changedError(shownAs, 'truncated');
     position += bytesRead;
     yield buffer.subarray(0, bytesRead);
   }
 }
+
+const changedError = (path: ByteString, change: 'replaced' | 'truncated'): CoveyError =>
+  new CoveyError('failed', `${quotePath(path)} was ${change} while it was being copied.`, {
+    hint: 'Stop the program that writes to the file, and run the command again.',
+  });

@@ -16,7 +16,7 @@ const compose = (tag: string, more = '') =>
 const SHOP = { 'compose.yaml': compose('shop'), 'web.conf': 'a\nb\n', 'start.sh': 'shop\n' };
 const BLOG = { ...SHOP, 'compose.yaml': compose('blog', '  mail: {image: mail}\n'), 'start.sh': 'blog\n' };
 
-const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
+const ENTRY_KINDS = { file: 'FILE', directory: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
 
 let root: string;
 let env: Record<string, string>;

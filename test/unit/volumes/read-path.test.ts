@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { link, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRegularFile } from '../../../src/lib/file-copy/directory.ts';
 import { readVolumePath, type VolumeEntry } from '../../../src/volumes/read-path.ts';
 
 let top: string;
@@ -31,7 +32,7 @@ test('yields the entries of a directory and the bytes of a file', async () => {
     'inner link',
     'pipe other',
     'root link',
-    'uploads folder',
+    'uploads directory',
   ]);
   expect(await readAll('/uploads/ä b/')).toEqual([
     {
@@ -66,4 +67,17 @@ test.each([
 
 test('rejects a volume whose root is a symbolic link', async () => {
   await expect(readAll('', join(volume, 'folder'))).rejects.toThrow('Cannot find the volume.');
+});
+
+test('an empty file yields one empty chunk, and each name of a hard link is listed as a file', async () => {
+  const other = join(top, 'other');
+  await mkdir(other);
+  await writeFile(join(other, 'empty'), '');
+  expect(await readAll('empty', other)).toEqual([Buffer.alloc(0)]);
+  await link(join(other, 'empty'), join(other, 'second'));
+  expect(await readAll('', other)).toMatchObject([{ kind: 'file' }, { kind: 'file' }]);
+});
+
+test.each(['file', 'pipe'])('does not open %s, as if it had just replaced a regular file', async (name) => {
+  expect(await openRegularFile(Buffer.from(join(volume, name)))).toBeNull();
 });

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../../lib/errors.ts';
 import { readJson } from '../../../lib/json.ts';
-import { type VolumeEntry, withAtLeastOneChunk } from '../../../volumes/read-path.ts';
+import type { VolumeEntry } from '../../../volumes/read-path.ts';
 import type { ResticRepository } from './repository.ts';
 import { isBackupStoreFull, resticFailureOf } from './restic-errors.ts';
 import {
@@ -154,7 +154,7 @@ const statsSchema = z.object({ total_size: z.number() });
 
 const ENTRY_KINDS: Readonly<Record<string, VolumeEntry['kind']>> = {
   file: 'file',
-  dir: 'folder',
+  dir: 'directory',
   symlink: 'link',
 };
 
@@ -383,7 +383,9 @@ export function createRestic({
         throw new CoveyError('not-found', `The backup does not contain ${input.path}.`, {
           hint: 'List the parent directory to check the name.',
         });
-      if (target.type === 'file') return yield* withAtLeastOneChunk(dump(repository, input, signal));
+      // An empty chunk distinguishes an empty file from an empty directory.
+      if (target.type === 'file' && !target.size) yield Buffer.alloc(0);
+      if (target.type === 'file') return yield* dump(repository, input, signal);
       if (target.type !== 'dir')
         throw new CoveyError('refused', `${input.path} is neither a file nor a directory.`, {
           hint: 'Symbolic links are not followed. Use the path of the target instead.',

@@ -28,7 +28,9 @@ function notes(config: unknown = {}, file?: Partial<DirectoryInVolume>): Promise
   const { signal } = new AbortController();
   async function* stream(_method: unknown, { path }: { path: string }) {
     for await (const item of readVolumePath(join(root, 'volume'), path))
-      yield Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: item.kind.toUpperCase() } };
+      yield Buffer.isBuffer(item)
+        ? { data: item }
+        : { entry: { ...item, kind: item.kind.replace('directory', 'folder').toUpperCase() } };
   }
   const session = { connection: { stream }, signal } as unknown as CliSession;
   const app = { name: 'shop', deployDate: formatDeployDate(DEPLOYED) };

@@ -108,7 +108,7 @@ it('lists directories and reads files in a backup, and rejects links and missing
   const all = (await readPath('/volumes/shop_db')) as { name: string; kind: string; size: number }[];
   expect(all.map(({ name, kind, size }) => [name, kind, size]).toSorted()).toEqual([
     ['a file', 'file', bytes.length],
-    ['empty', 'folder', 0],
+    ['empty', 'directory', 0],
     ['link', 'link', 0],
     ['no bytes', 'file', 0],
     ['row', 'file', 5],
