@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
+import { loadNodeMount, type NodeMount } from '../config/node-mount.ts';
 import type { CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
-import { withNodePaths } from './node-paths.ts';
 import { withConnectionFlags } from './suggestions.ts';
 
 export function print(line: string): void {
@@ -93,4 +93,16 @@ export function formatUtcTime(at: number, unknown = '-'): string {
  */
 export function formatDeployTime(date: string): string {
   return date.replace(/^(\S+T\d\d)(\d\d)(\d\d)\.\d+$/, '$1:$2:$3Z');
+}
+
+/**
+ * Replaces the mount point in the CLI's container with the directory on the node, which is the only
+ * path that the user knows. Without such a container, the text is unchanged.
+ */
+export function withNodePaths(text: string, mount: NodeMount | undefined = loadNodeMount()): string {
+  // A mount point without the directory's name is too likely to be a path in an app's container.
+  if (!mount || !/^\/[^/]+\/[^/]/.test(mount.target)) return text;
+  const escaped = mount.target.replace(/[^\w/]/g, '\\$&');
+  const whole = new RegExp(`(?<![\\w./-])${escaped}(?![\\w-]|\\.\\w)`, 'g');
+  return text.replace(whole, () => mount.source);
 }

@@ -7,7 +7,7 @@ import { certificateProblemSource } from '../../src/handlers/certificates/proble
 import { failoverProblemSource } from '../../src/handlers/failover/readiness.ts';
 import { followProblemSource } from '../../src/handlers/follow/problems.ts';
 import { recordProblemSource } from '../../src/handlers/operations/disputes.ts';
-import { releaseWriteProblems } from '../../src/handlers/releases/writes/problems.ts';
+import { releaseWriteProblems } from '../../src/handlers/releases/writes/release-writes.ts';
 import { maintenanceProblemSource } from '../../src/handlers/routes/maintenance.ts';
 import { createProblemTimes } from '../../src/handlers/status/problem-times.ts';
 import { statusHandler } from '../../src/handlers/status/status.ts';

@@ -1,13 +1,24 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Command } from 'commander';
+import { z } from 'zod';
+import { loadCliEnvironment } from '../../config/cli-environment.ts';
 import type { DoctorReply__Output as DoctorReply } from '../../generated/covey/v1/DoctorReply.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { loadPeerAccess } from '../options.ts';
 import { formatTable } from '../output.ts';
-import { explainUnreachablePeer } from './start-failure.ts';
 
 // Must exceed the 8 s after which the peer times out a call to another node.
 const DOCTOR_TIMEOUT_MS = 20_000;
+
+/** The file that `src/peer/start-failure.ts` writes. */
+const startFailure = z.object({ at: z.string(), message: z.string(), hint: z.string() });
+
+const LOGS_HINT =
+  'Run `docker logs --tail 20 covey-peer` on the node. If the peer is stopped, run `docker start covey-peer`.';
 
 export function doctorCommand(): Command {
   return new Command('doctor')
@@ -50,4 +61,29 @@ function doctorText({ findings }: DoctorReply): string {
 
 function countText(number: number, noun: string): string {
   return number === 0 ? '' : `${number} ${noun}${number === 1 ? '' : 's'}`;
+}
+
+/**
+ * Returns the error to report for a failed call. If the peer on this machine is unreachable, the
+ * error includes the reason that the peer stored when it last failed to start.
+ */
+async function explainUnreachablePeer(command: Command, thrown: unknown): Promise<unknown> {
+  if (!(thrown instanceof CoveyError) || thrown.code !== 'unavailable') return thrown;
+  const { peers } = await loadPeerAccess(command);
+  if (!peers.every(({ host }) => host === '127.0.0.1' || host === 'localhost')) return thrown;
+  const failure = await readStartFailure();
+  // The connection error, with a hint about the peer's log.
+  if (failure === undefined)
+    return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: LOGS_HINT });
+  const message = `The peer on this node failed to start at ${failure.at}: ${failure.message}`;
+  return new CoveyError('unavailable', message, { cause: thrown, hint: failure.hint || LOGS_HINT });
+}
+
+async function readStartFailure() {
+  try {
+    const text = await readFile(join(loadCliEnvironment().stateDir, 'start-failure.json'), 'utf8');
+    return startFailure.parse(JSON.parse(text));
+  } catch {
+    return undefined; // missing or unreadable: the caller reports the connection error
+  }
 }

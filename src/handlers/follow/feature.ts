@@ -11,8 +11,7 @@ import { createFollowWatcher, type FollowWatcher } from './follow-watcher.ts';
 import { createGitWebhookHandler, type HandleGitWebhook } from './git-webhooks.ts';
 import { mergeRequestJobs } from './merge-request-jobs.ts';
 import { previewRemovalJobs } from './previews/preview-removal-jobs.ts';
-import { unconfinedPreviewProblems } from './previews/problems.ts';
-import { followProblemSource } from './problems.ts';
+import { followProblemSource, unconfinedPreviewProblems } from './problems.ts';
 import { FOLLOW_ACCESS_RULES } from './rules.ts';
 import { createCommitStatusSender } from './status-sender.ts';
 

@@ -1,8 +1,9 @@
 import { additionalNodes } from '../../app/definition/balanced.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
-import { type AppRecords, recordsOf } from '../../cluster/records.ts';
+import { type AppRecords, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, containerProblems, quorumProblems, serviceProblems } from '../../cluster/services.ts';
 import { STATUS_REASONS, statusProblem } from '../../cluster/status-reasons.ts';
 import { appIn } from '../../cluster/view.ts';
@@ -29,7 +30,6 @@ import { withoutExpectedProblems } from './planned-operations.ts';
 import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
 import { assessApps, type RiskDeps } from './risks.ts';
-import { splitHostProblems } from './split-hosts.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 
@@ -215,4 +215,26 @@ function quarantineProblems(nodes: readonly NodeStatus[]): Problem[] {
     }),
   );
   return [...rejected, ...invalid];
+}
+
+/** Returns a problem for each app that shares a host with an app on another node. */
+export function splitHostProblems(apps: readonly Pick<ExistingRecord, 'name' | 'record'>[]): Problem[] {
+  return findSharedHosts(apps).flatMap(([host, sharing]) =>
+    sharing.flatMap((app) => {
+      const others = sharing.filter((each) => isSplit(host, app, each));
+      const [other] = others;
+      if (other === undefined) return [];
+      const { master } = app.record;
+      const otherNodes = [...new Set(others.map(({ record }) => record.master))].join(', ');
+      return statusProblem('host-split', {
+        app: app.name,
+        node: master,
+        subject: host,
+        message:
+          `The host ${host} is split between nodes: ${app.name} runs on ${master}, and other apps run on ` +
+          `${otherNodes}. Only the apps of one node are reachable at that host.`,
+        fix: `Move all apps of ${host} to one node, for example with \`covey move ${app.name} --to ${other.record.master} --same-commit\`.`,
+      });
+    }),
+  );
 }

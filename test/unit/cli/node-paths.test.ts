@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withNodePaths } from '../../../src/cli/node-paths.ts';
+import { withNodePaths } from '../../../src/cli/output.ts';
 
 const mount = { source: '/srv/$& apps/shop (1)', target: '/work/shop (1)', machineId: '' };
 

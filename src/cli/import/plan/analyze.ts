@@ -1,13 +1,15 @@
 import { projectModelSchema } from '../../../app/settings/model.ts';
-import { appNameFrom } from '../../../app/settings/name.ts';
+import { appNameFrom, assertNewAppName } from '../../../app/settings/name.ts';
 import { defaultDriver } from '../../../config/schema.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import { assertLabelsSupported } from '../../../rpc/label-support.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
+import { listApps } from '../../names/resolve.ts';
 import { analyzeDirectory, type DirectoryAnalysis } from '../../up/analyze.ts';
 import { assertDeployable, findOwner } from '../../up/from-directory.ts';
 import { terminalPrompt } from '../../up/prompt.ts';
 import { type DirectoryToDeploy, readCoveyExtension } from '../../up/source.ts';
-import type { UpTarget } from '../../up/target.ts';
+import { candidateApps, type UpTarget } from '../../up/target.ts';
 import { type ImportContext, importSourceOf } from '../context.ts';
 import { currentContainersOf } from '../discover/project.ts';
 import { additionalDataPaths } from './data-map.ts';
@@ -20,7 +22,6 @@ import {
   volumesEmptiedInRehearsal,
 } from './rehearsal.ts';
 import { readRunningSettings } from './running-settings.ts';
-import { findImportTarget } from './target.ts';
 
 export interface AnalyzedImport {
   source: DirectoryToDeploy;
@@ -95,4 +96,38 @@ function importOnlyFlags(
     data: [...(flags.data ?? []), ...additionalDataPaths(input, services), ...emptied],
     unpublish: [...(flags.unpublish ?? []), ...closed],
   };
+}
+
+/**
+ * Returns the app to import into. It exists only if an import from the same source was interrupted.
+ * @throws CoveyError `conflict` if the name is taken, `invalid` if it is not valid
+ */
+async function findImportTarget(context: ImportContext, name: string): Promise<UpTarget> {
+  const { session, flags } = context;
+  const [app] = candidateApps(name, {}, await listApps(session));
+  if (app === undefined) {
+    assertNewAppName(name);
+    return { name };
+  }
+  if (app.name === name && app.importing === importSourceOf(context)) {
+    const stored = await session.connection.call(
+      clusterMethods.Settings,
+      { app: name },
+      { signal: session.signal },
+    );
+    return { name, existing: { app, stored } };
+  }
+  const destroy = `\`covey app destroy ${app.name}\``;
+  if (app.importing !== '')
+    throw new CoveyError(
+      'conflict',
+      `The name ${name} is taken by an unfinished import from ${app.importing}.`,
+      {
+        hint: `Choose another name with \`--name\`, or abandon that import with ${destroy}.`,
+      },
+    );
+  const earlier = flags.rehearse ? ` If it is an earlier rehearsal, remove it with ${destroy}.` : '';
+  throw new CoveyError('conflict', `The name ${name} is taken by the app ${app.name}.`, {
+    hint: `Choose another name with \`--name\`.${earlier}`,
+  });
 }

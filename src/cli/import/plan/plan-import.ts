@@ -1,10 +1,12 @@
 import { declaredSettings } from '../../../app/settings/extension.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
+import { originText, type UploadOrigin, uploadOriginSchema } from '../../../app/settings/upload-origin.ts';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { indentMessage } from '../../output.ts';
 import { type PlannedUp, printLocalWarnings, requestUpPlan } from '../../up/deploy.ts';
 import { pathChoicesOf } from '../../up/from-directory.ts';
+import { comparableRepository } from '../../up/origin/local-origin.ts';
 import { countText } from '../../up/summary-text.ts';
 import { placementRequestOf } from '../../up/target.ts';
 import { prepareUpload } from '../../up/upload/prepare-upload.ts';
@@ -19,7 +21,10 @@ import { type AnalyzedImport, analyzeImport } from './analyze.ts';
 import { type DataMap, type DataMapInput, mapData, otherWriterProblems } from './data-map.ts';
 import { describeDifferences } from './differences.ts';
 import { downloadSource } from './download.ts';
-import { readHostOrigin } from './host-origin.ts';
+
+/** Prints the remote, the path in the repository and the commit. Each is empty without git. */
+const READ_REPOSITORY = `for query in 'config --local --get remote.origin.url' 'rev-parse --show-prefix' 'rev-parse -q --verify HEAD'
+do printf '%s\\0' "$(git -C "$1" $query 2>/dev/null)"; done`;
 
 /**
  * An import whose source is uploaded. No app has changed, and no local file is needed any longer.
@@ -136,5 +141,22 @@ function completeDataMap(context: ImportContext, input: DataMapInput): DataMap {
   const title = `${countText(problems.length, 'problem')} with the data of ${importSourceOf(context)}:`;
   throw new CoveyError('refused', [title, ...problems.map(indentMessage)].join('\n'), {
     hint: 'The old app is still running. Run the command again with the flags that you choose.',
+  });
+}
+
+/** Describes the project's directory on the old host, so that `covey up` recognizes its clones. */
+async function readHostOrigin({
+  host,
+  project: { root },
+  session: { signal },
+}: ImportContext): Promise<UploadOrigin> {
+  const output = await host.run(['sh', '-c', READ_REPOSITORY, 'sh', root], { signal });
+  const [url = '', prefix = '', head = ''] = output.split('\0');
+  return uploadOriginSchema.parse({
+    host: originText(host.name),
+    directory: originText(root),
+    remote: originText(url && comparableRepository(url)),
+    prefix: originText(head && (prefix.replace(/\/$/, '') || '.')),
+    head: originText(head),
   });
 }

@@ -12,7 +12,14 @@ import type { DataCopier } from '../copy/data-copier.ts';
 import { sendImages } from '../copy/send-images.ts';
 import type { ImportPlan } from '../plan/plan-import.ts';
 import { byteSizeText, secondsText, withByteProgress } from './progress.ts';
-import { needsAnotherRound } from './rounds.ts';
+
+const MAX_ROUNDS = 10;
+
+/** After a round this short, another one would not reduce the downtime noticeably. */
+const SHORT_ROUND_MS = 1_000;
+
+/** A round that takes more than this share of the previous one is no longer shrinking. */
+const SHRINKING_SHARE = 0.7;
 
 /** Sends the images, and creates the stopped app with empty volumes. Returns the `Up` request. */
 export async function createImportedApp(
@@ -125,4 +132,16 @@ export async function startImportedApp(
     if (isRejection && result.plan === undefined) onRefused?.();
     throw thrown;
   }
+}
+
+/**
+ * Whether another round while the app runs would shorten the last one. A round copies the changes
+ * that were made during the previous round.
+ * @param durations the milliseconds of the finished rounds
+ */
+export function needsAnotherRound(durations: readonly number[]): boolean {
+  const [last, previous] = durations.toReversed();
+  if (last === undefined) return true;
+  if (last < SHORT_ROUND_MS || durations.length >= MAX_ROUNDS) return false;
+  return previous === undefined || last < previous * SHRINKING_SHARE;
 }

@@ -4,6 +4,7 @@ import type { Problem } from '../../../lib/problem.ts';
 import {
   commitOfLeaves,
   objectOf,
+  startObjectHash,
   type TreeLeaf,
   type UploadObject,
 } from '../../../workflows/git-objects.ts';
@@ -13,10 +14,9 @@ import { assertLinksStayInside } from './links.ts';
 import { manifestOf } from './manifest.ts';
 import { isOnWindowsDrive, ownersApplyIn } from './owners.ts';
 import { type ProjectNeeds, resolveProjectNeeds, type UploadPaths } from './project-needs.ts';
-import { type SourceEntry, sourceReadError } from './read-source.ts';
+import { readSourceFile, type SourceEntry, sourceChangedError, sourceReadError } from './read-source.ts';
 import { type SourceScan, scanSource } from './scan.ts';
 import { createUploadSelector, type LeftOutPaths } from './selection.ts';
-import { hashSourceFile } from './source-blob.ts';
 import { copiedEnvFileWarnings, uploadWarnings } from './upload-warnings.ts';
 
 /** The number of files that are read at the same time. */
@@ -103,4 +103,28 @@ async function leafOf(root: string, entry: SourceEntry, signal: AbortSignal): Pr
     mode: stats.mode & 0o100 ? '100755' : '100644',
     blob: await hashSourceFile(root, entry, signal),
   };
+}
+
+/** Returns the blob of a file. Reading the blob fails if the file has changed since. */
+async function hashSourceFile(root: string, entry: SourceEntry, signal: AbortSignal): Promise<UploadObject> {
+  const hash = startObjectHash('blob', entry.stats.size);
+  for await (const chunk of readSourceFile(root, entry)) {
+    signal.throwIfAborted();
+    hash.update(chunk);
+  }
+  const id = hash.digest('hex');
+  return {
+    id,
+    type: 'blob',
+    content: { path: entry.path, size: entry.stats.size, read: () => readUnchanged(root, entry, id) },
+  };
+}
+
+async function* readUnchanged(root: string, entry: SourceEntry, id: string): AsyncGenerator<Buffer> {
+  const hash = startObjectHash('blob', entry.stats.size);
+  for await (const chunk of readSourceFile(root, entry)) {
+    hash.update(chunk);
+    yield chunk;
+  }
+  if (hash.digest('hex') !== id) throw sourceChangedError(entry.path);
 }

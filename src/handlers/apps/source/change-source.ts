@@ -1,5 +1,9 @@
+import { parseRepositoryUrl } from '../../../access/repositories.ts';
 import { assertAllowedRepository } from '../../../access/rules.ts';
+import type { Follow } from '../../../app/follow.ts';
 import { identify } from '../../../app/identity.ts';
+import type { AppRecord } from '../../../app/record.ts';
+import { gitSourceOf } from '../../../app/settings/settings.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
 import { type AppRecords, findApp, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
@@ -9,7 +13,9 @@ import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { ChangeSourceRequest__Output as ChangeSourceRequest } from '../../../generated/covey/v1/ChangeSourceRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
-import { warningProgress } from '../../../lib/warnings.ts';
+import { redactUrl } from '../../../git/names.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { loadFollow } from '../../follow/index.ts';
 import { loadAppOwner } from '../../tenants/index.ts';
@@ -17,7 +23,6 @@ import { deployRelease } from '../deploy/deploy-release.ts';
 import { withRecordFields } from '../deploy/record-fields.ts';
 import type { DeployDeps } from '../deploy/stages.ts';
 import { type RequestedSource, requestedSource } from './requested-source.ts';
-import { sourceChangeWarnings } from './source-warnings.ts';
 
 /** Handles `ChangeSource`, which deploys an app from another source under the same name. */
 export function changeSourceHandler(deps: DeployDeps): StreamHandler<ChangeSourceRequest, Progress> {
@@ -99,4 +104,41 @@ async function resolveChange(
   const owner = await loadAppOwner(deps, existing, tenant, signal);
   if (owner && request.repo !== '') assertAllowedRepository(request, { tenant: owner, apps: [], found: [] });
   return requested;
+}
+
+type SourceFields = Pick<AppRecord, 'repo_url' | 'branch' | 'settings'>;
+
+/** Describes a change of source, and the settings of the former git server that need attention. */
+export function sourceChangeWarnings(
+  app: string,
+  { before, after, follow }: { before: SourceFields; after: SourceFields; follow: Follow | undefined },
+): Problem[] {
+  const [from, to] = [describeSource(before), describeSource(after)];
+  if (from === to) return [];
+  const warning = (message: string, fix?: string) =>
+    createWarning('source-changed', { message, ...(fix && { fix }) });
+  const [oldUrl, newUrl] = [before, after].map((each) => parseRepositoryUrl(gitSourceOf(each).repo));
+  const warnings = [warning(`The source of ${app} changes from ${from} to ${to}.`)];
+  if (follow?.webhook && gitSourceOf(before).repo !== gitSourceOf(after).repo)
+    warnings.push(
+      warning(
+        `The new repository may not have the webhook of ${app}. Without it, covey finds new commits only by polling.`,
+        `Add the same webhook there, or create a new one with \`covey app follow on ${app} --webhook\`.`,
+      ),
+    );
+  if (follow?.report && oldUrl?.host !== newUrl?.host)
+    warnings.push(
+      warning(
+        `Commit statuses are still sent to ${follow.report}.`,
+        `Run \`covey app follow on ${app} --report URL\`, and replace the secret git-server-token.`,
+      ),
+    );
+  return warnings;
+}
+
+function describeSource(record: SourceFields): string {
+  const { repo, branch } = gitSourceOf(record);
+  const { source, path } = record.settings ?? {};
+  const origin = source?.kind === 'upload' ? 'an uploaded directory' : `${redactUrl(repo)} (${branch})`;
+  return path ? `./${path} in ${origin}` : origin;
 }

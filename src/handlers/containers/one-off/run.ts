@@ -1,8 +1,12 @@
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
+import { projectModelSchema } from '../../../app/settings/model.ts';
+import { dependenciesOf } from '../../../app/settings/routes/services.ts';
+import { stoppedServicesOf } from '../../../app/stopped.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
+import { readPinnedModel } from '../../../docker/compose/release-files.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import type { ExecSession } from '../../../docker/exec.ts';
 import { startWhenThawed } from '../../../docker/exec-gate.ts';
@@ -10,6 +14,7 @@ import { recordAppCall } from '../../../engine/operations/call-history.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { resolveContainerNode } from '../app-containers.ts';
 import { forwardCommandInput } from '../command-input.ts';
@@ -17,7 +22,6 @@ import type { ActiveRuns } from './active-runs.ts';
 import { admitRun, assertLeaseHeld, type RunAdmissionDeps } from './admission.ts';
 import { type RunRequest, readRunStart } from './request.ts';
 import { provideServiceImage, type ServiceImage, type ServiceImageDeps } from './service-image.ts';
-import { stoppedDependenciesHint } from './stopped-dependencies.ts';
 import type { TemporaryContainer } from './temporary-containers.ts';
 
 /** Runs a command in a one-off container on the app's master, and adds it to the app's history. */
@@ -132,4 +136,24 @@ async function startOneOffContainer(
     signal.throwIfAborted();
     return engine.startAttached(name, { signal, tty, size: size ?? undefined });
   });
+}
+
+/**
+ * Returns advice for a failed command if its service depends on stopped ones, which `docker compose run`
+ * would have started. covey does not, because a user may have stopped a database to repair its files.
+ */
+async function stoppedDependenciesHint(
+  deployRoot: string,
+  { name, record }: ExistingRecord,
+  service: string,
+): Promise<string | undefined> {
+  if (!record.stopped) return undefined;
+  const model = projectModelSchema.parse(
+    (await readPinnedModel(deployDirectory(deployRoot, name, record))) ?? {},
+  );
+  const dependencies = dependenciesOf(model, service);
+  const stopped = stoppedServicesOf(record).filter((each) => dependencies.has(each));
+  if (stopped.length === 0) return undefined;
+  const command = ['covey', 'start', name, ...stopped].map(shellQuote).join(' ');
+  return `Service ${service} depends on stopped services. If the command needs them, run \`${command}\` first.`;
 }

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { firewallChecks } from '../../../../src/handlers/nodes/network/firewall-check.ts';
 import {
   createFirewallNeeds,
   publicAppPorts,
 } from '../../../../src/handlers/nodes/network/firewall-needs.ts';
+import { firewallChecks } from '../../../../src/handlers/nodes/network/node-network.ts';
 import { writeIfChanged } from '../../../../src/lib/files.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
 import { createCleanup } from '../../peer/support.ts';

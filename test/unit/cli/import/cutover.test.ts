@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type CutoverSteps, cutOver } from '../../../../src/cli/import/transfer/cutover.ts';
-import { needsAnotherRound } from '../../../../src/cli/import/transfer/rounds.ts';
-import { groupInStopOrder } from '../../../../src/cli/import/transfer/stop-order.ts';
+import { groupInStopOrder } from '../../../../src/cli/import/transfer/old-app.ts';
+import { needsAnotherRound } from '../../../../src/cli/import/transfer/transfer.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { hostContainer } from './host-fixtures.ts';
 

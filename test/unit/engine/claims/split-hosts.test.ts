@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MAINTENANCE_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { checkSplitHosts } from '../../../../src/engine/claims/split-hosts.ts';
-import { splitHostProblems } from '../../../../src/handlers/status/split-hosts.ts';
+import { splitHostProblems } from '../../../../src/handlers/status/status.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { aWarning } from '../../../support/warnings.ts';

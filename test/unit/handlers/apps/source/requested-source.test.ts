@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { findAddressedApp, findIdentity, identify } from '../../../../../src/app/identity.ts';
 import { recordSchema } from '../../../../../src/app/record.ts';
+import { sourceChangeWarnings } from '../../../../../src/handlers/apps/source/change-source.ts';
 import { requestedSource } from '../../../../../src/handlers/apps/source/requested-source.ts';
-import { sourceChangeWarnings } from '../../../../../src/handlers/apps/source/source-warnings.ts';
 
 const OLD = 'https://old.example.com/team/shop';
 const NEW = 'https://new.example.com/team/shop';

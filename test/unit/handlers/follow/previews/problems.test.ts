@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { recordSchema } from '../../../../../src/app/record.ts';
-import { unconfinedPreviewProblems } from '../../../../../src/handlers/follow/previews/problems.ts';
+import { unconfinedPreviewProblems } from '../../../../../src/handlers/follow/problems.ts';
 
 const source = { repo_url: 'https://git.example.com/shop', branch: 'main', master: 'n1' };
 const previewSettings = { of: 'shop', label: 'cart', hosts: {}, until: 0 };
