@@ -10,6 +10,10 @@ export interface Finding {
   found: string;
   /** The fix as complete sentences, with the exact command if there is one. Empty if `ok`. */
   hint: string;
+  /** The object that was found. It also distinguishes several findings of one check for an app. */
+  subject?: string;
+  /** The figures of the check `os updates`. */
+  osUpdates?: { securityUpdates: number; rebootRequired: boolean };
   /** The parts of this finding that each concern one app. Gossip sends these instead. */
   apps?: readonly AppFinding[];
 }
@@ -27,8 +31,6 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
     | 'bind-address-missing'
     | 'site-exposed'
     | 'service-name-ambiguous';
-  /** Distinguishes several findings of one check for the same app. */
-  subject?: string;
 }
 
 /** A read-only check of one aspect of a node. */

@@ -20,6 +20,7 @@ export const ERROR_REASONS = [
   'provider-elsewhere',
   'unprotected-writes',
   'data-risk',
+  'copy-incomplete',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

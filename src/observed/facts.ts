@@ -159,6 +159,7 @@ const findingFact = z.object({
   app: z.string().optional(),
   reason: z.string().optional(),
   subject: z.string().optional(),
+  osUpdates: z.object({ securityUpdates: z.number(), rebootRequired: z.boolean() }).optional(),
 });
 
 /** A site certificate that is missing (`expiresAt` is 0) or overdue for renewal. */

@@ -10,12 +10,6 @@ export const findOsUpdates = ({ nodes }: StatusReply, node: string): Finding | u
     .find(({ name }) => name === node)
     ?.findings.find(({ check, state }) => check === 'os updates' && state !== 'ok');
 
-/** Extracts the figures from that report. A unit test compares the patterns with the peer's text. */
-export const parseOsUpdates = (finding: Pick<Finding, 'found'> | undefined) => ({
-  securityUpdates: Number(finding?.found.match(/security updates: (\d+)/)?.[1] ?? 0),
-  needsReboot: finding?.found.includes('reboot required') ?? false,
-});
-
 export const nodeVersionOf = ({ version, commit }: Node): string =>
   commit ? `${version} (${commit})` : version;
 

@@ -5,17 +5,18 @@ import { t } from '../i18n.ts';
 import { Badge } from '../ui/badge.tsx';
 import { Command } from '../ui/code.tsx';
 import { Card } from '../ui/layout.tsx';
-import { clusterVersionsOf, findOsUpdates, parseOsUpdates } from './describe.ts';
+import { clusterVersionsOf, findOsUpdates } from './describe.ts';
 
 export function UpdateBadges({ node }: { node: string }) {
   const finding = findOsUpdates(useUi().cluster.status, node);
   if (!finding) return null;
-  const { securityUpdates, needsReboot } = parseOsUpdates(finding);
+  // An older peer sends no figures. `UpdatesCard` still shows its text.
+  const { securityUpdates = 0, rebootRequired = false } = finding.osUpdates ?? {};
   return (
     <>
       {securityUpdates > 0 && <Badge tone="warn">{formatCount(securityUpdates, 'security update')}</Badge>}
-      {needsReboot && <Badge tone="warn">{t('Reboot required')}</Badge>}
-      {securityUpdates === 0 && !needsReboot && <Badge tone="warn">{t('Updates unknown')}</Badge>}
+      {rebootRequired && <Badge tone="warn">{t('Reboot required')}</Badge>}
+      {securityUpdates === 0 && !rebootRequired && <Badge tone="warn">{t('Updates unknown')}</Badge>}
     </>
   );
 }

@@ -201,7 +201,7 @@ const WILDCARD_ADDRESSES = ['0.0.0.0', '::'];
  * Returns the published ports of each container. Ports that Docker chooses are omitted, because
  * they are always free.
  */
-function portsOf({ services }: ComposeConfig): PublishedPort[] {
+export function portsOf({ services }: ComposeConfig): PublishedPort[] {
   return Object.entries(services).flatMap(([service, definition]) => {
     if (['host', 'none'].includes(definition.network_mode ?? '')) return [];
     const declared = (definition.ports ?? []).flatMap(({ published, protocol, host_ip: address }) => {

@@ -1,4 +1,5 @@
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
+import { ForbiddenTargetError } from '../../render/caddyfile/target-checks.ts';
 import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
 import type { Release } from '../release.ts';
 
@@ -14,11 +15,10 @@ export function foreignUpstreams({
   const file = readCaddyfile(caddyfile);
   const own = new Set(Object.values(containers).map((name) => name.toLowerCase()));
   const faults = (isOwn: (host: string) => boolean) =>
-    validateCaddyfile(file, [], isOwn).map(({ message }) => message);
+    validateCaddyfile(file, [], isOwn).filter((fault) => fault instanceof ForbiddenTargetError);
   // The other rules for tenants, such as those about files, do not apply to previews.
-  const unrelated = new Set(faults(() => true));
-  const isSocket = (message: string) => /"unix(\+h2c)?\//.test(message);
+  const unrelated = new Set(faults(() => true).map(({ message }) => message));
   return faults((host) => own.has(host.replace(/\d+$/, '1')))
-    .filter((message) => !unrelated.has(message) || isSocket(message))
-    .map((message) => `CADDYFILE sends requests to ${/"(.*?)"/.exec(message)?.[1]}, outside the preview`);
+    .filter(({ message, target }) => !unrelated.has(message) || /^unix(\+h2c)?\//.test(target))
+    .map(({ target }) => `CADDYFILE sends requests to ${target}, outside the preview`);
 }

@@ -6,7 +6,12 @@ import {
   caddyfileProblems,
   caddyfileViolations,
 } from '../../render/caddyfile/problems.ts';
-import { haproxyViolations, mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
+import {
+  HaproxyFaultsError,
+  haproxyViolations,
+  mergeHaproxy,
+  parseHaproxy,
+} from '../../render/haproxy/definition.ts';
 import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import { withOwnContainers } from '../replace-upstreams.ts';
 import { isReachedByPort } from './balanced.ts';
@@ -84,8 +89,7 @@ export function collectFaults<T>(problems: string[], service: string, work: () =
     return work();
   } catch (thrown) {
     if (!(thrown instanceof CoveyError) || thrown.code !== 'invalid') throw thrown;
-    // A HAPROXY error lists all of its faults, one per line.
-    const faults = thrown.message.split(/\n(?=HAPROXY )/);
+    const faults = thrown instanceof HaproxyFaultsError ? thrown.faults : [thrown.message];
     problems.push(...faults.map((fault) => `service ${service}: ${fault}`));
     return undefined;
   }

@@ -1,7 +1,6 @@
 import { posix } from 'node:path';
-import { asCoveyError } from '../../lib/errors.ts';
 import type { PolicyViolation } from './violation.ts';
-import { parseYamlNodes, type YamlNode, type YamlPair, yamlPairsOf } from './yaml-nodes.ts';
+import { parseYamlNodes, YamlLineError, type YamlNode, type YamlPair, yamlPairsOf } from './yaml-nodes.ts';
 
 /** A checked-out repository, accessed by paths relative to its root. Only covey writes to it. */
 export interface CheckoutReader {
@@ -88,10 +87,8 @@ export async function scanComposeFiles(
     try {
       documents = parseYamlNodes(text);
     } catch (thrown) {
-      const { message, hint = '', code } = asCoveyError(thrown);
-      if (code !== 'invalid') throw thrown;
-      const [, line, what = message] = /^(\d+): (.*)$/s.exec(message) ?? [];
-      refusals.push({ file, line: Number(line), what, instead: hint });
+      if (!(thrown instanceof YamlLineError)) throw thrown;
+      refusals.push({ file, line: thrown.line, what: thrown.what, instead: thrown.hint ?? '' });
       continue;
     }
     if (!sources.some((source) => source.file === file)) sources.push({ file, documents });

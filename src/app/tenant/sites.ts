@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
+import { ForbiddenTargetError } from '../../render/caddyfile/target-checks.ts';
 import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
 import { parseHaproxy } from '../../render/haproxy/definition.ts';
 import { parseBindPorts } from '../../render/haproxy/line.ts';
@@ -94,11 +95,11 @@ function reachFaults(text: string, { project, upstreamServices }: PolicyScope): 
   const isOwn = (host: string) => host === '$container' || own.has(host.replace(/\d+$/, '1'));
   const generalFaults = new Set(validateCaddyfile(file, []).map(({ message }) => message));
   const faults = validateCaddyfile(file, [], isOwn).filter(({ message }) => !generalFaults.has(message));
-  return faults.map(({ message, hint = '' }) => {
-    const [, needle, why = ''] = /^CADDYFILE line \d+, column \d+: "(.*?)" (.*)$/s.exec(message) ?? [];
-    return needle === undefined
-      ? { what: message, instead: hint }
-      : { what: `${needle} ${why}`, instead: hint, needle };
+  return faults.map((fault) => {
+    const instead = fault.hint ?? '';
+    return fault instanceof ForbiddenTargetError
+      ? { what: `${fault.target} ${fault.why}`, instead, needle: fault.target }
+      : { what: fault.message, instead };
   });
 }
 

@@ -19,9 +19,21 @@ export interface YamlPair {
  */
 const TAGS = /^(!reset|!override|!!(str|int|float|bool|null|map|seq|merge))$/;
 
+/** The error for a line of a YAML file. Its message is `LINE: WHAT`. */
+export class YamlLineError extends CoveyError {
+  readonly line: number;
+  readonly what: string;
+
+  constructor(line: number, what: string, options: { cause?: unknown; hint: string }) {
+    super('invalid', `${line}: ${what}`, options);
+    this.line = line;
+    this.what = what;
+  }
+}
+
 /**
  * Parses all documents of a compose file. Anything that compose could read differently is an error.
- * @throws CoveyError `invalid`, with the line number and a hint
+ * @throws YamlLineError
  */
 export function parseYamlNodes(source: string): YamlNode[] {
   const lines = [0, ...[...source.matchAll(/\n/g)].map(({ index }) => index + 1)];
@@ -35,7 +47,7 @@ export function parseYamlNodes(source: string): YamlNode[] {
     return low;
   };
   const fail = (offset: number, what: string, hint: string) =>
-    new CoveyError('invalid', `${lineOf(offset)}: ${what}`, { hint });
+    new YamlLineError(lineOf(offset), what, { hint });
   // Compose treats these characters as line breaks, which end a comment. YAML 1.2 does not.
   const unsupported = /\r(?!\n)|[\u0085\u2028\u2029]|(?!^)\ufeff/.exec(source);
   if (unsupported)
@@ -50,10 +62,7 @@ export function parseYamlNodes(source: string): YamlNode[] {
   } catch (cause) {
     const message = (cause instanceof Error ? cause.message : String(cause)).split('\n', 1)[0];
     const line = /\((\d+):\d+\)/.exec(message ?? '')?.[1] ?? '1';
-    throw new CoveyError('invalid', `${line}: invalid YAML: ${message}`, {
-      cause,
-      hint: 'Correct the syntax.',
-    });
+    throw new YamlLineError(Number(line), `invalid YAML: ${message}`, { cause, hint: 'Correct the syntax.' });
   }
   const anchors = new Map<string, YamlNode>();
   const documents: YamlNode[] = [];

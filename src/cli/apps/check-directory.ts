@@ -1,4 +1,6 @@
 import { basename, resolve } from 'node:path';
+import { composeSchema } from '../../app/definition/compose.ts';
+import { isProxyPort, portsOf } from '../../app/definition/host-needs.ts';
 import { missingCaddyModulesOf } from '../../app/definition/proxy-routes.ts';
 import { identify, projectOf } from '../../app/identity.ts';
 import { declaredSettingKeys } from '../../app/settings/extension.ts';
@@ -13,7 +15,12 @@ import { defaultAppName, openSource, readCoveyExtension } from '../up/source.ts'
 import { checkUpload } from '../up/upload/check-upload.ts';
 import { uploadPathsOf } from '../up/upload-selection.ts';
 import { type CheckAsOptions, limitsFromCheckOptions } from './check-as-options.ts';
-import { checkProject, collectProblem, type ProjectCheckResult } from './check-project.ts';
+import {
+  type CheckedProject,
+  checkProject,
+  collectProblem,
+  type ProjectCheckResult,
+} from './check-project.ts';
 import { ignoredComposeInputs } from './ignored-files.ts';
 
 export interface CheckOptions extends CheckAsOptions, SettingsFlags {
@@ -25,12 +32,17 @@ export interface CheckOptions extends CheckAsOptions, SettingsFlags {
   yes?: boolean;
 }
 
+interface DirectoryCheckResult extends ProjectCheckResult {
+  /** Whether a project that was checked for the mode `deploy` has no routes written for covey. */
+  isOrdinary?: boolean;
+}
+
 /** Validates a directory for the command that the options or its compose file indicate. */
 export async function checkAppDirectory(
   argument: string | undefined,
   options: CheckOptions,
   signal: AbortSignal,
-): Promise<ProjectCheckResult> {
+): Promise<DirectoryCheckResult> {
   const dir = resolve(argument ?? '.');
   if (!(await isDirectory(dir))) {
     const hint =
@@ -49,7 +61,7 @@ async function checkForUp(
   argument: string | undefined,
   options: CheckOptions,
   signal: AbortSignal,
-): Promise<ProjectCheckResult> {
+): Promise<DirectoryCheckResult> {
   const source = await openSource(argument, options, signal);
   const problems: string[] = [];
   // The project is checked even if it needs another name.
@@ -78,7 +90,7 @@ async function checkForDeploy(
   dir: string,
   options: CheckOptions,
   signal: AbortSignal,
-): Promise<ProjectCheckResult> {
+): Promise<DirectoryCheckResult> {
   const { repo, branch, driver } = options;
   const problems: string[] = [];
   const identity =
@@ -91,7 +103,8 @@ async function checkForDeploy(
     { dir, project, driver, ignored, signal },
     { name: identity?.name, limits: options.as && limitsFromCheckOptions(options) },
   );
-  return { ...result, problems: [...problems, ...result.problems, ...caddyModuleProblems(config, options)] };
+  problems.push(...result.problems, ...caddyModuleProblems(config, options));
+  return { ...result, problems, isOrdinary: isOrdinaryProject({ result, config }) };
 }
 
 function caddyModuleProblems(config: unknown, { customCaddy }: CheckOptions): string[] {
@@ -99,16 +112,17 @@ function caddyModuleProblems(config: unknown, { customCaddy }: CheckOptions): st
   return customCaddy ? [] : missingCaddyModulesOf(config).map((problem) => `${problem} ${advice}`);
 }
 
-/** The problems with ports 80 and 443 and with variables, which `covey up` does not have. */
-const SOLVED_BY_UP = /reserved on every node|is missing a value|env file .* not found/;
+/** Compose's errors for missing variables, which `covey up` can provide. */
+const MISSING_VARIABLES = /is missing a value|env file .* not found/;
 
-/** Whether a project that was checked for `covey app deploy` has no routes written for covey. */
-export function isOrdinaryProject(result: ProjectCheckResult): boolean {
-  const { mode, release, problems, warningDetails, caddyfiles } = result;
-  if (mode === 'up' || caddyfiles.length > 0) return false;
+function isOrdinaryProject({ result, config }: CheckedProject): boolean {
+  const { release, problems, warningDetails, caddyfiles } = result;
+  if (caddyfiles.length > 0) return false;
   if (release !== undefined) return Object.keys(release.haproxy).length === 0;
+  const { data: model } = composeSchema.safeParse(config);
   return (
-    problems.some((problem) => SOLVED_BY_UP.test(problem)) ||
+    (model !== undefined && portsOf(model).some(isProxyPort)) ||
+    problems.some((problem) => MISSING_VARIABLES.test(problem)) ||
     warningDetails.some((warning) => hasReason(warning, 'file-not-deployed'))
   );
 }

@@ -57,14 +57,18 @@ export function checkCommand(): Command {
         const json = isJson(command);
         // Imported on demand: the app validator is as large as the rest of the CLI, and no other
         // command needs it.
-        const { checkAppDirectory, isOrdinaryProject } = await import('./check-directory.ts');
+        const { checkAppDirectory } = await import('./check-directory.ts');
         const { checkResultText, upAdviceText } = await import('./check-text.ts');
         try {
           await interruptible(async (signal) => {
-            const result = await checkAppDirectory(dir, withAllowedDomains(options), signal);
+            const { isOrdinary, ...result } = await checkAppDirectory(
+              dir,
+              withAllowedDomains(options),
+              signal,
+            );
             if (json) printJson(result);
             else print(checkResultText(result, options.showCaddyfile ?? false));
-            if (!json && !options.as && !options.repo && isOrdinaryProject(result))
+            if (!json && !options.as && !options.repo && isOrdinary)
               printVerbatim(`\n${upAdviceText(result.dir, process.cwd())}`);
             if (result.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
           });

@@ -23,8 +23,11 @@ const membersSchema = z.object({
   nodes: z.array(z.object({ name: z.string(), address: z.string(), state: z.string() })),
 });
 const doctorSchema = z.object({
-  findings: z.array(z.object({ check: z.string(), state: z.string(), found: z.string() })),
+  findings: z.array(
+    z.object({ check: z.string(), state: z.string(), found: z.string(), subject: z.string().optional() }),
+  ),
 });
+type DoctorFindings = z.output<typeof doctorSchema>['findings'];
 
 /**
  * Restricts Consul to the cluster's nodes and to clients that have the token. All nodes reach each
@@ -145,11 +148,18 @@ async function runDoctor(machine: SshMachine, signal: AbortSignal) {
  * Returns the failed Consul checks. Until all nodes are `ready`, a node in that state may only be
  * able to look up the leader, so its other checks are ignored.
  */
-const consulErrors = (findings: Awaited<ReturnType<typeof runDoctor>>, consulState: ConsulState): string[] =>
+const consulErrors = (findings: DoctorFindings, consulState: ConsulState): string[] =>
   findings
     .filter(({ check }) => (consulState === 'ready' ? check === 'consul' : check.startsWith('consul')))
     .filter(({ state }) => state === 'error')
     .map(({ check, found }) => `${check}: ${singleLine(found)}`);
+
+/** Returns the address of Consul's leader. The order of the restarts depends on it. */
+function leaderIn(findings: DoctorFindings): string | undefined {
+  const { subject, found = '' } = findings.find(({ check }) => check === 'consul') ?? {};
+  // Peers up to 0.3.0 name the leader only in the text.
+  return subject || /leader is ([\d.]+):/.exec(found)?.[1];
+}
 
 /**
  * Waits until a node's Consul is healthy again, and returns the leader's address. Only then may the
@@ -167,9 +177,8 @@ async function waitUntilConsulHealthy(
       signal.throwIfAborted();
       return [{ check: 'consul', state: 'error', found: asCoveyError(thrown).message }];
     });
-    const leader = findings.find(({ check }) => check === 'consul');
     const errors = consulErrors(findings, state);
-    if (errors.length === 0) return /leader is ([\d.]+):/.exec(leader?.found ?? '')?.[1];
+    if (errors.length === 0) return leaderIn(findings);
     if (performance.now() > deadline) {
       throw new CoveyError(
         'timeout',

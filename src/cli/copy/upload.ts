@@ -80,12 +80,11 @@ async function openSource(
 /** The master finishes a copy of which it has received everything, even without the client. */
 function explainInterruption(error: CoveyError, app: string, isComplete: boolean): CoveyError {
   if (!['cancelled', 'unavailable', 'timeout'].includes(error.code)) return error;
+  // The master has already reported the outcome.
+  if (error.reason === 'copy-incomplete') return error;
   const state = isComplete ? 'The copy may have been completed.' : 'No file was changed.';
   const hint = isComplete ? `Run \`covey app history ${app}\` to see the outcome.` : 'Run the command again.';
-  const message = error.message.endsWith('No file was changed.')
-    ? error.message
-    : joinSentences([error.message, state]);
-  return new CoveyError(error.code, message, {
+  return new CoveyError(error.code, joinSentences([error.message, state]), {
     cause: error,
     hint: isComplete ? hint : (error.hint ?? hint),
   });

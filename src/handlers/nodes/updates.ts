@@ -40,7 +40,7 @@ function describeUpdates({
         'Run `apt-get update` to find the cause.',
       ),
     );
-  return combineFindings(findings);
+  return { ...combineFindings(findings), osUpdates: { securityUpdates, rebootRequired } };
 }
 
 export const mixedVersionsSource: ProblemSource = ({ nodes }) => {

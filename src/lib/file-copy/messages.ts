@@ -54,5 +54,6 @@ export async function* messagesToTree(
   }
   throw new CoveyError('unavailable', 'The copy stopped before all files arrived. No file was changed.', {
     hint: 'Check the connection, and run the command again.',
+    reason: 'copy-incomplete',
   });
 }

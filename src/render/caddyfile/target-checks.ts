@@ -1,9 +1,24 @@
 import { posix } from 'node:path';
+import { CoveyError } from '../../lib/errors.ts';
 import { reservedPortOwner } from '../../lib/node-ports.ts';
 import { canonicalHost, isLocalOrMetadataHost } from '../hosts.ts';
 import { type Directive, type Word, withoutMatcher } from './ast.ts';
 import { caddyfileError } from './lexer.ts';
 import type { CaddyValidationContext } from './validation-context.ts';
+
+/** The error for a path, an address or a directive that an app may not use. */
+export class ForbiddenTargetError extends CoveyError {
+  /** The word as the CADDYFILE has it. */
+  readonly target: string;
+  /** The rest of a sentence about the target, such as "is a path on the node". */
+  readonly why: string;
+
+  constructor({ text, position }: Word, why: string, hint: string) {
+    super('invalid', caddyfileError(position, `"${text}" ${why}`).message, { hint });
+    this.target = text;
+    this.why = why;
+  }
+}
 
 /** Caddy's working directory, against which relative paths are resolved. */
 const WORKING_DIR = '/srv';
@@ -55,17 +70,12 @@ const isAllowedPath = (kind: keyof typeof allowedDirs, path: string): boolean =>
   /^[\p{L}\p{N} _.,:+=@~&()'!#%$/-]*$/u.test(path) &&
   allowedDirs[kind].test(posix.resolve(WORKING_DIR, path));
 
-function checkPath(
-  { text, position }: Word,
-  kind: keyof typeof hints,
-  context: CaddyValidationContext,
-): void {
-  if (context.isAllowedHost)
-    throw caddyfileError(position, `"${text}" is a path on the node`, OWN_FILES_HINT);
-  const paths = context.expand(text);
+function checkPath(word: Word, kind: keyof typeof hints, context: CaddyValidationContext): void {
+  if (context.isAllowedHost) throw new ForbiddenTargetError(word, 'is a path on the node', OWN_FILES_HINT);
+  const paths = context.expand(word.text);
   if (paths?.every((path) => isAllowedPath(kind, path))) return;
   const reason = paths ? 'is outside the allowed directories' : 'lets a client choose the path';
-  throw caddyfileError(position, `"${text}" ${reason}`, hints[kind]);
+  throw new ForbiddenTargetError(word, reason, hints[kind]);
 }
 
 type Check = (line: Directive, context: CaddyValidationContext) => void;
@@ -74,8 +84,8 @@ type Check = (line: Directive, context: CaddyValidationContext) => void;
  * Rejects file access for an app with restricted hosts. Even without a `root`, Caddy reads files
  * from its working directory.
  */
-export const checkFileAccess: Check = ({ name: { text, position } }, { isAllowedHost }) => {
-  if (isAllowedHost) throw caddyfileError(position, `"${text}" reads files on the node`, OWN_FILES_HINT);
+export const checkFileAccess: Check = ({ name }, { isAllowedHost }) => {
+  if (isAllowedHost) throw new ForbiddenTargetError(name, 'reads files on the node', OWN_FILES_HINT);
 };
 
 /** Checks `[matcher] DIRECTORY`. A single argument is the directory, not a matcher. */
@@ -104,7 +114,7 @@ export const checkClientCertificate: Check = (line, context) => {
   const [name, ...more] = line.args;
   if (name === undefined || more.length > 0) checkCertificateFiles(line, context);
   else if (!context.hosts.includes(name.text)) {
-    throw caddyfileError(name.position, `"${name.text}" is not a host of this CADDYFILE`, hints.certificates);
+    throw new ForbiddenTargetError(name, 'is not a host of this CADDYFILE', hints.certificates);
   }
 };
 
@@ -146,7 +156,8 @@ function isAllowedAddress(
   );
 }
 
-function checkHost({ text, position }: Word, form: RegExp, context: CaddyValidationContext): void {
+function checkHost(word: Word, form: RegExp, context: CaddyValidationContext): void {
+  const { text } = word;
   const expansions = context.expand(text);
   const isAllowed = (address: string) => {
     const [, socket] = SOCKET.exec(address) ?? [];
@@ -156,11 +167,11 @@ function checkHost({ text, position }: Word, form: RegExp, context: CaddyValidat
     return isAllowedAddress(address, form, context) || (address !== text && form.exec(address)?.[1] === '');
   };
   if (expansions?.every(isAllowed)) return;
-  if (context.isAllowedHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, OWN_CONTAINER_HINT);
+  if (context.isAllowedHost) throw new ForbiddenTargetError(word, FOREIGN, OWN_CONTAINER_HINT);
   const reason = expansions
     ? 'is not the address of a container or an external host'
     : 'lets a client choose the address';
-  throw caddyfileError(position, `"${text}" ${reason}`, UPSTREAM_HINT);
+  throw new ForbiddenTargetError(word, reason, UPSTREAM_HINT);
 }
 
 /** Checks a list of upstreams: `ADDRESS…`. */
@@ -183,15 +194,11 @@ export const checkLogReceiver: Check = ({ args }, context) => {
 
 /** Checks URLs that Caddy itself requests. Everything after the host and port is unrestricted. */
 export const checkFetchedUrls: Check = ({ args }, context) => {
-  for (const { text, position } of args) {
-    if (text === 'none') continue;
-    if (isAllowedAddress(text, HTTP_URL, context)) continue;
-    if (context.isAllowedHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, OWN_CONTAINER_HINT);
-    throw caddyfileError(
-      position,
-      `"${text}" is not the URL of a container or an external host`,
-      UPSTREAM_HINT,
-    );
+  for (const word of args) {
+    if (word.text === 'none') continue;
+    if (isAllowedAddress(word.text, HTTP_URL, context)) continue;
+    if (context.isAllowedHost) throw new ForbiddenTargetError(word, FOREIGN, OWN_CONTAINER_HINT);
+    throw new ForbiddenTargetError(word, 'is not the URL of a container or an external host', UPSTREAM_HINT);
   }
 };
 
@@ -199,11 +206,11 @@ export const checkFetchedUrls: Check = ({ args }, context) => {
  * Rejects custom resolvers for an app with restricted hosts. A DNS server other than Docker's could
  * resolve a container name to any address.
  */
-export const checkCustomResolvers: Check = ({ name: { text, position } }, { isAllowedHost }) => {
+export const checkCustomResolvers: Check = ({ name }, { isAllowedHost }) => {
   if (isAllowedHost)
-    throw caddyfileError(
-      position,
-      `"${text}" would let another DNS server resolve container names`,
+    throw new ForbiddenTargetError(
+      name,
+      'would let another DNS server resolve container names',
       OWN_CONTAINER_HINT,
     );
 };
@@ -212,11 +219,11 @@ export const checkCustomResolvers: Check = ({ name: { text, position } }, { isAl
  * Rejects a directive that exposes data about all sites and their containers, for an app with
  * restricted hosts.
  */
-export const checkMetricsAccess: Check = ({ name: { text, position } }, { isAllowedHost }) => {
+export const checkMetricsAccess: Check = ({ name }, { isAllowedHost }) => {
   if (isAllowedHost)
-    throw caddyfileError(
-      position,
-      `"${text}" exposes data about all apps`,
+    throw new ForbiddenTargetError(
+      name,
+      'exposes data about all apps',
       'Collect metrics in the app instead.',
     );
 };

@@ -87,7 +87,7 @@ export function parseHaproxy(source: string, { isOld }: ReleaseOptions = {}): Se
   const declared = readPart(parseYamlVariable('HAPROXY', source), 'app');
   if (isOld) return declared;
   const { part: normalized, faults } = validateHaproxyPart(declared, 'app', false);
-  if (faults.length > 0) throw invalid(faults);
+  if (faults.length > 0) throw new HaproxyFaultsError(faults);
   // Parse again, because removing quotes can reveal an error, such as a condition that is always
   // true.
   return readPart(normalized, 'app');
@@ -104,7 +104,7 @@ export function haproxyViolations(definition: HaproxyDefinition, owner: HaproxyO
 function readPart(value: unknown, owner: HaproxyOwner): ServiceHaproxy {
   const parsed = part.safeParse(value ?? {});
   if (!parsed.success) {
-    throw invalid(
+    throw new HaproxyFaultsError(
       parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`),
     );
   }
@@ -113,7 +113,7 @@ function readPart(value: unknown, owner: HaproxyOwner): ServiceHaproxy {
       faultsOfBackend(key, item, owner).map((fault) => `${key}.backends.${index}.${fault}`),
     ),
   );
-  if (faults.length > 0) throw invalid(faults);
+  if (faults.length > 0) throw new HaproxyFaultsError(faults);
   return JSON.parse(JSON.stringify(parsed.data)) as ServiceHaproxy;
 }
 
@@ -132,8 +132,15 @@ function faultsOfBackend(
   return faults;
 }
 
-function invalid(faults: readonly string[]): CoveyError {
-  return new CoveyError('invalid', faults.map((fault) => `HAPROXY ${fault}`).join('\n'));
+/** The error for an invalid HAPROXY. Its message lists all faults, one per line. */
+export class HaproxyFaultsError extends CoveyError {
+  readonly faults: readonly string[];
+
+  constructor(faults: readonly string[]) {
+    const lines = faults.map((fault) => `HAPROXY ${fault}`);
+    super('invalid', lines.join('\n'));
+    this.faults = lines;
+  }
 }
 
 /**
@@ -149,7 +156,7 @@ export function readHaproxy(value: unknown, owner: HaproxyOwner = 'app'): Haprox
       ct === undefined ? [`${key}.backends.${index}.ct: is required`] : [],
     ),
   );
-  if (faults.length > 0) throw invalid(faults);
+  if (faults.length > 0) throw new HaproxyFaultsError(faults);
   return definition;
 }
 
@@ -177,7 +184,7 @@ export function mergeHaproxy(
   }
   const definition = requireComplete(merged);
   const { faults } = isOld ? { faults: [] } : validateHaproxyPart(definition, 'app', true);
-  if (faults.length > 0) throw invalid(faults);
+  if (faults.length > 0) throw new HaproxyFaultsError(faults);
   return definition;
 }
 
@@ -191,7 +198,9 @@ function joinFrontends(
     return only === undefined ? {} : { frontend: only };
   }
   if (one.mode !== undefined && two.mode !== undefined && one.mode !== two.mode) {
-    throw invalid([`${key}.frontend.mode: one service sets ${one.mode} and another sets ${two.mode}`]);
+    throw new HaproxyFaultsError([
+      `${key}.frontend.mode: one service sets ${one.mode} and another sets ${two.mode}`,
+    ]);
   }
   const mode = one.mode ?? two.mode;
   const options = unique([...(one.options ?? []), ...(two.options ?? [])]);
@@ -216,8 +225,9 @@ function requireComplete(merged: ServiceHaproxy): HaproxyDefinition {
       continue;
     }
     const { mode, bind: binds, options } = partial ?? {};
-    if (mode === undefined) throw invalid([`${key}.frontend.mode: is required (tcp or http)`]);
-    if (binds === undefined) throw invalid([`${key}.frontend.bind: is required, for example ["*:2222"]`]);
+    if (mode === undefined) throw new HaproxyFaultsError([`${key}.frontend.mode: is required (tcp or http)`]);
+    if (binds === undefined)
+      throw new HaproxyFaultsError([`${key}.frontend.bind: is required, for example ["*:2222"]`]);
     definition[key] = {
       frontend: { mode, bind: binds, ...(options === undefined ? {} : { options }) },
       backends,

@@ -54,7 +54,7 @@ describe('covey doctor', () => {
     ]);
     const json = await covey(['doctor', '--json', ...peerArgs(served)]);
     expect(json.exitCode).toBe(1);
-    const defaults = { app: '', reason: '', subject: '' };
+    const defaults = { app: '', reason: '', subject: '', osUpdates: null };
     expect(JSON.parse(json.stdout)).toEqual({ findings: findings.map((each) => ({ ...defaults, ...each })) });
     expect(requests).toEqual([
       { node: '', all: false },

@@ -95,6 +95,18 @@ it('moves all nodes through each state with one key, and resumes after a failure
   expect(await readLog()).toHaveLength(7);
 });
 
+it.each([
+  ['the subject', { subject: '10.0.0.2' }],
+  ['the text of a 0.3.0 peer', { found: 'the agent responds, the leader is 10.0.0.2:8300' }],
+])("restarts Consul's leader first if %s names it", async (_, leader) => {
+  await createMachines('a', 'b');
+  const doctor = JSON.stringify({ findings: [{ ...CONSUL_OK, ...leader }, CONSUL_OPEN] });
+  for (const name of ['a', 'b']) await writeFile(machinePath(name, 'doctor'), doctor);
+  await writeFile(machinePath('b', 'facts'), 'nodeAddress=10.0.0.2\n', { flag: 'a' });
+  await secureMachines('a', 'b');
+  expect((await readLog()).map((line) => line[0]).join('')).toBe('abbaba');
+});
+
 it("does not restart the next node's Consul until the previous one is healthy", async () => {
   await createMachines('a', 'b');
   const findings = [CONSUL_OPEN, { check: 'consul', state: 'error', found: 'no leader' }];

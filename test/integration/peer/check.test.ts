@@ -292,3 +292,16 @@ test('checks an app against the tenant rules and the limits given as flags', asy
     stderr: expect.stringContaining('`--ports` requires `--as tenant`'),
   });
 });
+
+test.each([
+  ['port-80', ['80:80'], true],
+  ['port-twice', ['2222:22', '2222:23'], false],
+])(
+  'for the rejected project %s with the ports %j, suggests `covey up`: %s',
+  async (name, ports, suggests) => {
+    const compose = JSON.stringify({ services: { web: { image: 'nginx', ports } } });
+    const { exitCode, stdout } = await check([await createApp(name, { 'compose.yaml': compose })]);
+    expect(exitCode).toBe(1);
+    expect(stdout.includes('--domain app.example.com')).toBe(suggests);
+  },
+);

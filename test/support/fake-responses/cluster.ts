@@ -38,6 +38,7 @@ function addNodeResponses({ responses, apps }: FakeCluster): void {
     check: 'os updates',
     state: 'warning',
     found: 'pending security updates: 3; reboot required',
+    osUpdates: { securityUpdates: 3, rebootRequired: true },
     hint: 'Run `covey cluster reboot --update` on your own machine.',
   };
   const { Status } = responses;

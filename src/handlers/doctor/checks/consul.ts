@@ -40,8 +40,11 @@ export function consulChecks(source: ConsulSource): Check[] {
 }
 
 export function checkConsulLeader(leader: string | undefined): Finding {
-  // `covey cluster secure` parses "leader is ADDRESS:PORT".
-  if (leader !== undefined) return okFinding(`the agent responds, the leader is ${leader}`);
+  if (leader !== undefined) {
+    // The CLI of 0.3.0 reads "leader is ADDRESS:PORT" instead of the subject.
+    const found = `the agent responds, the leader is ${leader}`;
+    return { ...okFinding(found), subject: leader.replace(/:\d+$/, '') };
+  }
   return errorFinding(
     'Consul has no leader, so nothing can be deployed or changed',
     'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +

@@ -9,7 +9,7 @@ import {
 
 describe('the Consul checks', () => {
   it('report an error if there is no leader', () => {
-    expect(checkConsulLeader('10.0.0.1:8300')).toMatchObject({ state: 'ok' });
+    expect(checkConsulLeader('10.0.0.1:8300')).toMatchObject({ state: 'ok', subject: '10.0.0.1' });
     expect(checkConsulLeader(undefined)).toMatchObject({
       state: 'error',
       hint: expect.stringContaining('majority'),
