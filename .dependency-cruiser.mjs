@@ -101,6 +101,9 @@ const pure = biome.overrides
 /** The packages that pure modules may import. biome.json limits node:net to `isIP`. */
 const purePackages = ['^node_modules/(zod|js-yaml|bcryptjs|diff|croner)/', '^(crypto|net|path|url|util)$'];
 
+/** The pure modules that `web` may import. */
+const browserSafe = ['lib/bytes', 'lib/errors'].map((name) => `^src/${name}[.]ts$`);
+
 const importsDownwards = (name, from, allowed) => ({
   name: `${name}-imports-downwards`,
   comment: 'Move the code to a layer that both sides may import, or pass it in.',
@@ -177,10 +180,16 @@ const forbidden = [
   },
   { name: 'src-imports-no-tooling', from: { path: '^src/' }, to: { path: '^(lab|bench|docs|test)/' } },
   {
-    name: 'web-imports-only-types',
-    comment: 'Browser code may use only the types of the responses.',
+    name: 'web-imports-only-browser-safe-modules',
+    comment: 'Move the code to a pure module that needs no package, and add that to `browserSafe`.',
     from: { path: '^web/' },
-    to: { path: '^(src|lab|bench|docs|test)/', ...exceptTypes },
+    to: { path: '^(src|lab|bench|docs|test)/', pathNot: browserSafe, ...exceptTypes },
+  },
+  {
+    name: 'browser-safe-stays-browser-safe',
+    comment: 'A browser has no Node.js modules, and a package would enlarge the bundle.',
+    from: { path: browserSafe },
+    to: { pathNot: browserSafe, ...exceptTypes },
   },
   { name: 'lab-imports-no-tests', from: { path: '^lab/' }, to: { path: '^(bench|docs|test)/' } },
   {

@@ -1,3 +1,4 @@
+import { scaleSize } from '../src/lib/bytes.ts';
 import { locale, t, translateTerm } from './i18n.ts';
 
 const numberFormat = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
@@ -9,12 +10,13 @@ const plural = new Intl.PluralRules(locale);
 export const formatCount = (count: number, one: string, other = `${one}s`): string =>
   `${formatNumber(count)} ${translateTerm(plural.select(count) === 'one' ? one : other)}`;
 
-const UNITS = [t('B'), t('KB'), t('MB'), t('GB'), t('TB')];
+const SIZE_UNITS = [t('B'), t('KiB'), t('MiB'), t('GiB'), t('TiB'), t('PiB')];
+const sizeFormat = new Intl.NumberFormat(locale, { useGrouping: false });
 
+/** Formats a size as the CLI does, in the user's language. */
 export function formatSize(bytes: number): string {
-  const power = bytes < 1 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log2(bytes) / 10));
-  const value = bytes / 1024 ** power;
-  return `${formatNumber(value < 10 && power > 0 ? value : Math.round(value))} ${UNITS[power]}`;
+  const { count, power } = scaleSize(bytes);
+  return `${sizeFormat.format(count)} ${SIZE_UNITS[power]}`;
 }
 
 const TIME_UNITS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = [

@@ -1,5 +1,6 @@
 import { projectOf } from '../../src/app/identity.ts';
 import type { AppRisk__Output as AppRisk } from '../../src/generated/covey/v1/AppRisk.ts';
+import { formatSize, SIZE_UNITS } from '../../src/lib/bytes.ts';
 import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
 import { expectNotes, type GuestBook, postNote } from './deploys.ts';
@@ -31,9 +32,10 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
     );
     const longestWaitSeconds = await stopMeasuring();
     expect(exitCode === 0, 'the move to succeed');
-    const sent = [...output.matchAll(/running: (?:round \d+, )?([\d.]+) MB sent$/gm)];
-    const totalMegabytes = sent.reduce((sum, [, megabytes]) => sum + Number(megabytes), 0);
-    return `Transferred ${totalMegabytes.toFixed(1)} MB. A client of node3 waited at most ${longestWaitSeconds.toFixed(1)} s.`;
+    const sent = [...output.matchAll(/running: (?:round \d+, )?([\d.]+) (\w+) sent$/gm)];
+    const sizes = sent.map(([, count, unit = '']) => Number(count) * 1024 ** SIZE_UNITS.indexOf(unit));
+    const totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    return `Transferred ${formatSize(totalBytes)}. A client of node3 waited at most ${longestWaitSeconds.toFixed(1)} s.`;
   });
 
   await runStep('Read the note through node3', async () => {

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { formatSize } from '../access/sizes.ts';
 import type { Expected__Output as Expected } from '../generated/covey/v1/Expected.ts';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { ServiceChange__Output as ServiceChange } from '../generated/covey/v1/ServiceChange.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import { formatSize } from '../lib/bytes.ts';
 import { formatElapsed } from '../lib/durations.ts';
 import { waitText } from '../lib/wait-text.ts';
 import { readWarnings } from '../lib/warnings.ts';
@@ -76,7 +76,7 @@ function stepListLines({ steps }: Plan): string[] {
 
 /** Returns the estimates for a move's transfer size and hold time, if there are any. */
 function expectedText({ bytes, holdMs }: Expected): string[] {
-  const sent = bytes < 0 ? [] : [`about ${(bytes / 1_000_000).toFixed(1)} MB to transfer`];
+  const sent = bytes < 0 ? [] : [`about ${formatSize(bytes)} to transfer`];
   const held =
     holdMs < 0
       ? []

@@ -1,5 +1,6 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { formatSize } from '../lib/bytes.ts';
 import {
   type CommandOptions,
   type CommandResult,
@@ -272,7 +273,7 @@ const packOf = (
 const tooLarge = (maxBytes: number) =>
   new CoveyError(
     'refused',
-    `The pushed branch and its history exceed the limit of ${maxBytes / 1_000_000} MB.`,
+    `The pushed branch and its history exceed the limit of ${formatSize(maxBytes)}.`,
     {
       hint: 'Store large files in a volume, or deploy from a git server with `covey app deploy URL BRANCH`.',
     },

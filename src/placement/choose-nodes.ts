@@ -1,5 +1,5 @@
-import { formatSize } from '../access/sizes.ts';
 import type { AppRecord } from '../app/record.ts';
+import { formatSize } from '../lib/bytes.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
@@ -140,12 +140,9 @@ function chooseBest(
   return { reason: reasons || 'the cluster has no other node' };
 }
 
-const sizeText = (bytes: number): string =>
-  bytes < 1024 ? `${Math.max(0, bytes)} bytes` : formatSize(bytes);
-
 /** The reasons for a tenant's app reach that tenant, who may not see the load of a node. */
 const shortageText = (freeBytes: number, owner: string): string =>
-  owner ? 'too little' : `only ${sizeText(freeBytes)} of`;
+  owner ? 'too little' : `only ${formatSize(freeBytes)} of`;
 
 /** Returns why covey does not store the app's data on the node, or undefined if it may. */
 function replicaObstacle(
@@ -157,7 +154,7 @@ function replicaObstacle(
   if (exclusion !== undefined) return exclusion;
   if (cordon) return `is ${cordon}`;
   if (freeDiskBytes >= dataBytes + MIN_FREE_DISK_BYTES) return undefined;
-  const data = dataBytes > 0 ? ` for ${sizeText(dataBytes)} of data` : '';
+  const data = dataBytes > 0 ? ` for ${formatSize(dataBytes)} of data` : '';
   return `has ${shortageText(freeDiskBytes, owner)} free disk space${data}`;
 }
 
@@ -165,7 +162,7 @@ function replicaObstacle(
 export function masterObstacle(node: NodeCandidate, needs: AppNeeds): string | undefined {
   const obstacle = replicaObstacle(node, needs);
   if (obstacle !== undefined || needs.memoryBytes <= Math.max(0, node.freeMemoryBytes)) return obstacle;
-  return `has ${shortageText(node.freeMemoryBytes, needs.owner)} free memory for an app that uses ${sizeText(needs.memoryBytes)}`;
+  return `has ${shortageText(node.freeMemoryBytes, needs.owner)} free memory for an app that uses ${formatSize(needs.memoryBytes)}`;
 }
 
 /** Returns the rules for the node that shares an app with `other`. An empty name imposes none. */

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { namedAppSource } from '../app/identity.ts';
 import { parseCoveyExtension } from '../app/settings/extension.ts';
 import { appNameFrom } from '../app/settings/name.ts';
+import { formatSize } from '../lib/bytes.ts';
 import { CoveyError, unlessInvalid } from '../lib/errors.ts';
 import { isJsonObject } from '../lib/json.ts';
 import { commitOfLeaves, objectOf } from './git-objects.ts';
@@ -66,7 +67,7 @@ const firstValidName = (texts: readonly unknown[]): string =>
 /** Rejects a file that cannot be a complete project. The master validates everything else. */
 function readComposeFile(text: string): Record<string, unknown> {
   if (Buffer.byteLength(text) > MAX_COMPOSE_BYTES)
-    throw needsDirectory(`The compose file is larger than ${MAX_COMPOSE_BYTES / 1024} KiB.`);
+    throw needsDirectory(`The compose file is larger than ${formatSize(MAX_COMPOSE_BYTES)}.`);
   const project = parseYaml(text);
   if (!isJsonObject(project) || !isJsonObject(project.services))
     throw new CoveyError('invalid', 'The compose file has no services.', {

@@ -24,7 +24,7 @@ describe('a drill over HTTP and HTTPS through every node', () => {
 it('the plan of a move estimates the transfer size and the hold time from the last move', async () => {
   const { stdout } = await covey('node3', 'move', app.name, '--to', 'node2', '--plan');
   expect(stdout).toMatch(
-    /^Expected: about \d+\.\d MB to transfer; requests held for about \d+ s, as measured last time$/m,
+    /^Expected: about [\d.]+ (B|KiB|MiB) to transfer; requests held for about \d+ s, as measured last time$/m,
   );
 });
 

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SIZE_UNITS } from '../../src/lib/bytes.ts';
 import {
   composeFile,
   covey,
@@ -106,9 +107,11 @@ describe('a volume with the label covey.replicate', () => {
 
   it('is transferred incrementally in a move, and then replicated in the other direction', async () => {
     const { stdout } = await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--json');
-    const sent = [...stdout.matchAll(/([\d.]+) MB sent/g)].map(([, megabytes]) => Number(megabytes));
+    const sent = [...stdout.matchAll(/([\d.]+) (\w+) sent/g)].map(
+      ([, count, unit = '']) => Number(count) * 1024 ** SIZE_UNITS.indexOf(unit),
+    );
     expect(sent.length).toBeGreaterThan(0);
-    expect(Math.max(...sent)).toBeLessThan(DATA_MB / 10);
+    expect(Math.max(...sent)).toBeLessThan((DATA_MB * 1_000_000) / 10);
     await postNote('node3', 'three');
     await eventually(
       () => notesOn('node1'),

@@ -73,7 +73,7 @@ function Changes({
         </Alert>
       )}
       {files}
-      {truncated && <Alert tone="neutral" title={t('Only the first 256 KB of the changes are shown.')} />}
+      {truncated && <Alert tone="neutral" title={t('Only the first 256 KiB of the changes are shown.')} />}
     </>
   );
 }

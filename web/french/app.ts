@@ -47,8 +47,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   'This is the oldest retained release': 'C’est la plus ancienne version conservée',
   'The code and the settings are unchanged': 'Le code et les paramètres sont inchangés',
   'Cannot compare the code.': 'Impossible de comparer le code.',
-  'Only the first 256 KB of the changes are shown.':
-    'Seuls les 256 premiers Ko des modifications sont affichés.',
+  'Only the first 256 KiB of the changes are shown.':
+    'Seuls les 256 premiers Kio des modifications sont affichés.',
   'Changed settings': 'Paramètres modifiés',
   Setting: 'Paramètre',
   Difference: 'Différence',

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** A variable of an app with its value. Values exist only in memory and in encrypted form. */
@@ -117,7 +118,7 @@ function toVariable({ name, value }: NamedValue, file: string): AppVariable {
   const text = bytes.toString();
   const hint = 'Store it with `covey secret set APP NAME`, and mount the secret as a file.';
   if (bytes.length > MAX_VALUE_BYTES) {
-    const message = `The value of ${name}${origin} is larger than ${MAX_VALUE_BYTES / 1024} KiB.`;
+    const message = `The value of ${name}${origin} is larger than ${formatSize(MAX_VALUE_BYTES)}.`;
     throw new CoveyError('invalid', message, { hint });
   }
   if (text.includes('\0') || !Buffer.from(text).equals(bytes)) {
@@ -144,7 +145,7 @@ function assertWithinLimits(variables: readonly AppVariable[]): void {
   if (variables.length > MAX_VARIABLES)
     throw refuse(`The app would have ${variables.length} variables, and the limit is ${MAX_VARIABLES}.`);
   if (bytesOf(variables.map(({ name, file }) => ({ name, file }))) > MAX_NAME_LIST_BYTES)
-    throw refuse(`The list of the app's variable names would exceed ${MAX_NAME_LIST_BYTES / 1024} KiB.`);
+    throw refuse(`The list of the app's variable names would exceed ${formatSize(MAX_NAME_LIST_BYTES)}.`);
   if (bytesOf(variables) > MAX_TOTAL_BYTES)
-    throw refuse(`The app's variables would be larger than ${MAX_TOTAL_BYTES / 1024} KiB in total.`);
+    throw refuse(`The app's variables would be larger than ${formatSize(MAX_TOTAL_BYTES)} in total.`);
 }

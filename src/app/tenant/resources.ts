@@ -1,5 +1,6 @@
 import { SERVICE_DEFAULTS, type Tenant } from '../../access/people.ts';
 import { serviceLimitsOf } from '../../access/service-limits.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The maximum CPUs and memory (in bytes) that services may use. */
@@ -48,9 +49,12 @@ export function resourceTotalsAcrossNodes(
   };
 }
 
-const MIB = 1024 * 1024;
-
 const formatCpus = (cpus: number): string => `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`;
+
+function describeMemoryExcess(bytes: number, limitBytes: number): string {
+  const [used, limit] = [formatSize(bytes), formatSize(limitBytes)];
+  return `${used === limit ? 'more than ' : ''}${used} of memory (limit: ${limit})`;
+}
 
 /** Returns an error if the app and the tenant's other apps together exceed the tenant's limits. */
 export function quotaExceededError(
@@ -64,12 +68,12 @@ export function quotaExceededError(
       ? [`${formatCpus(cpus)} (limit: ${limits.cpus})`]
       : []),
     ...(limits.memory !== undefined && memory > limits.memory
-      ? [`${Math.ceil(memory / MIB)} MiB of memory (limit: ${Math.floor(limits.memory / MIB)} MiB)`]
+      ? [describeMemoryExcess(memory, limits.memory)]
       : []),
   ];
   if (faults.length === 0) return undefined;
   const message = `With this release, your apps would exceed your limits: they could use ${faults.join(' and ')}.`;
   return new CoveyError('denied', message, {
-    hint: `Set lower \`cpus\` and \`mem_limit\` values on the app's services. A service without them counts as ${formatCpus(SERVICE_DEFAULTS.cpus)} and ${SERVICE_DEFAULTS.memory / MIB} MiB. This app counts as ${formatCpus(own.cpus)} and ${Math.ceil(own.memory / MIB)} MiB.`,
+    hint: `Set lower \`cpus\` and \`mem_limit\` values on the app's services. A service without them counts as ${formatCpus(SERVICE_DEFAULTS.cpus)} and ${formatSize(SERVICE_DEFAULTS.memory)}. This app counts as ${formatCpus(own.cpus)} and ${formatSize(own.memory)}.`,
   });
 }

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { parseSize } from '../../access/sizes.ts';
+import { parseSize } from '../../lib/bytes.ts';
 
 /** Parses a size such as `4G` into bytes. */
 export function parseSizeOption(text: string): number {

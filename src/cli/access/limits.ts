@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { formatSize } from '../../access/sizes.ts';
 import type { Limits, Limits__Output as ReportedLimits } from '../../generated/covey/v1/Limits.ts';
 import type { TenantUse__Output as TenantUse } from '../../generated/covey/v1/TenantUse.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { collectRepeatedOption, parsePositiveIntegerOption } from '../options.ts';
 import { parseCpusOption, parsePortRangeOption, parseSizeOption } from './amounts.ts';
 

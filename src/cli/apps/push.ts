@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
 import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -108,7 +109,7 @@ function warnAboutUncommitted({ uncommitted }: LocalCheckout, session: CliSessio
 
 function printPushResult({ app, nodes, lacking, bytes }: PushResult, session: CliSession): void {
   if (session.json) printJson({ pushed: { app, nodes, lacking, bytes } });
-  else print(`Pushed ${(bytes / 1_000).toFixed(0)} kB. The commits are stored on ${nodes.join(', ')}.`);
+  else print(`Pushed ${formatSize(bytes)}. The commits are stored on ${nodes.join(', ')}.`);
   if (lacking.length > 0) warn(`${lacking.join(', ')} will fetch the commits later.`, session);
 }
 

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { formatSize } from '../../access/sizes.ts';
 import type { BackupsReply__Output as BackupsReply } from '../../generated/covey/v1/BackupsReply.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appsInBackups } from '../names/resolve.ts';

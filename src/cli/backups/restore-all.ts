@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import { formatSize } from '../../access/sizes.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { Backup__Output as Backup } from '../../generated/covey/v1/Backup.ts';
 import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';

@@ -1,5 +1,6 @@
 // Inspects and checks the machines of `covey cluster init`, `add` and `upgrade MACHINE`. Changes nothing.
-import { parseSize } from '../../access/sizes.ts';
+
+import { parseSize } from '../../lib/bytes.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { parseSize } from '../../access/sizes.ts';
-import { formatGib } from '../../lib/bytes.ts';
+import { formatSize, parseSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import { isJson } from '../options.ts';
@@ -34,8 +33,8 @@ export function growCommand(): Command {
     .action(async (target: string, options: GrowOptions, command: Command) => {
       const { before, after, notes } = await interruptible((signal) => growStore(target, options, signal));
       if (isJson(command)) return printJson({ machine: target, before, after, notes });
-      const change = after > before ? `grew from ${formatGib(before)} GiB to` : 'already has';
-      print(`The volume store on ${target} ${change} ${formatGib(after)} GiB.`);
+      const change = after > before ? `grew from ${formatSize(before)} to` : 'already has';
+      print(`The volume store on ${target} ${change} ${formatSize(after)}.`);
       for (const note of notes) print(sanitizeLine(note));
     });
 }

@@ -1,4 +1,4 @@
-import { formatGib, GIB } from '../../lib/bytes.ts';
+import { formatSize, GIB } from '../../lib/bytes.ts';
 import { nodePorts } from '../../lib/node-ports.ts';
 import type { MachineFacts } from './facts.ts';
 import { NOT_ROOT_PROBLEM } from './ssh.ts';
@@ -166,12 +166,12 @@ function diskProblems(
   return [
     free >= needed
       ? undefined
-      : `/var/lib has ${formatGib(free)} GiB free, but the node needs ${formatGib(needed)} GiB, including ${formatGib(forDocker)} GiB for images. ${fix}`,
+      : `/var/lib has ${formatSize(free)} free, but the node needs ${formatSize(needed)}, including ${formatSize(forDocker)} for images. ${fix}`,
     ...imageDisks
       .filter((disk) => disk.free < forDocker)
       .map(
         (disk) =>
-          `${disk.path} has ${formatGib(disk.free)} GiB free, but the node needs ${formatGib(forDocker)} GiB for images. Free up space on that disk, or enlarge it.`,
+          `${disk.path} has ${formatSize(disk.free)} free, but the node needs ${formatSize(forDocker)} for images. Free up space on that disk, or enlarge it.`,
       ),
   ];
 }

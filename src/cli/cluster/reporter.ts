@@ -1,3 +1,4 @@
+import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import type { MachineFacts } from './facts.ts';
@@ -47,9 +48,8 @@ export function createSetupReporter(json: boolean, node?: string): SetupReporter
         return;
       }
       const warning = isNode ? undefined : publicAddressWarning(address);
-      const gib = (free / 1024 ** 3).toFixed(1);
       const already = isNode ? ', already a node' : '';
-      print(`${name} (${address}): ${sanitizeLine(title)}, ${arch}, ${gib} GiB free${already}`);
+      print(`${name} (${address}): ${sanitizeLine(title)}, ${arch}, ${formatSize(free)} free${already}`);
       if (publicAddress !== undefined) print(`  public address: ${publicAddress}`);
       if (warning !== undefined) print(`  warning: ${warning}`);
       for (const each of warnings) print(`  warning: ${sanitizeLine(each)}`);

@@ -1,5 +1,5 @@
-import { formatSize } from '../../access/sizes.ts';
 import { isPlainTerminal } from '../../config/cli-environment.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import type { TreeItem } from '../../lib/file-copy/entries.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { pastableCommand } from '../suggestions.ts';
@@ -97,9 +97,8 @@ function copyProgressText(bytes: number, totalBytes: number, elapsedMs: number):
 const plural = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 function copySummaryText({ files, bytes, replaced, skipped }: CopySummary, destination: string): string {
-  const size = bytes < 1024 ? plural(bytes, 'byte') : formatSize(bytes);
   return [
-    `Copied ${plural(files, 'file')} (${size}) to ${sanitizeLine(destination)}.`,
+    `Copied ${plural(files, 'file')} (${formatSize(bytes)}) to ${sanitizeLine(destination)}.`,
     ...(replaced > 0 ? [`Replaced ${plural(replaced, 'file')}.`] : []),
     ...(skipped > 0 ? [`Skipped ${plural(skipped, 'file')}.`] : []),
   ].join(' ');

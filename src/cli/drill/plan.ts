@@ -1,7 +1,6 @@
+import { formatSize } from '../../lib/bytes.ts';
 import type { Drill, DrillPhase } from '../../workflows/drill-plan.ts';
 import { formatTable, sanitizeLine } from '../output.ts';
-
-const MB = 1_000_000;
 
 /** Formats the plan of a drill: the load, the nodes that it goes through, and the steps. */
 export function formatDrillPlan({ app, sites, rate, nodes, phases }: Drill): string {
@@ -24,7 +23,7 @@ export function formatDrillReport({ before, phases, all, nodes, failures }: Dril
       state === 'done'
         ? rowTitle(phase)
         : `${rowTitle(phase)} (${state === 'failed' ? 'failed' : 'not done'})`;
-    return [name, ...cells(phase), seconds(operationMs), `${(sentBytes / MB).toFixed(1)} MB`];
+    return [name, ...cells(phase), seconds(operationMs), formatSize(sentBytes)];
   });
   const byNode = nodes.map(({ node, requests, failed }) => [node, `${requests}`, `${failed}`]);
   const failureRows = failures.map(({ atMs, phase, node, way, problem }) => [

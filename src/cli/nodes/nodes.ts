@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeLoad__Output as NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
-import { GIB } from '../../lib/bytes.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { formatTable } from '../output.ts';
@@ -56,10 +56,10 @@ function versionText({ version, silent: isUnreachable }: Pick<Node, 'version' | 
 
 function loadCells(load: NodeLoad | null): string[] {
   if (!load) return ['-', '-', '-'];
-  const gib = (free: number, all: number) => `${(free / GIB).toFixed(1)} of ${(all / GIB).toFixed(1)} GiB`;
+  const freeOf = (free: number, all: number) => `${formatSize(free)} of ${formatSize(all)}`;
   return [
     `${load.load.toFixed(2)} of ${load.cpus}`,
-    gib(load.memoryAvailableBytes, load.memoryBytes),
-    gib(load.storeFreeBytes, load.storeBytes),
+    freeOf(load.memoryAvailableBytes, load.memoryBytes),
+    freeOf(load.storeFreeBytes, load.storeBytes),
   ];
 }

@@ -1,3 +1,4 @@
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { readHiddenInput } from '../hidden-input.ts';
 
@@ -32,7 +33,7 @@ export async function readPiped(signal: AbortSignal): Promise<Buffer> {
     chunks.push(Buffer.from(chunk));
     length += chunk.length;
     if (length > MAX_VALUE_BYTES)
-      throw new CoveyError('invalid', `The value is larger than ${MAX_VALUE_BYTES / 1024} KB.`, {
+      throw new CoveyError('invalid', `The value is larger than ${formatSize(MAX_VALUE_BYTES)}.`, {
         hint: 'Store larger data in a volume.',
       });
   }

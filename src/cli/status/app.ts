@@ -1,9 +1,9 @@
 import { Command } from 'commander';
-import { formatSize } from '../../access/sizes.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { AppReply__Output as AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { LockHolder__Output as LockHolder } from '../../generated/covey/v1/LockHolder.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';

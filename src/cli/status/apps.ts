@@ -1,9 +1,9 @@
 import { Command } from 'commander';
-import { formatSize } from '../../access/sizes.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { Member__Output as Member } from '../../generated/covey/v1/Member.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { formatDeployTime, formatTable, formatUtcTime } from '../output.ts';

@@ -1,7 +1,7 @@
-import { formatSize } from '../../access/sizes.ts';
 import type { AffectedApp__Output as AffectedApp } from '../../generated/covey/v1/AffectedApp.ts';
 import type { AppRisk__Output as AppRisk } from '../../generated/covey/v1/AppRisk.ts';
 import type { NodeLoss__Output as NodeLoss } from '../../generated/covey/v1/NodeLoss.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { formatTable, sanitizeLine } from '../output.ts';
 
 /** The number of apps that a table lists without `--all`. */

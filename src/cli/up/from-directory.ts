@@ -5,7 +5,7 @@ import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
-import { MEGABYTE } from '../../lib/bytes.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -189,12 +189,12 @@ async function uploadSource(
   const accepted = target.existing?.stored.acceptedUploadWarnings ?? [];
   printLocalWarnings(session, target.name, splitAcceptedWarnings(prepared.warnings, accepted).open);
   const { root, files, bytes } = prepared;
-  printNote(session, `Uploading ${sanitizeLine(root)} (${countText(files, 'file')}, ${sizeText(bytes)})`);
+  printNote(session, `Uploading ${sanitizeLine(root)} (${countText(files, 'file')}, ${formatSize(bytes)})`);
   const { commit, sentBytes } = await sendUpload(prepared, { app: target.name, ...placement }, session);
   if (session.json) printJson({ uploaded: { app: target.name, commit, files, bytes, sentBytes } });
   printNote(
     session,
-    sentBytes === 0 ? 'The cluster already has these files.' : `Sent ${sizeText(sentBytes)}.`,
+    sentBytes === 0 ? 'The cluster already has these files.' : `Sent ${formatSize(sentBytes)}.`,
   );
   return { upload: commit, acceptedUploadWarnings: acceptWarnings(prepared.warnings) };
 }
@@ -216,10 +216,6 @@ async function commitWithoutData(
   if (seeded.length === 0) return '';
   const selection = await uploadPathsOf(root, analysis, [...existing, ...seeded]);
   return (await prepareUpload(root, selection, signal)).commit;
-}
-
-function sizeText(bytes: number): string {
-  return bytes < MEGABYTE ? `${Math.ceil(bytes / 1_000)} kB` : `${(bytes / MEGABYTE).toFixed(1)} MB`;
 }
 
 /**

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { Command } from 'commander';
-import { formatSize } from '../../access/sizes.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
 import type { FilesRequest } from '../../generated/covey/v1/FilesRequest.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type AppLookup, appsInBackups, resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';

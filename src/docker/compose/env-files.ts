@@ -2,6 +2,7 @@ import { readFile, realpath, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { ignoreMissing } from '../../lib/files.ts';
 import type { DockerCall } from './settings/config-command.ts';
@@ -72,10 +73,10 @@ export async function readEnvFile(
   const stats = await stat(path).catch(ignoreMissing);
   if (stats === undefined || stats.isDirectory())
     throw new CoveyError('not-found', `There is no env file ${path}.`, { hint: 'Check the path.' });
-  if (stats.size > MAX_ENV_FILE_BYTES)
-    throw new CoveyError('invalid', `The env file ${path} is larger than ${MAX_ENV_FILE_BYTES / 1024} KiB.`, {
-      hint: 'Check the path.',
-    });
+  if (stats.size > MAX_ENV_FILE_BYTES) {
+    const message = `The env file ${path} is larger than ${formatSize(MAX_ENV_FILE_BYTES)}.`;
+    throw new CoveyError('invalid', message, { hint: 'Check the path.' });
+  }
   const text = await readFile(path, { encoding: 'utf8', signal });
   const values = await parseEnvText({ file: path, text }, new Map(), { env, signal });
   return [...values].map(([name, value]) => ({ name, value, file: '' }));

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { formatSize } from '../../lib/bytes.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isWorthAnotherRound } from '../planner/rounds.ts';
 import { snapshotResult } from '../results.ts';
@@ -87,7 +88,7 @@ export const sendStep = defineNodeStep({
       // In the last round of a move, each volume's fixed latency would add to the pause.
       await runInGroups(volumes, rounds === 1 && live.length > 0 ? PARALLEL_VOLUMES : 1, send);
       sent.push(bytes);
-      report(-1, `${(bytes / 1_000_000).toFixed(1)} MB sent`);
+      report(-1, `${formatSize(bytes)} sent`);
     } while (isWorthAnotherRound(sent, rounds));
     return { snapshots, bytes: sent.reduce((sum, bytes) => sum + bytes, 0) };
   },

@@ -1,4 +1,5 @@
 import type { RequestWait__Output as RequestWait } from '../../generated/covey/v1/RequestWait.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { stepKindOf } from '../actions/table.ts';
 import { type AppDelay, delayOf, NOTABLE_DELAY_MS } from '../delays.ts';
 import type { Plan, Step } from '../plan.ts';
@@ -88,7 +89,7 @@ function explainStep({ step: { action, title, node }, ms, result }: HeldStep): E
   if (bytes < LARGE_TRANSFER_BYTES) return plain;
   return {
     reason: 'transfer',
-    cause: `sending the last ${Math.round(bytes / 1_000_000)} MB of changes`,
+    cause: `sending the last ${formatSize(bytes)} of changes`,
     fix: 'Move the app when it writes less, or raise the setting `transfer.rate` if it limits the transfer.',
   };
 }

@@ -9,6 +9,7 @@ import { loadBaseDomain } from '../../cluster/base-domain.ts';
 import { CLUSTER_SETTING_KEYS, isSecretSetting, parseSettingKey } from '../../config/cluster-keys.ts';
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -164,7 +165,7 @@ async function validateChange({ set, unset }: SettingsChange, signal: AbortSigna
 const tooLargeError = (): CoveyError =>
   new CoveyError(
     'invalid',
-    `A cluster can have at most ${MAX_SETTINGS} settings, with ${MAX_DOCUMENT_BYTES / 1024} KB in total.`,
+    `A cluster can have at most ${MAX_SETTINGS} settings, with ${formatSize(MAX_DOCUMENT_BYTES)} in total.`,
     {
       hint: 'Remove unused settings with `covey cluster config remove KEY`.',
     },

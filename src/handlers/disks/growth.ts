@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { formatSize } from '../../access/sizes.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/durations.ts';
 import type { Logger } from '../../lib/logger.ts';

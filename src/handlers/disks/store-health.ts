@@ -1,5 +1,4 @@
-import { formatSize } from '../../access/sizes.ts';
-import { GIB } from '../../lib/bytes.ts';
+import { formatSize, GIB } from '../../lib/bytes.ts';
 import { errorFinding, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import type { BtrfsAllocation, BtrfsErrorCounts } from '../../volumes/filesystem-health.ts';
 

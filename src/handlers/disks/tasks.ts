@@ -1,9 +1,8 @@
 import { join } from 'node:path';
-import { formatSize, parseSize } from '../../access/sizes.ts';
 import type { Config } from '../../config/schema.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { GIB } from '../../lib/bytes.ts';
+import { formatSize, GIB, parseSize } from '../../lib/bytes.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/durations.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { logFailedWrite, type StateFile } from '../../lib/state-file.ts';

@@ -1,10 +1,10 @@
-import { formatSize } from '../../access/sizes.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { currentReportOf } from '../../cluster/node-reports.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';

@@ -13,6 +13,7 @@ import { gitSourceOf } from '../../app/settings/settings.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { assertBranch } from '../../git/names.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -225,7 +226,7 @@ export function createGitWebhookHandler({
   };
 }
 
-const TOO_LONG = [413, `The webhook body exceeds the limit of ${MAX_BODY_BYTES / 1024 ** 2} MiB.`] as const;
+const TOO_LONG = [413, `The webhook body exceeds the limit of ${formatSize(MAX_BODY_BYTES)}.`] as const;
 
 /** The headers in which git servers send a signature. GitLab sends the secret itself instead. */
 const SIGNATURE_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature'];

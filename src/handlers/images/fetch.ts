@@ -4,6 +4,7 @@ import { assertRetainedImageName } from '../../docker/images/image-name.ts';
 import type { ImageApi } from '../../docker/images/images.ts';
 import { listLocalLayers, UNCOMPRESSED_LAYER_TYPE } from '../../docker/images/stored-images.ts';
 import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
@@ -150,11 +151,10 @@ export function createImageFetcher({ engine, free, open, times }: ImageFetcherDe
   async function assertFreeSpace(bytes: number): Promise<void> {
     const freeBytes = await free();
     if (bytes <= freeBytes) return;
-    const inMegabytes = (count: number) => Math.ceil(count / 1_000_000);
     throw new CoveyError(
       'refused',
-      `Not enough space for the images: they need ${inMegabytes(bytes)} MB, ` +
-        `and Docker's disk has ${inMegabytes(freeBytes)} MB free.`,
+      `Not enough space for the images: they need ${formatSize(bytes)}, ` +
+        `and Docker's disk has ${formatSize(freeBytes)} free.`,
       {
         hint: 'Free up space on the receiving node. For example, `docker image prune` deletes dangling images.',
       },

@@ -5,7 +5,7 @@ import { extractTarStream } from '../../docker/archive.ts';
 import type { ReportStepProgress } from '../../engine/actions/action.ts';
 import type { CopyReleaseFromNode } from '../../engine/actions/fetch.ts';
 import type { ReleaseChunk__Output } from '../../generated/covey/v1/ReleaseChunk.ts';
-import { MEGABYTE } from '../../lib/bytes.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
@@ -46,7 +46,7 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
 /** The idle timeout of a transfer over gRPC. The sender only reads its own disk. */
 const IDLE_TIMEOUT_MS = 60_000;
 
-const REPORT_INTERVAL_BYTES = 10 * MEGABYTE;
+const REPORT_INTERVAL_BYTES = 10 * 1024 * 1024;
 
 /**
  * Returns a function that fetches a release over a raw stream. It falls back to gRPC without TLS,
@@ -143,6 +143,6 @@ async function* withProgress(
     yield data;
     if (received - reported < REPORT_INTERVAL_BYTES) continue;
     reported = received;
-    report(-1, `${(received / MEGABYTE).toFixed(0)} MB received`);
+    report(-1, `${formatSize(received)} received`);
   }
 }

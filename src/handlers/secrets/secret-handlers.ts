@@ -8,6 +8,7 @@ import {
   loadRecords,
 } from '../../cluster/records.ts';
 import { assertBranch, assertRepo } from '../../git/names.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
@@ -56,7 +57,7 @@ export function setSecretHandler(deps: SecretHandlerDeps): RpcHandlers['Cluster'
     if (value.length > MAX_SECRET_BYTES)
       throw new CoveyError(
         'invalid',
-        `The value of the secret ${name} is larger than ${MAX_SECRET_BYTES / 1024} KB.`,
+        `The value of the secret ${name} is larger than ${formatSize(MAX_SECRET_BYTES)}.`,
         {
           hint: 'Store larger data in a volume.',
         },

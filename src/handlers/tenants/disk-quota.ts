@@ -1,7 +1,7 @@
 import type { TenantLimits } from '../../access/people.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageRepository } from '../../docker/images/image-name.ts';
-import { formatGib } from '../../lib/bytes.ts';
+import { formatSize } from '../../lib/bytes.ts';
 import {
   type Check,
   combineFindings,
@@ -144,7 +144,7 @@ export function checkDiskQuota(tenant: string, { use, limits }: Measurement): Fi
     const limit = limits[kind];
     if (limit === undefined) return [];
     const subject = kind === 'disk' ? 'volumes and containers' : 'images';
-    const found = `the ${subject} of ${tenant} use ${formatGib(use[kind])} of ${formatGib(limit)} GiB on this node`;
+    const found = `the ${subject} of ${tenant} use ${formatSize(use[kind])} of ${formatSize(limit)} on this node`;
     if (use[kind] < limit * WARNING_FRACTION) return okFinding(found);
     const hint = `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set ${tenant} ${kind === 'images' ? '--images' : '--disk'} SIZE\`.`;
     return use[kind] > limit ? errorFinding(found, hint) : warningFinding(found, hint);

@@ -54,7 +54,7 @@ afterAll(async () => {
 it('a tenant copies in both directions, and the printed command restores the replaced file', async () => {
   await laptop.write('theme', { 'css/site.css': 'first\n' });
   const first = await runAs(TENANT, 'cp', 'theme', `${APP}:web:/uploads`);
-  expect(first.all).toBe(`Copied 1 file (6 bytes) to ${APP}:web:/uploads/theme.`);
+  expect(first.all).toBe(`Copied 1 file (6 B) to ${APP}:web:/uploads/theme.`);
 
   await laptop.write('theme', { 'css/site.css': 'second\n' });
   const second = await runAs(TENANT, 'cp', 'theme', `${APP}:/uploads`);

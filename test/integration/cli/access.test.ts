@@ -127,7 +127,7 @@ test('an admin creates, changes and blocks users', async () => {
   expect(await outputOf(['whoami'])).toBe('alice: admin');
   const created = await outputOf(['user', 'add', 'agency', ...tenant]);
   expect(created).toContain('agency: tenant\n  repositories  git.example.com/agency/*\n');
-  expect(created).toContain('memory        4G\n');
+  expect(created).toContain('memory        4 GiB\n');
   expect(await run(['user', 'add', 'agency', '--role', 'viewer'])).toMatchObject({ exitCode: 73 });
   const changed = await outputOf(['user', 'set', 'agency', '--memory', 'none', '--apps', '7']);
   expect(changed).toMatch(/apps +1 of 7\n(.*\n)+ +memory +no limit\n(.*\n)+ +ports +20000-20099\n/);

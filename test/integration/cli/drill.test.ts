@@ -43,7 +43,7 @@ describe('covey drill', () => {
     for (const request of requests) expect(request).toMatchObject({ sameCommit: true, fromReplica: false });
     expect(requests.map(({ wait }) => wait)).toEqual([false, true, true]);
     expect(stdout).toMatch(/\nshop: redeploying on node1\n(.*\n)*.*done, deploy id-1/);
-    expect(stdout).toMatch(/\nmove back to node1 +\d+ +0 +\d+ +\d+ ms +.* 1\.5 MB\nall /);
+    expect(stdout).toMatch(/\nmove back to node1 +\d+ +0 +\d+ +\d+ ms +.* 1\.4 MiB\nall /);
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
     for (const { requestCount } of nodes) expect(requestCount).toBeGreaterThan(40);
   });

@@ -57,7 +57,7 @@ async function sizesInMib(): Promise<{ file: number; store: number }> {
 test('grows and allocates a mounted store, preserves its data, and changes nothing when repeated', async () => {
   expect(await grow('--size', '1G')).toMatchObject({
     exitCode: 0,
-    stdout: 'The volume store on bench grew from 0.5 GiB to 1.0 GiB.',
+    stdout: 'The volume store on bench grew from 512 MiB to 1 GiB.',
   });
   expect(JSON.parse((await grow('--size', '1G', '--json')).stdout)).toMatchObject({
     before: 1024 * MIB,

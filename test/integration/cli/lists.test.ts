@@ -83,7 +83,7 @@ describe('list commands', () => {
     const served = await startFakePeer({ Nodes: async () => ({ nodes }) });
     expect((await covey(['nodes', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'NODE   ADDRESS   STATE   VERSION      MASTER OF  SLAVE OF  SERVICES OF  LOAD       MEMORY FREE     DISK FREE',
-      'node1  10.0.0.1  alive   1.2.3        2          1         3            0.50 of 2  3.0 of 4.0 GiB  12.3 of 50.0 GiB',
+      'node1  10.0.0.1  alive   1.2.3        2          1         3            0.50 of 2  3 GiB of 4 GiB  12.3 GiB of 50 GiB',
       'node2  10.0.0.2  failed  unreachable  0          0         0            -          -               -',
     ]);
   });

@@ -51,7 +51,7 @@ APP   MANUAL FAILOVER TO  DATA AT RISK  CAPACITY  REASON
 blog  -                   all           -         the app has no slave
 
 NODE  MEMORY NEEDED  MEMORY FREE  DISK NEEDED  DISK FREE
-n2    1G             4G           0            9G`,
+n2    1 GiB          4 GiB        0 B          9 GiB`,
   });
 });
 

@@ -129,7 +129,7 @@ it('states the limit and the largest paths of a directory that is too large', as
   await truncate(join(root, 'media/videos/a.mp4'), 40_000_000_000);
   await truncate(join(root, 'b.iso'), 2_000_000);
   await expect(prepare()).rejects.toThrow(
-    'the limit is 500 MB. The largest paths are media/videos/a.mp4 (40000 MB), b.iso (2 MB)',
+    'the limit is 476.8 MiB. The largest paths are media/videos/a.mp4 (37.3 GiB), b.iso (1.9 MiB)',
   );
   await expect(prepare({}, { limits: { bytes: Number.POSITIVE_INFINITY, entries: 3 } })).rejects.toThrow(
     'the limit is 3 files. The largest paths are many (5 files)',

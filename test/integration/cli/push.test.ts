@@ -73,7 +73,7 @@ it('sends the missing commits, and reuses the name of the first push', async () 
   expect([first.exitCode, first.stderr]).toEqual([0, '']);
   expect(first.stdout).toContain(
     'warning: Uncommitted changes are not deployed: file, a b, c, d, e and 1 more\n' +
-      'Pushed 0 kB. The commits are stored on n1.\nwarning: n2 will fetch the commits later.\n',
+      `Pushed ${bytes()} B. The commits are stored on n1.\nwarning: n2 will fetch the commits later.\n`,
   );
   const expected = { repo: 'covey:shop', branch: 'main', commit: tip, force: false, slave: '' };
   expect(requests).toEqual([{ ...expected, master: 'n1' }]);

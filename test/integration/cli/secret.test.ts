@@ -56,7 +56,7 @@ it.each([
     'a value over the size limit',
     'x'.repeat(500 * 1024 + 1),
     [app, 'key'],
-    'The value is larger than 500 KB.',
+    'The value is larger than 500 KiB.',
   ],
   [
     '--branch without a repository URL',

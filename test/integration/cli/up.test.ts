@@ -92,7 +92,7 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
   const dir = await createProject(FILES);
   const { stdout, stderr, requests } = await run(['up', dir, '--domain', 'shop.example.com', '--yes']);
   expect(stderr).toBe('');
-  expect(stdout).toContain('(2 files, 1 kB)');
+  expect(stdout).toMatch(/\(2 files, \d+ B\)/);
   expect(stdout).toContain('nodes:\n  node2  master: runs the app\n  node3  slave: stores the replicas\n');
   expect(stdout).toMatch(/\nhttps:\/\/shop\.example\.com$/);
   expect(stdout).not.toContain('made-up-value');
@@ -128,7 +128,7 @@ test('a later covey up from a clone without .env keeps the settings and omits th
   };
   const { stdout, stderr, requests } = await run(['up', dir], { app: { name: 'shop' }, settings });
   expect(stderr).toBe('');
-  expect(stdout).toContain('(1 file, 1 kB)');
+  expect(stdout).toMatch(/\(1 file, \d+ B\)/);
   expect(stdout).not.toContain('Local changes');
   expect(requests.at(-1)).toMatchObject({ planOnly: false, project, master: '', variables: { files: [] } });
 });

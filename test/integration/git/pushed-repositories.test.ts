@@ -118,7 +118,7 @@ it('rejects an oversized pack early and an incomplete pack, and leaves the repos
   }
   await expect(copies.receivePack(APP, counted(), { commit: large }, signal)).rejects.toMatchObject({
     code: 'refused',
-    message: 'The pushed branch and its history exceed the limit of 0.1 MB.',
+    message: 'The pushed branch and its history exceed the limit of 97.7 KiB.',
   });
   expect(sent).toBeLessThan(400_000);
   await inWork('reset', '-q', '--hard', first);

@@ -164,7 +164,7 @@ describe('the tenant policy for ports, domains, checks and quotas', () => {
     const limits = { cpus: 2, memory: 1024 ** 3 };
     const { problems } = await checkAsTenant(web('deploy: {replicas: 3}'), limits);
     expect(problems).toEqual([
-      expect.stringMatching(/3 CPUs \(limit: 2\) and 1536 MiB of memory \(limit: 1024 MiB\).*`mem_limit`/),
+      expect.stringMatching(/3 CPUs \(limit: 2\) and 1\.5 GiB of memory \(limit: 1 GiB\).*`mem_limit`/),
     ]);
     expect((await checkAsTenant(web('cpus: 0.5', 'mem_limit: 300m', 'scale: 3'), limits)).problems).toEqual(
       [],

@@ -65,7 +65,7 @@ test('the tooltip shows French dates and units in the selected range', async () 
   await byRole('button', '7 j').click();
   await page.locator('.chart-overlay').hover();
   await poll(() => page.$eval('.chart:last-child .chart-tooltip', (tip) => tip.textContent)).toMatch(
-    /mars 2026.*191 Mo/,
+    /mars 2026.*190,7 Mio/,
   );
 });
 

@@ -103,7 +103,7 @@ describe('access', () => {
     const ui = await openClusterPage('#/access/sso', ({ responses }) => {
       responses.WhoAmI = () => FAKE_TENANT;
     });
-    await ui.waitForText('3.5 GB of 4 GB');
+    await ui.waitForText('3.5 GiB of 4 GiB');
     expect(['Users', 'Tokens', 'Config'].filter((method) => method in ui.requests)).toEqual([]);
   });
 });

@@ -183,7 +183,7 @@ test('a viewer gets no actions, files or terminal', async () => {
   for (const [hash, text] of Object.entries({
     '#/backups': 'No longer exists',
     [`#/app/${SHOP}/data`]: '10 hours ago',
-    [`#/app/${SHOP}/backups`]: '4.8 MB',
+    [`#/app/${SHOP}/backups`]: '4.8 MiB',
     [`#/app/${SHOP}/data/shop_data`]: 'Your role cannot read files',
     [`#/app/${SHOP}/terminal`]: 'Your role cannot open a terminal',
   })) {

@@ -225,7 +225,7 @@ describe('the outcome', () => {
     const backup = { id: '1a2b3c4d5e6f', bytes: 5 * 1024 ** 2 };
     expect(await printed([outcome({ backup, snapshots: ['db@1'] })])).toEqual([
       DONE,
-      'saved backup 1a2b3c4d (5M)',
+      'saved backup 1a2b3c4d (5 MiB)',
     ]);
   });
 });

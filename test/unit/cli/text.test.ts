@@ -113,9 +113,9 @@ describe('progress', () => {
   test.each([
     [
       { bytes: 41_900_000, holdMs: 4_100 },
-      'about 41.9 MB to transfer; requests held for about 4 s, as measured last time',
+      'about 40 MiB to transfer; requests held for about 4 s, as measured last time',
     ],
-    [{ bytes: 0, holdMs: -1 }, 'about 0.0 MB to transfer'],
+    [{ bytes: 0, holdMs: -1 }, 'about 0 B to transfer'],
     [{ bytes: -1, holdMs: 200 }, 'requests held for about 1 s, as measured last time'],
     [{ bytes: -1, holdMs: -1 }, undefined],
   ])('the plan of a move shows its estimates: %j', (expected, line) => {

@@ -142,17 +142,17 @@ it('the send step repeats rounds over all volumes while they shrink, and reports
   expect(reported.slice(3)).toEqual([
     '50 round 2, a: half',
     '50 round 2, b: half',
-    '-1 round 2, 115.3 MB sent',
+    '-1 round 2, 110 MiB sent',
     '50 round 3, a: half',
     '50 round 3, b: half',
-    '-1 round 3, 4.2 MB sent',
+    '-1 round 3, 4 MiB sent',
   ]);
   calls.length = 0;
   reported.length = 0;
   expect(await run({ ...action, rounds: 1 }, { ...options, report })).toMatchObject({
     bytes: 500 * 1024 * 1024,
   });
-  expect(reported).toEqual(['50 a: half', '50 b: half', '-1 524.3 MB sent']);
+  expect(reported).toEqual(['50 a: half', '50 b: half', '-1 500 MiB sent']);
 });
 
 it.each(['commit', 'acknowledge'] as const)("a node rejects the coordinator's %s step", async (kind) => {

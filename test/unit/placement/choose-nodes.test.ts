@@ -110,8 +110,8 @@ test('the error for a full cluster names the free space of each node', () => {
     expect.objectContaining({
       code: 'refused',
       message:
-        'No node can run shop: n1 has only 128M of free disk space; n2 has only 0 bytes of free disk space; n3 is a witness.',
-      hint: expect.stringContaining('256M'),
+        'No node can run shop: n1 has only 128 MiB of free disk space; n2 has only 0 B of free disk space; n3 is a witness.',
+      hint: expect.stringContaining('256 MiB'),
     }),
   );
 });

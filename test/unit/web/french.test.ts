@@ -127,7 +127,7 @@ test('uses French texts, dates and numbers if the browser prefers French to Engl
     '1 jour',
     '2 jours',
   ]);
-  expect(formatSize(1536)).toBe('1,5 Ko');
+  expect(formatSize(1536)).toBe('1,5 Kio');
   expect(formatDateTime(Date.UTC(2026, 7, 1, 12))).toContain('août');
   expect(translateTerm('what nobody knows')).toBe('what nobody knows');
 });

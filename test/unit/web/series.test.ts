@@ -33,7 +33,7 @@ test('bridges gaps of up to two values, but not longer ones or the ends', () => 
 test.each([
   ['percent', 100, '0%|50%|100%'],
   ['perSecond', 0.05, '0/s|0.02/s|0.04/s|0.06/s'],
-  ['bytes', 300e6, '0 B|128 MB|256 MB|384 MB'],
+  ['bytes', 300e6, '0 B|128 MiB|256 MiB|384 MiB'],
   ['milliseconds', 3_500_000, '0 ms|20 min|40 min|60 min'],
   ['milliseconds', 0, '0 ms|1 ms|2 ms'],
 ] as const)('an axis in %s up to %d has round ticks', (name, peak, ticks) => {

@@ -53,7 +53,7 @@ test('formats durations and sizes, and parses deploy dates', () => {
     formatSize(1536),
     formatSize(500 * 1024 ** 3),
     formatSize(5000 * 1024 ** 4),
-  ]).toEqual([...['0 B', '1.5 KB', '500 GB', '5,000 TB']]);
+  ]).toEqual([...['0 B', '1.5 KiB', '500 GiB', '4.9 PiB']]);
   expect(parseDeployDate('2026-03-01T100003.214159')).toBe(Date.UTC(2026, 2, 1, 10, 0, 3));
   expect(parseDeployDate('once')).toBe(0);
 });

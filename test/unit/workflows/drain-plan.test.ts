@@ -245,7 +245,7 @@ describe('the targets of a drain', () => {
     const apps = ['a', 'b', 'c'].map((name) => sized(app(name, 'n1', 'n2'), 5));
     expect(placements(apps)).toEqual(['a: n2/n1', 'b: n3/n1']);
     expect(plan(apps).unplaced).toEqual([
-      { app: 'c', error: expect.stringContaining('n2 has only 3G of free memory') },
+      { app: 'c', error: expect.stringContaining('n2 has only 3 GiB of free memory') },
     ]);
     expect(placements(apps, three, { to: 'n3' })).toHaveLength(3);
   });

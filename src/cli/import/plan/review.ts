@@ -1,3 +1,4 @@
+import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { print, printJson, sanitizeLine } from '../../output.ts';
@@ -6,7 +7,6 @@ import { alignedSection } from '../../up/summary-text.ts';
 import { type ImportContext, importSourceOf } from '../context.ts';
 import { currentContainersOf, helperImagesOf } from '../discover/project.ts';
 import { measureDirectories } from '../discover/sizes.ts';
-import { byteSizeText } from '../transfer/progress.ts';
 import type { ImportPlan } from './plan-import.ts';
 
 /** The data grows during the import, and the filesystem needs space for its metadata. */
@@ -87,7 +87,7 @@ function findingLines(found: ReturnType<typeof findingsOf>): string[] {
       ...found.copied.map(({ path, hostPath, bytes }) => [
         path,
         hostPath,
-        bytes === null ? 'size unknown' : byteSizeText(bytes),
+        bytes === null ? 'size unknown' : formatSize(bytes),
       ]),
       ...found.copiedWithSource.map((path) => [path === '.' ? path : `./${path}`, 'with the source', '']),
     ]),
@@ -113,7 +113,7 @@ async function assertEnoughSpace({ session }: ImportContext, plan: ImportPlan, b
   if (!load || load.storeBytes === 0 || load.storeFreeBytes >= needed) return;
   throw new CoveyError(
     'refused',
-    `The data of ${plan.app} needs ${byteSizeText(needed)}, but the volume store of ${master} has ${byteSizeText(load.storeFreeBytes)} free.`,
+    `The data of ${plan.app} needs ${formatSize(needed)}, but the volume store of ${master} has ${formatSize(load.storeFreeBytes)} free.`,
     { hint: 'Free some space, choose another node with `--master`, or leave a path behind with `--leave`.' },
   );
 }

@@ -1,11 +1,7 @@
-import { formatSize } from '../../../access/sizes.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import type { CliSession } from '../../session.ts';
 
 const REDRAW_MS = 200;
-
-/** Returns a text such as `525 B` or `1.5 GiB`. */
-export const byteSizeText = (bytes: number): string =>
-  formatSize(bytes).replace(/[A-Z]?$/, (unit) => (unit === '' ? ' B' : ` ${unit}iB`));
 
 export const secondsText = (milliseconds: number): string => `${(milliseconds / 1_000).toFixed(1)} s`;
 
@@ -22,7 +18,7 @@ export async function withByteProgress<T>(
     return await transfer((bytes) => {
       if (performance.now() - drawnAt < REDRAW_MS) return;
       drawnAt = performance.now();
-      draw(`${title}: ${byteSizeText(bytes)}`);
+      draw(`${title}: ${formatSize(bytes)}`);
     });
   } finally {
     draw('');

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { runOperationOnPeer } from '../../operate.ts';
@@ -11,7 +12,7 @@ import type { ImportContext } from '../context.ts';
 import type { DataCopier } from '../copy/data-copier.ts';
 import { sendImages } from '../copy/send-images.ts';
 import type { ImportPlan } from '../plan/plan-import.ts';
-import { byteSizeText, secondsText, withByteProgress } from './progress.ts';
+import { secondsText, withByteProgress } from './progress.ts';
 
 const MAX_ROUNDS = 10;
 
@@ -78,7 +79,7 @@ export function createDataRounds(
     if (session.json) printJson({ round: { number, final, bytes, files, elapsedMs } });
     printNote(
       session,
-      `${title}: ${countText(files, 'file')}, ${byteSizeText(bytes)} sent in ${secondsText(elapsedMs)}`,
+      `${title}: ${countText(files, 'file')}, ${formatSize(bytes)} sent in ${secondsText(elapsedMs)}`,
     );
   };
   return {

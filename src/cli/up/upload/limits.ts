@@ -1,5 +1,5 @@
 import { MAX_UPLOAD_BYTES } from '../../../app/settings/upload-commit.ts';
-import { MEGABYTE } from '../../../lib/bytes.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { type BytePath, displayPath, isWithin } from './byte-path.ts';
 import type { SourceEntry } from './read-source.ts';
@@ -21,7 +21,6 @@ type Weight = (entry: SourceEntry) => number;
 
 export const bytesOfEntry: Weight = ({ stats }) => (stats.isFile() ? stats.size : 0);
 
-const formatMegabytes = (bytes: number): string => `${Number((bytes / MEGABYTE).toFixed(1))} MB`;
 const formatFiles = (count: number): string =>
   `${count.toLocaleString('en-US')} ${count === 1 ? 'file' : 'files'}`;
 
@@ -36,7 +35,7 @@ export function uploadTooLargeError(
 ): CoveyError {
   const isTooHeavy = sumOf(entries, bytesOfEntry) > limits.bytes;
   const weigh: Weight = isTooHeavy ? bytesOfEntry : () => 1;
-  const format = isTooHeavy ? formatMegabytes : formatFiles;
+  const format = isTooHeavy ? formatSize : formatFiles;
   const largest = childrenByWeight(entries, '', weigh)
     .slice(0, LISTED_PATHS)
     .map((child) => dominantDescendant(entries, child, weigh))

@@ -9,7 +9,7 @@ import { parseReleases } from '../../../app/releases.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { ImageRegistry } from '../../../docker/images/registry.ts';
 import { archiveGitDir } from '../../../docker/release-cleanup.ts';
-import { MEGABYTE } from '../../../lib/bytes.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
@@ -280,7 +280,7 @@ export function createBackupContents(deps: {
           const { limit } = settings;
           const input = { directory, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
-          report(100, `${(sent / MEGABYTE).toFixed(1)} MB of new data`);
+          report(100, `${formatSize(sent)} of new data`);
           const consequence =
             record.settings?.source?.kind === 'upload'
               ? 'this backup can restore only the data. Upload the directory again with `covey up`'
@@ -319,7 +319,7 @@ export function createBackupContents(deps: {
     await onDisk(DOWNLOAD_DIR, async (directory) => {
       for (const { volume } of missing) await createSubvolume(join(directory, volume), { signal });
       const include = missing.map(({ volume }) => `/volumes/${volume}`);
-      report(-1, `${((backup.bytes ?? 0) / MEGABYTE).toFixed(0)} MB`);
+      report(-1, formatSize(backup.bytes ?? 0));
       await restic.load(repository, { id: backup.id, include, into: workRoot }, options);
       for (const { volume, name } of missing)
         await snapshotSubvolume(join(directory, volume), store.snapshotPath(name), {

@@ -1,6 +1,7 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
+import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { readJson } from '../../../lib/json.ts';
 import type { VolumeEntry } from '../../../volumes/read-path.ts';
@@ -324,8 +325,7 @@ export function createRestic({
       const onLine = (line: string) => {
         done ??= readJson(line, summarySchema);
         const data = readJson(line, progressSchema);
-        if (data)
-          report?.(Math.floor(data.percent_done * 100), `${formatMegabytes(data.bytes_done)} MB read`);
+        if (data) report?.(Math.floor(data.percent_done * 100), `${formatSize(data.bytes_done)} read`);
       };
       const args = [
         ...['--json', '--host', host, '--time', formatResticTime(at)],
@@ -406,8 +406,6 @@ export function createRestic({
     },
   };
 }
-
-const formatMegabytes = (bytes: number): string => (bytes / 1_000_000).toFixed(0);
 
 const formatResticTime = (at: number): string => new Date(at).toISOString().slice(0, 19).replace('T', ' ');
 

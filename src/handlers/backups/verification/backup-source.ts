@@ -1,9 +1,9 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { formatSize } from '../../../access/sizes.ts';
 import { type AppRecord, recordSchema, siteUrls } from '../../../app/record.ts';
 import { selectDrillSites } from '../../../drill/sites.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { ifExists } from '../../../lib/files.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
@@ -109,4 +109,4 @@ async function countAllFiles(directories: readonly string[], signal: AbortSignal
 }
 
 const formatTotals = ({ files, bytes }: FileTotals): string =>
-  `${files} ${files === 1 ? 'file' : 'files'} (${formatSize(bytes)}B)`;
+  `${files} ${files === 1 ? 'file' : 'files'} (${formatSize(bytes)})`;

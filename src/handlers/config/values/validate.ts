@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseDomain } from '../../../app/settings/domain.ts';
 import { splitSettingKey } from '../../../config/cluster-keys.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { parseEventKinds, receiverNameOf } from '../../events/index.ts';
@@ -41,7 +42,7 @@ export async function validateSetting(
 ): Promise<ValidatedSetting> {
   const text = input.replaceAll('\r\n', '\n').replace(/(?<!\n)\n+$/, '');
   if (text.trim() === '' || Buffer.byteLength(text) > MAX_VALUE_BYTES || text.includes('\0'))
-    throw invalidSettingError(key, `text of at most ${MAX_VALUE_BYTES / 1024} KB that is not empty`);
+    throw invalidSettingError(key, `text of at most ${formatSize(MAX_VALUE_BYTES)} that is not empty`);
   const { group } = splitSettingKey(key);
   if (key === 'baseDomain') return { text: parseBaseDomain(text) };
   if (key === 'git.key') return { text, summary: await derivePublicSshKey(text, signal) };

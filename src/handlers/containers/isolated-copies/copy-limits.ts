@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
-import { formatSize } from '../../../access/sizes.ts';
 import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
 import type { Engine } from '../../../docker/engine.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { formatDuration, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';

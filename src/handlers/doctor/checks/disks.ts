@@ -1,4 +1,4 @@
-import { formatGib, GIB } from '../../../lib/bytes.ts';
+import { formatSize, GIB } from '../../../lib/bytes.ts';
 import {
   type Check,
   combineFindings,
@@ -84,7 +84,7 @@ export function checkFreeSpace(
   minFreeBytes = GIB,
 ) {
   const share = size === 0 ? 0 : free / size;
-  const found = `${formatGib(free)} of ${formatGib(size)} GiB are free${location} (${(share * 100).toFixed(0)} %)`;
+  const found = `${formatSize(free)} of ${formatSize(size)} are free${location} (${(share * 100).toFixed(0)} %)`;
   if (share < 0.02 || free < minFreeBytes) return errorFinding(found, hint);
   return share < 0.1 ? warningFinding(found, hint) : okFinding(found);
 }
@@ -94,8 +94,8 @@ export function checkBackingFile(file: BackingFile | undefined): Finding {
   const { path, size, allocated } = file;
   if (allocated >= size) return okFinding(`${path} is fully allocated`);
   return warningFinding(
-    `${path} is sparse (${formatGib(allocated)} of ${formatGib(size)} GiB allocated): all volumes turn read-only if the host's disk fills up`,
-    `Make sure that the host's disk has ${formatGib(size - allocated)} GiB free, ` +
+    `${path} is sparse (${formatSize(allocated)} of ${formatSize(size)} allocated): all volumes turn read-only if the host's disk fills up`,
+    `Make sure that the host's disk has ${formatSize(size - allocated)} free, ` +
       "then run `node/install.sh --storage-only` in covey's directory. See docs/guides/nodes.md.",
   );
 }
@@ -175,7 +175,7 @@ export function checkHostDisk({ directory, size, free, files, freeFiles }: HostD
   const found =
     filesShare < share
       ? `the disk of ${directory} has ${freeFiles} free inodes (${percent(filesShare)})`
-      : `${formatGib(free)} of ${formatGib(size)} GiB are free on the disk of ${directory} (${percent(share)})`;
+      : `${formatSize(free)} of ${formatSize(size)} are free on the disk of ${directory} (${percent(share)})`;
   const least = Math.min(share, filesShare);
   if (least < 0.05 || free < GIB / 2) return errorFinding(found, HOST_DISK_HINT);
   return least < 0.15 ? warningFinding(found, HOST_DISK_HINT) : okFinding(found);

@@ -1,7 +1,6 @@
 import { mkdir, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { formatSize } from '../../../access/sizes.ts';
-import { GIB } from '../../../lib/bytes.ts';
+import { formatSize, GIB } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { TreeEntry } from '../../../lib/file-copy/entries.ts';
 import { ifExists } from '../../../lib/files.ts';
@@ -84,12 +83,10 @@ export function createStagingArea(storeRoot: string, node: string): StagingArea 
   return { openBudget, removeLeftovers };
 }
 
-const formatFree = (bytes: number): string => formatSize(Math.max(0, Math.floor(bytes)));
-
 export function diskFullError(disk: string, freeBytes: number): CoveyError {
   return new CoveyError(
     'refused',
-    `The copy does not fit on ${disk}, which has ${formatFree(freeBytes)} of space available. No file was changed.`,
+    `The copy does not fit on ${disk}, which has ${formatSize(freeBytes)} of space available. No file was changed.`,
     { hint: 'Free up disk space, or copy fewer files. See docs/guides/nodes.md, "Disk space".' },
   );
 }
@@ -97,7 +94,7 @@ export function diskFullError(disk: string, freeBytes: number): CoveyError {
 function overQuotaError({ tenant, freeBytes }: TenantSpace): CoveyError {
   return new CoveyError(
     'refused',
-    `The copy exceeds the disk quota of ${tenant}, of which ${formatFree(freeBytes)} is free. No file was changed.`,
+    `The copy exceeds the disk quota of ${tenant}, of which ${formatSize(freeBytes)} is free. No file was changed.`,
     {
       hint: `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set ${tenant} --disk SIZE\`.`,
     },

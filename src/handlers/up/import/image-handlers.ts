@@ -15,7 +15,7 @@ import {
 import { liveMember } from '../../../engine/operations/placement.ts';
 import type { ImportImageStart__Output as ImportImageStart } from '../../../generated/covey/v1/ImportImageStart.ts';
 import { NODE_ARCHITECTURE } from '../../../lib/architecture.ts';
-import { formatGib } from '../../../lib/bytes.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
@@ -118,13 +118,13 @@ async function createSizeCheck(
     if (quota.bytes >= 0 && used + bytes > quota.bytes)
       throw new CoveyError(
         'refused',
-        `The image does not fit into the image quota of ${quota.owner}: ${formatGib(used)} of ${formatGib(quota.bytes)} GiB are in use on ${deps.node}.`,
+        `The image does not fit into the image quota of ${quota.owner}: ${formatSize(used)} of ${formatSize(quota.bytes)} are in use on ${deps.node}.`,
         { hint: `An admin can raise the quota with \`covey user set ${quota.owner} --images SIZE\`.` },
       );
     if (bytes * SPACE_FACTOR > available)
       throw new CoveyError(
         'refused',
-        `Not enough space for the image: Docker's disk on ${deps.node} has ${formatGib(available)} GiB free.`,
+        `Not enough space for the image: Docker's disk on ${deps.node} has ${formatSize(available)} free.`,
         { hint: 'Free up space on that node. For example, `docker image prune` deletes dangling images.' },
       );
   };

@@ -1,5 +1,5 @@
 import type { Tenant } from '../../../access/people.ts';
-import { formatGib } from '../../../lib/bytes.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { diskUsageOf } from '../../tenants/index.ts';
 
@@ -20,7 +20,7 @@ export async function assertWithinDiskQuota(
   if (limits.disk === undefined) return;
   const used = await diskUsageOf(directories, signal);
   if (used <= limits.disk) return;
-  const usage = `the volumes of ${name} use ${formatGib(used)} of ${formatGib(limits.disk)} GiB on this node`;
+  const usage = `the volumes of ${name} use ${formatSize(used)} of ${formatSize(limits.disk)} on this node`;
   throw new CoveyError('refused', `The imported data exceeds the disk quota: ${usage}.`, {
     hint: `An admin can raise the quota with \`covey user set ${name} --disk SIZE\`. Then run the command again to resume.`,
   });

@@ -1,6 +1,6 @@
 import type { Config } from '../../../config/schema.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
-import { MEGABYTE } from '../../../lib/bytes.ts';
+import { formatSize } from '../../../lib/bytes.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { RawProtocol } from '../../../rpc/listener.ts';
 import { addressOf } from '../../../rpc/peer-client.ts';
@@ -119,15 +119,14 @@ export function transferPercent({ bytes, total }: TransferProgress): number {
 }
 
 /**
- * Formats progress as `512.0 of 2048.0 MB, 180.2 MB/s, 9 s left`. The total is an estimate, and is
+ * Formats progress as `512 MiB of 2 GiB, 180.2 MiB/s, 9 s left`. The total is an estimate, and is
  * omitted once it has been reached.
  */
 export function describeTransferProgress({ bytes, total, rate }: TransferProgress): string {
-  const megabytes = (count: number) => (count / MEGABYTE).toFixed(1);
-  const speed = `${megabytes(rate)} MB/s`;
-  if (total === null || bytes >= total) return `${megabytes(bytes)} MB sent, ${speed}`;
+  const speed = `${formatSize(rate)}/s`;
+  if (total === null || bytes >= total) return `${formatSize(bytes)} sent, ${speed}`;
   const left = rate > 0 ? `, ${formatTimeLeft((total - bytes) / rate)} left` : '';
-  return `${megabytes(bytes)} of ${megabytes(total)} MB, ${speed}${left}`;
+  return `${formatSize(bytes)} of ${formatSize(total)}, ${speed}${left}`;
 }
 
 /**

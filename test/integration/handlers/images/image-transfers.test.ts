@@ -35,7 +35,7 @@ describe('fetching images from a peer', () => {
     const progress: string[] = [];
     const full = await two.fetchImages('one', [first], { progress });
     expect(full.bytes / MB).toBeCloseTo(6, 1);
-    expect(progress.at(-1)).toMatch(/^99 Images: 6\.0 MB sent, [\d.]+ MB\/s$/);
+    expect(progress.at(-1)).toMatch(/^99 Images: 5\.[78] MiB sent, [\d.]+ \w+\/s$/);
     expect(await inspect(two, first)).toBe(await inspect(one, first));
     expect(await two.fetchImages('one', [first])).toEqual({ bytes: 0 });
 

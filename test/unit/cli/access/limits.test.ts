@@ -31,18 +31,18 @@ const amounts = (...args: Parameters<typeof limitRows>) => {
 
 test('shows the usage next to each limit', () => {
   expect(amounts(limits, ['shop'], usage)).toEqual([
-    ...['1 of 5', '1.5 of 4', '768M of 8G'],
-    ...['50G on each node, used: n1 3.2G, n2 1G', '20G on each node, used: n1 1G'],
+    ...['1 of 5', '1.5 of 4', '768 MiB of 8 GiB'],
+    ...['50 GiB on each node, used: n1 3.2 GiB, n2 1 GiB', '20 GiB on each node, used: n1 1 GiB'],
   ]);
   expect(amounts(unlimited, ['shop'], usage)).toEqual([
-    ...['1, no limit', '1.5, no limit', '768M, no limit'],
-    ...['no limit, used: n1 3.2G, n2 1G', 'no limit, used: n1 1G'],
+    ...['1, no limit', '1.5, no limit', '768 MiB, no limit'],
+    ...['no limit, used: n1 3.2 GiB, n2 1 GiB', 'no limit, used: n1 1 GiB'],
   ]);
 });
 
 test('omits the usage if an older peer does not report it', () => {
   expect(amounts(limits, ['shop'], null)).toEqual([
-    ...['1 of 5', '4', '8G', '50G on each node', '20G on each node'],
+    ...['1 of 5', '4', '8 GiB', '50 GiB on each node', '20 GiB on each node'],
   ]);
   expect(amounts(unlimited, [], null).slice(1)).toEqual(Array(4).fill('no limit'));
 });

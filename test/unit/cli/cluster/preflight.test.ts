@@ -123,17 +123,17 @@ const cases: [string, Partial<MachineFacts>, Partial<PreflightOptions>][] = [
   ['Cannot determine the IPv4 address', { sshAddress: '2001:db8::1' }, {}],
   ['clock is 60 s ahead of the local clock', { clock: 1061 }, {}],
   ['clock is 98 s behind the local clock', { clock: 900 }, {}],
-  ['has 9.9 GiB free, but the node needs 10.0', { free: 9.9 * GIB }, {}],
-  ['has 40.0 GiB free, but the node needs 56.0', {}, { storeSize: 50 * GIB }],
+  ['has 9.9 GiB free, but the node needs 10 GiB', { free: 9.9 * GIB }, {}],
+  ['has 40 GiB free, but the node needs 56 GiB', {}, { storeSize: 50 * GIB }],
   ['The kernel does not support BTRFS', { hasBtrfs: false }, {}],
   ['Port 80 is in use by nginx', { listening: [{ port: 80, program: 'nginx' }] }, {}],
   ['Port 7756 is in use by java', { listening: [{ port: 7756, program: 'java' }] }, {}],
   ['Port 8503 is in use by java', { listening: [{ port: 8503, program: 'java' }] }, {}],
   ['Docker is installed as a snap', { dockerVariant: 'snap' }, {}],
   ['Docker uses `userns-remap`', { dockerVariant: 'userns-remap' }, {}],
-  ['needs 6.0 GiB, including 6.0 GiB for images. Free up disk space.', { free: 5 * GIB, hasStore: true }, {}],
+  ['needs 6 GiB, including 6 GiB for images. Free up disk space.', { free: 5 * GIB, hasStore: true }, {}],
   [
-    '/var/lib/docker has 2.0 GiB free, but the node needs 6.0 GiB for images',
+    '/var/lib/docker has 2 GiB free, but the node needs 6 GiB for images',
     { imageDisks: parseMachineFacts('a', `${FRESH}imageDisk=2097152 /var/lib/docker`).imageDisks },
     {},
   ],
@@ -157,7 +157,7 @@ it('a witness needs less disk space than another node', () => {
   const problems = (free: number, isWitness: boolean) =>
     runPreflightChecks({ ...fresh, free }, { ...options, isWitness }).problems;
   expect(problems(4 * GIB, true)).toEqual([]);
-  expect(problems(4 * GIB, false)).toEqual([expect.stringContaining('needs 10.0 GiB')]);
+  expect(problems(4 * GIB, false)).toEqual([expect.stringContaining('needs 10 GiB')]);
   expect(problems(3 * GIB, true)).toEqual([expect.stringContaining('needs 3.3 GiB')]);
 });
 

@@ -110,9 +110,9 @@ describe('the drill output', () => {
       formatDrillReport(done),
     ).toBe(`PHASE                       REQUESTS  FAILED  RETRIED  P99     LONGEST  OPERATION  SENT
 before                      100       0       0        12 ms   1.9 s
-redeploy                    500       0       1        12 ms   1.9 s    10.0 s     0.0 MB
-move to n2 (failed)         20        2       0        30.0 s  30.0 s   900 ms     12.3 MB
-move back to n1 (not done)  0         0       0        0 ms    0 ms     0 ms       0.0 MB
+redeploy                    500       0       1        12 ms   1.9 s    10.0 s     0 B
+move to n2 (failed)         20        2       0        30.0 s  30.0 s   900 ms     11.7 MiB
+move back to n1 (not done)  0         0       0        0 ms    0 ms     0 ms       0 B
 all                         520       2       1        12 ms   1.9 s
 
 THROUGH  REQUESTS  FAILED

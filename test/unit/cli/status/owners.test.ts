@@ -52,7 +52,7 @@ test("covey app shows the owner and the limits only for a tenant's app", () => {
   const text = (record: App) =>
     appText({ app: record, ...emptyFields, quarantines: [], lock: null, lastOperation: null, outdated: [] });
   expect(text(shop)).toContain(
-    '  branch      master\n  owner       agency\n  limits      1.5 CPUs, 768M of memory\n',
+    '  branch      master\n  owner       agency\n  limits      1.5 CPUs, 768 MiB of memory\n',
   );
   expect(text(wiki)).not.toMatch(/owner|limits/);
 });

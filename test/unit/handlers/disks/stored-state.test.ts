@@ -28,7 +28,7 @@ test('the growth warning survives restarts, and clears when the disk is enlarged
   for (const day of [1, 2, 3]) expect((await restartOn(day)).state).toBe('ok');
   expect(await restartOn(4)).toMatchObject({
     state: 'warning',
-    found: 'the disk of /store will be full within 6 days at its current rate of 10G per day',
+    found: 'the disk of /store will be full within 6 days at its current rate of 10 GiB per day',
   });
   expect((await restartOn(4, 200)).state).toBe('ok');
 });

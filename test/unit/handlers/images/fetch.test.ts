@@ -115,7 +115,7 @@ describe('fetching an image fails', () => {
   it("if Docker's disk does not have enough free space", async () => {
     await expect(fetchImage(senderOf([3e9], 0), {}, 5e9)).rejects.toMatchObject({
       code: 'refused',
-      message: "Not enough space for the images: they need 6000 MB, and Docker's disk has 5000 MB free.",
+      message: "Not enough space for the images: they need 5.6 GiB, and Docker's disk has 4.7 GiB free.",
     });
   });
 

@@ -92,7 +92,7 @@ it('the secrets of one owner are not visible to another owner of the same app na
 it.each([
   [{ name: '../x' }, '"../x" is not a valid secret name.'],
   [{ value: Buffer.alloc(0) }, 'The value of the secret a is empty.'],
-  [{ value: Buffer.alloc(512_001) }, 'The value of the secret a is larger than 500 KB.'],
+  [{ value: Buffer.alloc(512_001) }, 'The value of the secret a is larger than 500 KiB.'],
   [{ repo: '-x', branch }, 'Invalid repository URL "-x": it starts with a dash.'],
 ])('rejects a request with %j', async (overrides, message) => {
   const { set, list } = cluster({ deployed: false });

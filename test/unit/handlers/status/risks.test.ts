@@ -218,7 +218,7 @@ describe('the simulated loss of a node', () => {
           app: 'c',
           effect: 'loses-replica',
           newSlave: '',
-          reason: expect.stringContaining('n3 has only 40G'),
+          reason: expect.stringContaining('n3 has only 40 GiB'),
         },
       ],
       demands: [
@@ -260,7 +260,7 @@ describe('the simulated loss of a node', () => {
     const large = { record: { owner: 't' }, data: 500 };
     const reply = await status({ a: large, b: { ...large, slave: null } }, { ifLost: 'n2' });
     const { problems, ifLost } = filterStatusForTenant(reply, { owns: (_app) => true } as TenantView);
-    const reason = 'n3 has too little free disk space for 500G of data';
+    const reason = 'n3 has too little free disk space for 500 GiB of data';
     expect(ifLost?.apps).toMatchObject([{ app: 'a', reason }]);
     expect(problems).toEqual([expect.stringContaining(reason)]);
   });

@@ -12,13 +12,13 @@ const limits = limitsSchema.parse({ disk: 10 * GIB, images: 2 * GIB });
 const logger = { warn: () => undefined };
 
 it.each([
-  [{ disk: 8, images: 1 }, 'ok', /volumes and containers of alice use 8.0 of 10.0 GiB/],
+  [{ disk: 8, images: 1 }, 'ok', /volumes and containers of alice use 8 GiB of 10 GiB/],
   [
     { disk: 9.5, images: 1 },
     'warning',
-    /^the volumes and containers of alice use 9.5 of 10.0 GiB on this node$/,
+    /^the volumes and containers of alice use 9.5 GiB of 10 GiB on this node$/,
   ],
-  [{ disk: 9.5, images: 3 }, 'error', /images of alice use 3.0 of 2.0 GiB/],
+  [{ disk: 9.5, images: 3 }, 'error', /images of alice use 3 GiB of 2 GiB/],
 ])("a tenant's usage of %j GiB has the state %s", (use, state, found) => {
   const bytes = { disk: use.disk * GIB, images: use.images * GIB };
   expect(checkDiskQuota('alice', { use: bytes, limits })).toMatchObject({
@@ -57,12 +57,12 @@ it('a tenant who is over quota is refused until space is freed, and other tenant
   await expect(disks.assertWithinQuota('alice', signal)).rejects.toMatchObject({
     code: 'refused',
     message:
-      'Cannot deploy an app of a tenant who is over quota: the images of alice use 3.0 of 2.0 GiB on this node.',
+      'Cannot deploy an app of a tenant who is over quota: the images of alice use 3 GiB of 2 GiB on this node.',
   });
   await disks.assertWithinQuota('bob', signal);
   // A tenant without a measurement is measured on demand.
   await expect(createTenantDisks(deps).assertWithinQuota('alice', signal)).rejects.toThrow(
-    'use 3.0 of 2.0 GiB',
+    'use 3 GiB of 2 GiB',
   );
   size = GIB;
   await disks.assertWithinQuota('alice', signal);

@@ -169,7 +169,7 @@ describe('a backup verification', () => {
     await cluster.backup();
     const { size } = cluster.restic;
     cluster.restic.size = async () => 1e15;
-    await expect(verify()).rejects.toThrow('n2 does not have enough space for a test restore of 909.5T: ');
+    await expect(verify()).rejects.toThrow('n2 does not have enough space for a test restore of 909.5 TiB: ');
     expect(triedNodes).toEqual(['n2', 'n1']);
     cluster.restic.size = size;
     for (const name of ['n1', 'n2']) cluster.of(name).isOff = true;

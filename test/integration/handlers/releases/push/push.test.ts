@@ -16,7 +16,7 @@ describe('covey push', () => {
     const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--slave', 'n2');
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(
-      /^warning: Uncommitted changes are not deployed: notes\nPushed \d+ kB\. The commits are stored on n3, n[12], n[12]\./,
+      /^warning: Uncommitted changes are not deployed: notes\nPushed [\d.]+ (B|KiB)\. The commits are stored on n3, n[12], n[12]\./,
     );
     expect(deployed).toMatchObject([{ repo: 'covey:shop', branch: 'master', master: 'n1', slave: 'n2' }]);
     await record('n1', 'n2');

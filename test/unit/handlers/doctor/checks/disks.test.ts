@@ -42,7 +42,7 @@ describe('the volume store checks', () => {
   it('report the free space, with a hint about which snapshots to keep', () => {
     expect(checkStoreSpace({ free: 3 * GIB, size: 40 * GIB })).toEqual({
       state: 'warning',
-      found: '3.0 of 40.0 GiB are free (8 %)',
+      found: '3 GiB of 40 GiB are free (8 %)',
       hint: expect.stringMatching(/Keep the newest snapshot.*"@\+".*only copy/),
     });
   });
@@ -80,12 +80,12 @@ describe('the volume store checks', () => {
 const disk = { directory: '/deploy', size: 100 * GIB, free: 50 * GIB, files: 1_000, freeFiles: 500 };
 
 it.each([
-  [{}, 'ok', '50.0 of 100.0 GiB are free on the disk of /deploy (50 %)'],
+  [{}, 'ok', '50 GiB of 100 GiB are free on the disk of /deploy (50 %)'],
   [{ free: 15 * GIB }, 'ok', '15 %'],
   [{ free: 15 * GIB - 1 }, 'warning', '14 %'],
   [{ free: 5 * GIB - 1 }, 'error', '4 %'],
-  [{ size: 2 * GIB, free: GIB / 2 - 1 }, 'error', '0.5 of 2.0 GiB'],
-  [{ size: 0, free: 0 }, 'error', '0.0 of 0.0 GiB'],
+  [{ size: 2 * GIB, free: GIB / 2 - 1 }, 'error', '512 MiB of 2 GiB'],
+  [{ size: 0, free: 0 }, 'error', '0 B of 0 B'],
   // An image with many small files uses up the inodes first.
   [{ freeFiles: 149 }, 'warning', 'the disk of /deploy has 149 free inodes (14 %)'],
   [{ freeFiles: 0 }, 'error', '0 free inodes'],
@@ -102,7 +102,7 @@ it('reports only the full one of several host disks', async () => {
   const [check] = hostDiskChecks(async () => [disk, { ...disk, directory: '/var/lib/covey', free: 0 }]);
   expect(await check?.run(new AbortController().signal)).toMatchObject({
     state: 'error',
-    found: '0.0 of 100.0 GiB are free on the disk of /var/lib/covey (0 %)',
+    found: '0 B of 100 GiB are free on the disk of /var/lib/covey (0 %)',
   });
 });
 

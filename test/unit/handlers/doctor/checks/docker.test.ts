@@ -47,7 +47,7 @@ describe('the Docker checks', () => {
 
   const gib = 1024 ** 3;
   it.each([
-    [100 * gib, 50 * gib, undefined, 'ok', '50.0 of 100.0 GiB are free in /d (50 %)'],
+    [100 * gib, 50 * gib, undefined, 'ok', '50 GiB of 100 GiB are free in /d (50 %)'],
     [100 * gib, 9 * gib, 1e6, 'warning', '9 %'],
     [100 * gib, 1 * gib, 1e6, 'error', '1 %'],
     [5 * gib, 0.9 * gib, 1e6, 'error', '18 %'],
