@@ -102,7 +102,17 @@ const pure = biome.overrides
 const purePackages = ['^node_modules/(zod|js-yaml|bcryptjs|diff|croner)/', '^(crypto|net|path|url|util)$'];
 
 /** The pure modules that `web` may import. */
-const browserSafe = ['lib/bytes', 'lib/errors'].map((name) => `^src/${name}[.]ts$`);
+const browserSafe = [
+  'app/settings/name',
+  'config/cluster-keys',
+  'lib/bytes',
+  'lib/durations',
+  'lib/errors',
+  'lib/failover-texts',
+  'lib/input-rules',
+  'lib/output-block',
+  'lib/shell-quote',
+].map((name) => `^src/${name}[.]ts$`);
 
 const importsDownwards = (name, from, allowed) => ({
   name: `${name}-imports-downwards`,

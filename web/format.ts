@@ -1,4 +1,5 @@
 import { scaleSize } from '../src/lib/bytes.ts';
+import { scaleDuration } from '../src/lib/durations.ts';
 import { locale, t, translateTerm } from './i18n.ts';
 
 const numberFormat = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
@@ -42,12 +43,8 @@ export function formatRelativeTime(at: number, now = Date.now()): string {
 
 /** Formats a duration: "3 min". */
 export function formatTimeSpan(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 90) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  if (minutes < 90) return `${minutes} min`;
-  const hours = Math.round(minutes / 60);
-  return hours < 48 ? `${hours} h` : formatCount(Math.round(hours / 24), 'day');
+  const [count, unit] = scaleDuration(Math.round(ms / 1_000) * 1_000);
+  return unit === 'd' ? formatCount(count, 'day') : `${count} ${unit}`;
 }
 
 /** Like `formatTimeSpan`, but a short duration has tenths of a second. */
@@ -113,7 +110,3 @@ export function parseRoute(hash: string): readonly string[] {
     return []; // A truncated URL leads to the start page.
   }
 }
-
-/** Quotes a command-line argument for a shell, if necessary. */
-export const shellQuote = (argument: string): string =>
-  /^[\w./:=@,+-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;

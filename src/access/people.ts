@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import { USER_NAME } from '../lib/input-rules.ts';
 import { joinSentences } from '../lib/output-block.ts';
 
 /**
@@ -102,9 +103,6 @@ const tokenSchema = z.looseObject({
 });
 
 export type TokenRecord = z.output<typeof tokenSchema>;
-
-/** A user name must be valid both in a certificate and in the name of a Docker network. */
-const USER_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
 export const isUserName = (name: string): boolean => USER_NAME.test(name);
 

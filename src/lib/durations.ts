@@ -61,17 +61,20 @@ const UNIT_NAMES = [
 ] as const;
 
 /**
- * Formats a duration in one unit: `35 s`, `12 min`, `3 h`, `2 d`. A larger unit is used only for
- * exactly one or at least two of it, so that 90 minutes do not read as one hour.
+ * Returns a duration in one unit. A larger unit is used only for exactly one or at least two of it,
+ * so that 90 minutes do not read as one hour.
  */
-export function formatDuration(milliseconds: number): string {
+export function scaleDuration(milliseconds: number): [count: number, unit: 's' | 'min' | 'h' | 'd'] {
   const span = Math.max(0, milliseconds);
   for (const [unit, name] of UNIT_NAMES) {
     const count = span / (INTERVAL_UNITS_MS[unit] ?? 1);
-    if (count >= 2 || count === 1) return `${Math.floor(count)} ${name}`;
+    if (count >= 2 || count === 1) return [Math.floor(count), name];
   }
-  return `${Math.floor(span / 1000)} s`;
+  return [Math.floor(span / 1000), 's'];
 }
+
+/** Formats a duration in one unit: `35 s`, `12 min`, `3 h`, `2 d`. */
+export const formatDuration = (milliseconds: number): string => scaleDuration(milliseconds).join(' ');
 
 /** Formats an elapsed time in up to two units: `9 s`, `4 min 10 s`, `2 h 5 min`. */
 export function formatElapsed(milliseconds: number): string {

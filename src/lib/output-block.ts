@@ -7,6 +7,9 @@ const INDENT = '    ';
 /** One or more indented lines, each with the line break before it. */
 const BLOCK = /(?:\n {4}[^\n]*)+/g;
 
+/** Matches a line of a block, or text in backticks. The group makes `split` return both. */
+export const VERBATIM = /(^ {4}.*$|`[^`\n]+`)/m;
+
 /** The number of characters of each block that `singleLine` keeps. */
 export const SINGLE_LINE_OUTPUT = 500;
 

@@ -2,13 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { CopyInInput } from '../generated/covey/v1/CopyInInput.ts';
 import type { CopyInOutput__Output as CopyInOutput } from '../generated/covey/v1/CopyInOutput.ts';
+import { formatSize } from '../lib/bytes.ts';
 import { CoveyError } from '../lib/errors.ts';
+import { MAX_BROWSER_UPLOAD_BYTES } from '../lib/input-rules.ts';
 import type { PeerConnection } from '../rpc/connection.ts';
 import { clusterMethods } from '../rpc/proto.ts';
-
-/** 2 GiB. The web UI states the same limit. */
-const MAX_UPLOAD_BYTES = 2_147_483_648;
-export type UiUploadLimit = typeof MAX_UPLOAD_BYTES;
 
 /** A browser does not reveal the permissions of a file. */
 const FILE_MODE = 0o644;
@@ -62,10 +60,12 @@ export function createUiUploads(): UiUploads {
   return {
     open: async function* (owner, connection, request, signal) {
       const file = fileSchema.parse(request);
-      if (file.size > MAX_UPLOAD_BYTES)
-        throw new CoveyError('invalid', 'The web UI uploads files of at most 2 GiB.', {
+      if (file.size > MAX_BROWSER_UPLOAD_BYTES) {
+        const message = `The web UI uploads files of at most ${formatSize(MAX_BROWSER_UPLOAD_BYTES)}.`;
+        throw new CoveyError('invalid', message, {
           hint: 'Use `covey cp FILE APP:SERVICE:PATH` for larger files.',
         });
+      }
       const id = randomUUID();
       using cleanup = new DisposableStack();
       const { readable, writable } = new TransformStream<Buffer, Buffer>({

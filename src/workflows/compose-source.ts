@@ -5,10 +5,9 @@ import { parseCoveyExtension } from '../app/settings/extension.ts';
 import { appNameFrom } from '../app/settings/name.ts';
 import { formatSize } from '../lib/bytes.ts';
 import { CoveyError, unlessInvalid } from '../lib/errors.ts';
+import { MAX_COMPOSE_BYTES } from '../lib/input-rules.ts';
 import { isJsonObject } from '../lib/json.ts';
 import { commitOfLeaves, objectOf } from './git-objects.ts';
-
-const MAX_COMPOSE_BYTES = 256 * 1024;
 
 /** A source that consists of one compose file. `compose` is the file's text. */
 const composeFileSchema = z.object({

@@ -1,4 +1,6 @@
 import type { Limits__Output as Limits } from '../../src/generated/covey/v1/Limits.ts';
+import { parseSize, SIZE_SUFFIXES } from '../../src/lib/bytes.ts';
+import { unlessInvalid } from '../../src/lib/errors.ts';
 import { t } from '../i18n.ts';
 
 /** A tenant's limits as the user types them. Each key is also the name of the CLI option. */
@@ -7,7 +9,6 @@ export type LimitForm = Record<
   string
 >;
 
-const SIZE_UNITS = ['', 'K', 'M', 'G', 'T', 'P'];
 const MAX_PORT = 65_535;
 
 const splitList = (text: string): string[] =>
@@ -17,16 +18,12 @@ const splitList = (text: string): string[] =>
     .filter(Boolean);
 
 /** Converts a size such as `4G` to bytes. Returns 0 for any other text. */
-function parseSize(text: string): number {
-  const [, count = 0, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)([KMGTP]?)(?:i?B)?$/i.exec(text.trim()) ?? [];
-  const bytes = Math.round(Number(count) * 1024 ** SIZE_UNITS.indexOf(unit.toUpperCase()));
-  return Number.isSafeInteger(bytes) ? bytes : 0;
-}
+const bytesOf = (text: string): number => unlessInvalid(() => parseSize(text)) ?? 0;
 
 /** Formats a size without rounding, so that saving the form does not change an untouched limit. */
 function formatExactSize(bytes = 0): string {
-  const texts = SIZE_UNITS.map((unit, power) => `${Number((bytes / 1024 ** power).toFixed(3))}${unit}`);
-  const exact = bytes > 0 ? texts.filter((text) => parseSize(text) === bytes) : [];
+  const texts = SIZE_SUFFIXES.map((unit, power) => `${Number((bytes / 1024 ** power).toFixed(3))}${unit}`);
+  const exact = bytes > 0 ? texts.filter((text) => bytesOf(text) === bytes) : [];
   return exact.sort((a, b) => a.length - b.length)[0] ?? String(bytes || '');
 }
 
@@ -52,9 +49,9 @@ export function parseLimitForm(form: LimitForm): Limits {
     nodes: splitList(form.node),
     apps: /^\d{1,9}$/.test(form.apps.trim()) ? Number(form.apps) : 0,
     cpus: /^\d{1,4}(\.\d{1,3})?$/.test(form.cpus.trim()) ? Number(form.cpus) : 0,
-    memoryBytes: parseSize(form.memory),
-    diskBytes: parseSize(form.disk),
-    imageBytes: parseSize(form.images),
+    memoryBytes: bytesOf(form.memory),
+    diskBytes: bytesOf(form.disk),
+    imageBytes: bytesOf(form.images),
     firstPort: Number(first),
     lastPort: Number(last),
     runtime: form.runtime.trim(),

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { User__Output as User } from '../../src/generated/covey/v1/User.ts';
+import { USER_NAME } from '../../src/lib/input-rules.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { linkTo } from '../format.ts';
@@ -17,7 +18,6 @@ import {
 } from './limit-form.ts';
 import { ROLE_DESCRIPTIONS, roleTitleOf } from './roles.ts';
 
-const USER_NAME = /^[a-z\d]([\w.-]{0,61}[a-z\d])?$/i;
 const ROLE_OPTIONS = Object.keys(ROLE_DESCRIPTIONS).map((role) => [role, roleTitleOf(role)] as const);
 
 /** Warns an admin who is about to remove their own access. */

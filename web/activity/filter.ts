@@ -1,4 +1,5 @@
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
+import { HOUR_MS } from '../../src/lib/durations.ts';
 import { containsWords, wordsOf } from '../search/match.ts';
 import { describeOutcome, initiatorOf, operationTitleOf, operationTypeOf } from './describe.ts';
 
@@ -13,8 +14,6 @@ export interface ActivityFilter {
 }
 
 export const NO_ACTIVITY_FILTER: ActivityFilter = { text: '', type: '', user: '', outcome: '', hours: '' };
-
-const HOUR_MS = 3_600_000;
 
 function searchTextOf(operation: PastOperation): string {
   const { app, id, by, commit, errorMessage, output, fromMaster, toMaster, source } = operation;

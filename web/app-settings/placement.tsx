@@ -2,6 +2,8 @@ import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { FailoverReply__Output as FailoverReply } from '../../src/generated/covey/v1/FailoverReply.ts';
 import type { FailoverSettings__Output as FailoverSettings } from '../../src/generated/covey/v1/FailoverSettings.ts';
+import { parseInterval } from '../../src/lib/durations.ts';
+import { unlessInvalid } from '../../src/lib/errors.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { appTitleOf, formatTimeSpan } from '../format.ts';
@@ -13,6 +15,7 @@ import { Alert } from '../ui/alert.tsx';
 import { Badge } from '../ui/badge.tsx';
 import { Button } from '../ui/button.tsx';
 import { Checkbox, TextField } from '../ui/fields.tsx';
+import { InlineCode } from '../ui/inline-code.tsx';
 import { Card, Facts } from '../ui/layout.tsx';
 import { Loaded } from '../ui/states.tsx';
 import type { AppDialogProps } from './dialog-slot.tsx';
@@ -69,7 +72,11 @@ export function PlacementCard({ app }: { app: App }) {
           [t('Not replicated'), settings?.unreplicated.join(', ')],
         ]}
       />
-      {settings && <small>{describeFailoverSettings(settings)}</small>}
+      {settings && (
+        <small>
+          <InlineCode text={describeFailoverSettings(settings)} />
+        </small>
+      )}
       <Loaded fetched={fetched}>
         {({ obstacle }) =>
           obstacle && (
@@ -102,7 +109,9 @@ export function PlacementCard({ app }: { app: App }) {
 }
 
 const durationError = (text: string) =>
-  /^(\d+[smhd])*$/.test(text) ? undefined : t('Use a duration such as 30s, 15m or 2h.');
+  text === '' || unlessInvalid(() => parseInterval(text))
+    ? undefined
+    : t('Use a duration such as 30s, 15m or 2h.');
 const switchOf = (isOn: boolean) => (isOn ? 'on' : 'off');
 
 function FailoverDialog({ app, settings, onClose }: AppDialogProps & { settings: FailoverSettings }) {

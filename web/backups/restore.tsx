@@ -5,6 +5,7 @@ import { useUi } from '../context.ts';
 import { isNodeReachable } from '../facts.ts';
 import { appTitleOf, formatDateTime } from '../format.ts';
 import { t } from '../i18n.ts';
+import { appNameError } from '../new-app/app-name.ts';
 import { OperationDialog } from '../operations/operation-dialog.tsx';
 import { SelectField, TextField } from '../ui/fields.tsx';
 
@@ -73,17 +74,13 @@ function RecreateDialog({ backup, onClose }: Props) {
   );
 }
 
-const APP_NAME = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
-
 function CopyDialog({ backup, onClose }: Props) {
   const source = backup.app;
   const { apps } = useUi().cluster;
   const [app, setApp] = useState('');
   const { request, flags, nodeField } = useRestoreOptions(backup);
   // With the name of an existing app, the same call would replace that app's data.
-  const isTaken = app === source || apps.some(({ name }) => name === app);
-  const rule = t('At most 40 lower-case letters, digits and hyphens.');
-  const error = isTaken ? t('This name is already in use.') : APP_NAME.test(app) ? undefined : rule;
+  const error = appNameError(app, [...apps, { name: source }]);
   const call = {
     method: 'RestoreInto',
     request: { app, source, ...request },
@@ -98,13 +95,13 @@ function CopyDialog({ backup, onClose }: Props) {
         formatDateTime(backup.at),
       )}
       submitLabel={t('Restore')}
-      call={error ? undefined : call}
+      call={app && !error ? call : undefined}
       onClose={onClose}
     >
       <TextField
         label={t('Name of the new app')}
-        hint={rule}
-        error={app && error}
+        hint={t('At most 40 lower-case letters, digits and hyphens.')}
+        error={error}
         value={app}
         onChange={setApp}
       />

@@ -1,13 +1,18 @@
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../src/generated/covey/v1/BackupStoreReply.ts';
+import { parseInterval, parseRetention } from '../../src/lib/durations.ts';
+import { unlessInvalid } from '../../src/lib/errors.ts';
 
-/** The option of `covey backup store` for each field of the form, and the format of its value. */
+const parses = (parse: (text: string) => unknown) => (text: string) =>
+  unlessInvalid(() => parse(text)) !== undefined;
+
+/** The option of `covey backup store` for each field of the form, and the check of its value. */
 const FIELDS = {
-  every: { option: '--every', format: /^(off|[1-9]\d{0,5}[smhd])$/i },
-  prove: { option: '--verify', format: /^(off|[1-9]\d{0,5}[smhd])$/i },
-  keep: { option: '--keep', format: /^(off|\d+[mhdwy](:\d+[mhdwy])+)$/i },
-  between: { option: '--between', format: /^(\d\d:\d\d-\d\d:\d\d)?$/ },
-  zone: { option: '--zone', format: /^\w\S*$/ },
-  limit: { option: '--limit-upload', format: /^(0|[1-9]\d{0,8})$/ },
+  every: { option: '--every', isValid: parses(parseInterval) },
+  prove: { option: '--verify', isValid: parses(parseInterval) },
+  keep: { option: '--keep', isValid: parses(parseRetention) },
+  between: { option: '--between', isValid: (text: string) => /^(\d\d:\d\d-\d\d:\d\d)?$/.test(text) },
+  zone: { option: '--zone', isValid: (text: string) => /^\w\S*$/.test(text) },
+  limit: { option: '--limit-upload', isValid: (text: string) => /^(0|[1-9]\d{0,8})$/.test(text) },
 };
 
 export type ScheduleField = keyof typeof FIELDS;
@@ -25,7 +30,7 @@ export function scheduleFormOf({
 }
 
 export const isScheduleValueValid = (field: ScheduleField, value: string): boolean =>
-  FIELDS[field].format.test(value);
+  FIELDS[field].isValid(value);
 
 /** Returns the call that sets the changed fields, or undefined if none changed or one is invalid. */
 export function buildScheduleChange(before: ScheduleForm, form: ScheduleForm) {

@@ -1,9 +1,9 @@
+import { MINUTE_MS } from '../../src/lib/durations.ts';
 import { formatDateTime, formatTime } from '../format.ts';
 import { locale } from '../i18n.ts';
 import type { ChartAxis } from './model.ts';
 import { CHART_UNITS } from './units.ts';
 
-const MINUTE_MS = 60_000;
 const withSeconds = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' });
 const dayAndMonth = new Intl.DateTimeFormat(locale, { day: 'numeric', month: 'short' });
 

@@ -1,3 +1,4 @@
+import { HOUR_MS, MINUTE_MS } from '../../src/lib/durations.ts';
 import { formatSize } from '../format.ts';
 import { locale, t } from '../i18n.ts';
 
@@ -16,7 +17,7 @@ const { format: formatDigits } = new Intl.NumberFormat(locale, {
 const decimalSteps = (first: number) =>
   Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((digit) => first * digit * 10 ** power)).flat();
 const BINARY_STEPS = Array.from({ length: 40 }, (_, power) => 1024 * 2 ** power);
-const [SECOND_MS, MINUTE_MS, HOUR_MS] = [1_000, 60_000, 3_600_000];
+const SECOND_MS = 1_000;
 const CLOCK_STEPS = [1, 2, 5, 10, 20, 30];
 
 function formatDuration(ms: number): string {

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { FileEntry__Output as FileEntry } from '../../src/generated/covey/v1/FileEntry.ts';
 import type { FilesRequest } from '../../src/generated/covey/v1/FilesRequest.ts';
+import { MAX_BROWSER_UPLOAD_BYTES } from '../../src/lib/input-rules.ts';
 import { useUi } from '../context.ts';
 import { formatNumber, formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
@@ -16,7 +17,6 @@ import { type FileDownload, RunningDownload } from './download.tsx';
 import { UploadButton, useFileDrop } from './file-picker.tsx';
 import { FileTable } from './file-table.tsx';
 import { listDirectory, MAX_DIRECTORY_ENTRIES } from './files-api.ts';
-import { MAX_UPLOAD_BYTES } from './upload.ts';
 import { UploadDialog } from './upload-dialog.tsx';
 import { shortVolumeName } from './volume-name.ts';
 
@@ -85,7 +85,7 @@ function Directory(props: Props) {
       </Loaded>
       <small>
         {isWritable
-          ? t('Drop files here to upload them, up to {} each.', formatSize(MAX_UPLOAD_BYTES))
+          ? t('Drop files here to upload them, up to {} each.', formatSize(MAX_BROWSER_UPLOAD_BYTES))
           : t('Snapshots and backups are read-only.')}
       </small>
       <div class="stack tight file-downloads">

@@ -1,7 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ContainerPath__Output as ContainerPath } from '../../src/generated/covey/v1/ContainerPath.ts';
 import type { FileEntry__Output as FileEntry } from '../../src/generated/covey/v1/FileEntry.ts';
-import { formatCount, formatSize, shellQuote } from '../format.ts';
+import { MAX_BROWSER_UPLOAD_BYTES } from '../../src/lib/input-rules.ts';
+import { shellQuote } from '../../src/lib/shell-quote.ts';
+import { formatCount, formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetchedOnce } from '../state.ts';
 import { Alert, ErrorAlert } from '../ui/alert.tsx';
@@ -10,7 +12,7 @@ import { FormDialog } from '../ui/dialog.tsx';
 import { showToast } from '../ui/toast.tsx';
 import { listDirectory, locateDirectory } from './files-api.ts';
 import { type Transfer, TransferProgress } from './transfer.tsx';
-import { MAX_UPLOAD_BYTES, uploadFile } from './upload.ts';
+import { uploadFile } from './upload.ts';
 
 interface Props {
   directory: { app: string; volume: string; path: string };
@@ -32,7 +34,7 @@ export function UploadDialog({ directory, files, onClose }: Props) {
   const { uploaded, transfer, uploadTo } = useUploads(app, files, existing);
   const existingOf = ({ name }: File) => existing.find((entry) => entry.name === name);
   const problemOf = (file: File) =>
-    file.size > MAX_UPLOAD_BYTES
+    file.size > MAX_BROWSER_UPLOAD_BYTES
       ? t('Too large')
       : existingOf(file)?.kind === 'FOLDER' && t('A directory has this name');
   const badgeOf = (file: File) => {
@@ -46,7 +48,7 @@ export function UploadDialog({ directory, files, onClose }: Props) {
       title={t('Upload files')}
       description={t(
         'Each file may have up to {}. It appears only once it is complete. A replaced file keeps its permissions.',
-        formatSize(MAX_UPLOAD_BYTES),
+        formatSize(MAX_BROWSER_UPLOAD_BYTES),
       )}
       command={target && files.map(({ name }) => copyCommandOf(name, app, target)).join('\n')}
       submitLabel={overwrites ? t('Overwrite') : t('Start the upload')}

@@ -1,9 +1,7 @@
 import type { ContainerPath__Output as ContainerPath } from '../../src/generated/covey/v1/ContainerPath.ts';
-import type { UiUploadLimit, UiUploadMessage } from '../../src/ui/uploads.ts';
+import type { UiUploadMessage } from '../../src/ui/uploads.ts';
 import { ApiError, streamApi } from '../api.ts';
 import { t } from '../i18n.ts';
-
-export const MAX_UPLOAD_BYTES: UiUploadLimit = 2_147_483_648;
 
 /** The size of one request. Reverse proxies commonly reject larger bodies. */
 const CHUNK_BYTES = 1024 * 1024;

@@ -27,16 +27,18 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
     'Redémarre l’application sous un nouveau nom. Elle conserve ses données, ses domaines et son historique.',
   'New name': 'Nouveau nom',
   'Also rename the domain {}': 'Renommer aussi le domaine {}',
-  'Failover becomes automatic when the cluster has three nodes.':
-    'Le basculement devient automatique dès que le cluster compte trois nœuds.',
-  'Failover becomes automatic when the app has a slave.':
+  'Failover becomes automatic when the cluster has three nodes, of which one can be a witness.':
+    'Le basculement devient automatique dès que le cluster compte trois nœuds, dont l’un peut être un témoin.',
+  'Failover becomes automatic when you give the app a slave.':
     'Le basculement devient automatique dès que l’application a un esclave.',
-  'Failover cannot be automatic while replication is off for a volume.':
-    'Le basculement ne peut pas être automatique tant que la réplication d’un volume est désactivée.',
+  'Failover cannot be automatic while a volume has the label `covey.replicate: "off"`.':
+    'Le basculement ne peut pas être automatique tant qu’un volume porte le label `covey.replicate: "off"`.',
   'Failover becomes automatic when the import has finished.':
     'Le basculement devient automatique à la fin de l’import.',
-  'A failover loses the writes since the last replication. The app stops while its master reaches neither its slave nor a majority of the nodes.':
-    'Un basculement perd les écritures depuis la dernière réplication. L’application s’arrête tant que son maître ne peut joindre ni son esclave ni la majorité des nœuds.',
+  'A failover loses the writes since the last replication.':
+    'Un basculement perd les écritures depuis la dernière réplication.',
+  'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.':
+    'Avec le basculement automatique, l’application s’arrête tant que son maître ne peut joindre ni son esclave ni la majorité des nœuds.',
   'If the master is lost, the app is down until you fail over.':
     'Si le maître est perdu, l’application reste indisponible jusqu’à ce que vous la basculiez.',
   'The slave starts the app {} after the master is lost.':

@@ -88,6 +88,7 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
     'Choisissez d’abord le nom : chaque nom analysé compte pendant un jour comme une application dans votre quota.',
   'The compose file suggests:': 'Le fichier compose suggère :',
   'Which service serves {}?': 'Quel service sert {} ?',
+  'This name is reserved. Choose another name.': 'Ce nom est réservé. Choisissez un autre nom.',
   'Use at most 40 lower-case letters, digits and hyphens, without a hyphen at either end.':
     'Utilisez au plus 40 minuscules, chiffres et tirets, sans tiret au début ni à la fin.',
   'An app with this name already exists. Choose another name.':
@@ -178,11 +179,11 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
     'Les références à d’autres variables ne sont pas prises en charge. Pour un $ littéral, placez la valeur entre apostrophes.',
   'Enter a value': 'Saisir une valeur',
   Generate: 'Générer',
-  'A name has at most 128 letters, digits, "_", "." and "-", and starts with a letter or "_".':
-    'Un nom compte au plus 128 lettres, chiffres, « _ », « . » et « - », et commence par une lettre ou « _ ».',
+  'Use at most 128 letters, digits, "_", "." and "-", and do not start with {}.':
+    'Utilisez au plus 128 lettres, chiffres, « _ », « . » et « - », sans commencer par {}.',
   'The value is larger than {}.': 'La valeur dépasse {}.',
-  'Use at most 64 letters, digits, ".", "_" and "-".':
-    'Utilisez au plus 64 lettres, chiffres, « . », « _ » et « - ».',
+  'Use at most 64 letters, digits, ".", "_" and "-", and start with a letter or digit.':
+    'Utilisez au plus 64 lettres, chiffres, « . », « _ » et « - », et commencez par une lettre ou un chiffre.',
   'The secret {} was saved.': 'Le secret {} a été enregistré.',
   'Change the secret': 'Modifier le secret',
   'Add a secret': 'Ajouter un secret',

@@ -24,7 +24,6 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'Deploys the app again from the backup of {}, with its data and secrets.':
     'Redéploie l’application à partir de la sauvegarde du {}, avec ses données et ses secrets.',
   'At most 40 lower-case letters, digits and hyphens.': 'Au plus 40 lettres minuscules, chiffres et tirets.',
-  'This name is already in use.': 'Ce nom est déjà utilisé.',
   'Starts a copy of {} from the backup of {}. The copy has the same secrets, so it can reach the same external services.':
     'Démarre une copie de {} à partir de la sauvegarde du {}. La copie a les mêmes secrets et peut donc accéder aux mêmes services externes.',
   'Name of the new app': 'Nom de la nouvelle application',

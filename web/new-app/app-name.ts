@@ -1,3 +1,4 @@
+import { isReservedAppName, isWellFormedAppName } from '../../src/app/settings/name.ts';
 import { t } from '../i18n.ts';
 
 type Named = { name: string };
@@ -9,8 +10,9 @@ const isTaken = (name: string, apps: readonly Named[]): boolean =>
 /** Returns why an app cannot get this name, or undefined if it can or if the name is empty. */
 export function appNameError(name: string, apps: readonly Named[]): string | undefined {
   if (name === '') return undefined;
-  if (!/^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/.test(name))
+  if (!isWellFormedAppName(name))
     return t('Use at most 40 lower-case letters, digits and hyphens, without a hyphen at either end.');
+  if (isReservedAppName(name)) return t('This name is reserved. Choose another name.');
   return isTaken(name, apps) ? t('An app with this name already exists. Choose another name.') : undefined;
 }
 

@@ -1,10 +1,8 @@
+import { MAX_COMPOSE_BYTES } from '../../src/lib/input-rules.ts';
 import { formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import { TextField } from '../ui/fields.tsx';
 import { decodeTextFile, FileChooser, fileSizeError } from './file-chooser.tsx';
-
-/** The server of the web UI has the same limit. */
-const MAX_COMPOSE_BYTES = 256 * 1024;
 
 const EXAMPLE = `services:
   web:

@@ -4,6 +4,7 @@ import { useUi } from '../context.ts';
 import { isNodeReachable } from '../facts.ts';
 import { t } from '../i18n.ts';
 import { Checkbox, SelectField } from '../ui/fields.tsx';
+import { InlineCode } from '../ui/inline-code.tsx';
 import type { DraftProps } from './draft.ts';
 import { NO_SLAVE } from './draft.ts';
 
@@ -42,7 +43,11 @@ export function PlacementFields({ draft, set, summary }: DraftProps & { summary:
         value={draft.failover}
         onChange={(failover) => set({ failover })}
       />
-      {summary?.failover && <small>{describeFailoverSettings(summary.failover)}</small>}
+      {summary?.failover && (
+        <small>
+          <InlineCode text={describeFailoverSettings(summary.failover)} />
+        </small>
+      )}
     </>
   );
 }

@@ -1,4 +1,5 @@
 import { Archive, HeartPulse, ShieldCheck, Timer } from 'lucide';
+import { DAY_MS } from '../../src/lib/durations.ts';
 import { useUi } from '../context.ts';
 import { describeAppState } from '../facts.ts';
 import { appLinkOf, appTitleOf, formatNumber, formatRelativeTime } from '../format.ts';
@@ -9,7 +10,7 @@ import { Alert } from '../ui/alert.tsx';
 import { Stat } from '../ui/layout.tsx';
 import { formatLag, replicaLagOf, survivesNodeFailure } from './protection.ts';
 
-const WEEK_MS = 7 * 86_400_000;
+const WEEK_MS = 7 * DAY_MS;
 
 /** The number of apps without a replica that get a warning. The table marks all of them. */
 const MAX_WARNINGS = 2;

@@ -1,11 +1,10 @@
 import { useState } from 'preact/hooks';
+import { isClusterSettingKey } from '../../src/config/cluster-keys.ts';
 import { t } from '../i18n.ts';
 import { FormDialog } from '../ui/dialog.tsx';
 import { SelectField, TextField } from '../ui/fields.tsx';
 import { isReceiverUrl, NEW_RECEIVER, type ReceiverForm, serializeReceiver } from './receiver.ts';
 import type { SettingsProps } from './store.ts';
-
-const RECEIVER_NAME = /^[a-z\d][a-z\d-]{0,39}$/;
 
 const TYPES: Readonly<
   Record<ReceiverForm['type'], { title: string; example: string; secretLabel?: string }>
@@ -29,7 +28,7 @@ const TYPE_OPTIONS = Object.entries(TYPES).map(([type, { title }]) => [type, tit
 function findNameError(name: string, { settings }: SettingsProps['config']): string | undefined {
   if (settings.some(({ key }) => key === `webhooks.${name}`))
     return t('A receiver with this name already exists.');
-  return name && !RECEIVER_NAME.test(name)
+  return name && !isClusterSettingKey(`webhooks.${name}`)
     ? t('Use at most 40 lower-case letters, digits and "-".')
     : undefined;
 }

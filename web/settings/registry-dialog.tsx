@@ -1,10 +1,9 @@
 import { useState } from 'preact/hooks';
+import { isClusterSettingKey } from '../../src/config/cluster-keys.ts';
 import { t } from '../i18n.ts';
 import { FormDialog } from '../ui/dialog.tsx';
 import { TextField } from '../ui/fields.tsx';
 import type { SaveSettings } from './store.ts';
-
-const REGISTRY_HOST = /^[a-z\d][a-z\d.-]{0,252}(:[1-9]\d{0,4})?$/;
 
 /** Stores the login for an image registry. `name` is the host of the login to replace. */
 export function RegistryDialog({
@@ -20,7 +19,7 @@ export function RegistryDialog({
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   const hostError =
-    host && !REGISTRY_HOST.test(host)
+    host && !isClusterSettingKey(`registry.${host}`)
       ? t('Enter a host name with an optional port, such as ghcr.io.')
       : undefined;
   const userError = /[\s:]/.test(user) ? t('The name cannot contain spaces or colons.') : undefined;

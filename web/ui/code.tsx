@@ -1,7 +1,7 @@
 import { Check, Copy, Terminal } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { shellQuote } from '../format.ts';
+import { shellQuote } from '../../src/lib/shell-quote.ts';
 import { t } from '../i18n.ts';
 import { Button } from './button.tsx';
 import { Icon } from './icon.tsx';

@@ -1,7 +1,5 @@
 import { Fragment } from 'preact';
-
-/** A line of quoted program output, or text in backticks. The group makes `split` return both. */
-const VERBATIM = /(^ {4}.*$|`[^`\n]+`)/m;
+import { VERBATIM } from '../../src/lib/output-block.ts';
 
 /** Shows the commands in a message as code. Backticks in a program's output stay as they are. */
 export function InlineCode({ text }: { text: string }) {

@@ -1,8 +1,9 @@
+import { MAX_ENV_FILE_BYTES } from '../../src/lib/input-rules.ts';
 import { formatCount } from '../format.ts';
 import { t } from '../i18n.ts';
 import { decodeTextFile, FileChooser } from '../new-app/file-chooser.tsx';
 import { TextField } from '../ui/fields.tsx';
-import { MAX_DOTENV_BYTES, parseDotenv } from './dotenv.ts';
+import { parseDotenv } from './dotenv.ts';
 
 export function DotenvField({ value, onChange }: { value: string; onChange: (text: string) => void }) {
   const { edits, error } = parseDotenv(value);
@@ -17,7 +18,7 @@ export function DotenvField({ value, onChange }: { value: string; onChange: (tex
         value={value}
         onChange={onChange}
       />
-      <FileChooser maxBytes={MAX_DOTENV_BYTES} onChoose={(bytes) => onChange(decodeTextFile(bytes))} />
+      <FileChooser maxBytes={MAX_ENV_FILE_BYTES} onChoose={(bytes) => onChange(decodeTextFile(bytes))} />
     </div>
   );
 }

@@ -1,9 +1,8 @@
+import { MAX_ENV_FILE_BYTES } from '../../src/lib/input-rules.ts';
 import { formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { VariableEdit } from './edits.ts';
 import { mergeEdits, valueSizeError, variableNameError } from './edits.ts';
-
-export const MAX_DOTENV_BYTES = 256 * 1024;
 
 const BLANK_OR_COMMENT = /^[ \t]*(#.*)?\n/;
 const NAME = /^[ \t]*(?:export[ \t]+)?([^\s=]+)[ \t]*=[ \t]*/;
@@ -19,10 +18,13 @@ const ESCAPES: Readonly<Record<string, string>> = {
   $$: '$',
 };
 
-/** Parses the text of a `.env` file. An error names the line, but never quotes it. */
+/**
+ * Parses the text of a `.env` file. The CLI and peers let compose do this, which a browser cannot.
+ * An error names the line, but never quotes it.
+ */
 export function parseDotenv(input: string): { edits: VariableEdit[]; error?: string } {
-  if (new Blob([input]).size > MAX_DOTENV_BYTES)
-    return { edits: [], error: t('The file is larger than {}.', formatSize(MAX_DOTENV_BYTES)) };
+  if (new Blob([input]).size > MAX_ENV_FILE_BYTES)
+    return { edits: [], error: t('The file is larger than {}.', formatSize(MAX_ENV_FILE_BYTES)) };
   const text = `${input.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n')}\n`;
   const edits: VariableEdit[] = [];
   for (let offset = 0; offset < text.length; ) {

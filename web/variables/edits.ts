@@ -1,4 +1,6 @@
-import { formatSize, shellQuote } from '../format.ts';
+import { INTERNAL_VARIABLE_PREFIX, isVariableName, MAX_VARIABLE_BYTES } from '../../src/lib/input-rules.ts';
+import { shellQuote } from '../../src/lib/shell-quote.ts';
+import { formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { OperationCall } from '../operations/operation-dialog.tsx';
 import { encodeBytesField } from './values.ts';
@@ -15,14 +17,15 @@ export const VALUE_SOURCES = [
   ['generate', t('Generate')],
 ] as const;
 
-const MAX_VALUE_BYTES = 64 * 1024;
-
 export const variableNameError = (name: string): string | undefined =>
-  /^[A-Za-z_][\w.-]{0,127}$/.test(name)
+  isVariableName(name)
     ? undefined
-    : t('A name has at most 128 letters, digits, "_", "." and "-", and starts with a letter or "_".');
+    : t(
+        'Use at most 128 letters, digits, "_", "." and "-", and do not start with {}.',
+        INTERNAL_VARIABLE_PREFIX,
+      );
 
-export const valueSizeError = (value: string, maxBytes = MAX_VALUE_BYTES): string | undefined =>
+export const valueSizeError = (value: string, maxBytes = MAX_VARIABLE_BYTES): string | undefined =>
   new Blob([value]).size > maxBytes ? t('The value is larger than {}.', formatSize(maxBytes)) : undefined;
 
 /** Returns one edit for each name, sorted by name. A later edit replaces an earlier one. */

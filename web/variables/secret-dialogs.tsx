@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Secret__Output as Secret } from '../../src/generated/covey/v1/Secret.ts';
+import { MAX_SECRET_BYTES, SECRET_NAME } from '../../src/lib/input-rules.ts';
 import { callApi } from '../api.ts';
 import { formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
@@ -13,8 +14,6 @@ import { valueSizeError } from './edits.ts';
 import { ValueField } from './value-field.tsx';
 import { encodeBytesField } from './values.ts';
 
-const MAX_SECRET_BYTES = 512_000;
-
 /** @param props.name the secret to change, or an empty string for a new one */
 export function SecretDialog(props: {
   app: string;
@@ -26,9 +25,9 @@ export function SecretDialog(props: {
   const [name, setName] = useState(props.name);
   const [text, setText] = useState('');
   const [file, setFile] = useState<{ name: string; bytes: Uint8Array }>();
-  const nameError = /^\w[\w.-]{0,63}$/.test(name)
+  const nameError = SECRET_NAME.test(name)
     ? undefined
-    : t('Use at most 64 letters, digits, ".", "_" and "-".');
+    : t('Use at most 64 letters, digits, ".", "_" and "-", and start with a letter or digit.');
   const valueError = valueSizeError(text, MAX_SECRET_BYTES);
   const save = async () => {
     await callApi('SetSecret', { app, name, value: encodeBytesField(file?.bytes ?? text) });

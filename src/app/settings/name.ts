@@ -9,19 +9,23 @@ const APP_NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/;
  */
 const RESERVED_PROJECTS = ['covey', 'cluster', 'coveyproof', 'consul'];
 
-const isReserved = (name: string): boolean => RESERVED_PROJECTS.includes(name.replaceAll('-', ''));
+export const isReservedAppName = (name: string): boolean =>
+  RESERVED_PROJECTS.includes(name.replaceAll('-', ''));
+
+export const isWellFormedAppName = (name: string): boolean =>
+  name.length <= MAX_NAME_CHARS && APP_NAME.test(name);
 
 /**
  * Validates the name of an app that `covey up` creates. The name is also a label of a hostname.
  * @throws CoveyError `invalid`
  */
 export function assertNewAppName(name: string): void {
-  if (name.length > MAX_NAME_CHARS || !APP_NAME.test(name)) {
+  if (!isWellFormedAppName(name)) {
     throw new CoveyError('invalid', `${JSON.stringify(name.slice(0, 100))} is not a valid app name.`, {
       hint: `Choose a name with \`--name\`: at most ${MAX_NAME_CHARS} lower-case letters, digits and hyphens, without a hyphen at either end.`,
     });
   }
-  if (isReserved(name)) {
+  if (isReservedAppName(name)) {
     throw new CoveyError('invalid', `The app name ${name} is reserved for covey's own use.`, {
       hint: 'Choose another name with `--name`.',
     });

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { INTERNAL_VARIABLE_PREFIX, isVariableName, MAX_VARIABLE_BYTES } from '../../lib/input-rules.ts';
 
 /** A variable of an app with its value. Values exist only in memory and in encrypted form. */
 export interface AppVariable {
@@ -36,16 +37,7 @@ export interface RequestedVariableChanges {
 /** The names are part of each release's record, and one Consul key stores all retained records. */
 const MAX_VARIABLES = 400;
 const MAX_NAME_LIST_BYTES = 24 * 1024;
-
-/** Linux does not start a process with a variable of more than 128 KiB. */
-const MAX_VALUE_BYTES = 64 * 1024;
 const MAX_TOTAL_BYTES = 256 * 1024;
-
-/** The characters that compose accepts in the names of an env file. */
-const VARIABLE_NAME = /^[\p{L}\p{N}_.[\]-]{1,128}$/u;
-
-/** The loader uses this prefix for variables of its own. */
-export const INTERNAL_VARIABLE_PREFIX = 'COVEY_INTERNAL_';
 
 /**
  * Returns the variables after the changes, sorted by file and name.
@@ -107,7 +99,7 @@ const quoted = (text: string): string => JSON.stringify(text.slice(0, 200));
 
 function toVariable({ name, value }: NamedValue, file: string): AppVariable {
   const origin = file === '' ? '' : ` in ${file}`;
-  if (!VARIABLE_NAME.test(name) || name.startsWith(INTERNAL_VARIABLE_PREFIX)) {
+  if (!isVariableName(name)) {
     // Text after "=" would be a value, which an error must not contain.
     const shown = quoted(name.replace(/=.*/s, '=…'));
     throw new CoveyError('invalid', `${shown}${origin} is not a valid variable name.`, {
@@ -117,8 +109,8 @@ function toVariable({ name, value }: NamedValue, file: string): AppVariable {
   const bytes = Buffer.from(value);
   const text = bytes.toString();
   const hint = 'Store it with `covey secret set APP NAME`, and mount the secret as a file.';
-  if (bytes.length > MAX_VALUE_BYTES) {
-    const message = `The value of ${name}${origin} is larger than ${formatSize(MAX_VALUE_BYTES)}.`;
+  if (bytes.length > MAX_VARIABLE_BYTES) {
+    const message = `The value of ${name}${origin} is larger than ${formatSize(MAX_VARIABLE_BYTES)}.`;
     throw new CoveyError('invalid', message, { hint });
   }
   if (text.includes('\0') || !Buffer.from(text).equals(bytes)) {

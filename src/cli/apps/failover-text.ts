@@ -1,19 +1,13 @@
 import type { FailoverSettings__Output as FailoverSettings } from '../../generated/covey/v1/FailoverSettings.ts';
 import { formatDuration } from '../../lib/durations.ts';
+import { FAILOVER_STOP_TEXT, FAILOVER_SUSPENSION_TEXTS } from '../../lib/failover-texts.ts';
 import { sanitizeLine } from '../output.ts';
-
-const SUSPENSIONS: Readonly<Record<string, string>> = {
-  'small-cluster': 'It becomes automatic when the cluster has three nodes, of which one can be a witness.',
-  'slave-declined': 'It becomes automatic when you give the app a slave.',
-  'replication-off': 'It cannot be automatic while a volume has the label `covey.replicate: "off"`.',
-  importing: 'It becomes automatic when the import has finished.',
-};
 
 /** Describes what happens if the app's master is lost, and the cost of an automatic failover. */
 export function failoverLines(app: string, settings: FailoverSettings): string[] {
   const { automatic, suspension, rebuild } = settings;
   const details = [
-    ...(suspension ? [SUSPENSIONS[suspension] ?? suspension] : []),
+    ...(suspension ? [FAILOVER_SUSPENSION_TEXTS[suspension] ?? suspension] : []),
     ...(automatic ? automaticLines(settings) : []),
     ...(automatic || suspension
       ? []
@@ -42,7 +36,7 @@ function costLines(app: string, { intervalMs, unreplicated }: FailoverSettings):
     ...(unreplicated.length > 0
       ? [`After a failover, the app runs WITHOUT the data in ${unreplicated.join(', ')}.`]
       : []),
-    'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.',
+    FAILOVER_STOP_TEXT,
     `To opt out, run \`covey failover off ${app}\`.`,
   ];
 }

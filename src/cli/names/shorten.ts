@@ -1,3 +1,4 @@
+import { VERBATIM } from '../../lib/output-block.ts';
 import { type NamedApp, shortestNames } from './match.ts';
 
 export interface AppWithVolumes extends NamedApp {
@@ -16,9 +17,6 @@ const NAME_END = String.raw`(?=(?:['’]s)?[.,:;?!)]*(?:\s|$))`;
 const APP_NAME = new RegExp(String.raw`(?<![^\s(])[^\s(]+\.[0-9a-f]{5}${NAME_END}`, 'g');
 const VOLUME_LIST = /(?<![\w-])volumes?:? [^\s,]+(?:(?:,? and |,? or |, )(?!volumes?\b)[^\s,]+)*/gi;
 const VOLUME_NAME = new RegExp(String.raw`(?<= )([a-z0-9]+)_([\w.-]*\w)${NAME_END}`, 'g');
-
-/** Indented output blocks and text in backticks. The group makes `split` return them too. */
-const VERBATIM = /(^ {4}.*$|`[^`\n]*`)/m;
 
 /** Returns false if a shortener would leave the message unchanged, whichever apps exist. */
 export function mayHaveLongNames(message: string): boolean {

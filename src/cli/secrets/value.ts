@@ -1,9 +1,7 @@
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { MAX_SECRET_BYTES } from '../../lib/input-rules.ts';
 import { readHiddenInput } from '../hidden-input.ts';
-
-/** The largest value that a peer accepts. */
-const MAX_VALUE_BYTES = 500 * 1024;
 
 /**
  * Reads a value from standard input: one line without echo on a terminal, otherwise all piped
@@ -32,8 +30,8 @@ export async function readPiped(signal: AbortSignal): Promise<Buffer> {
     signal.throwIfAborted();
     chunks.push(Buffer.from(chunk));
     length += chunk.length;
-    if (length > MAX_VALUE_BYTES)
-      throw new CoveyError('invalid', `The value is larger than ${formatSize(MAX_VALUE_BYTES)}.`, {
+    if (length > MAX_SECRET_BYTES)
+      throw new CoveyError('invalid', `The value is larger than ${formatSize(MAX_SECRET_BYTES)}.`, {
         hint: 'Store larger data in a volume.',
       });
   }

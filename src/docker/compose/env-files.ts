@@ -5,8 +5,9 @@ import type { AppVariable } from '../../app/settings/variables.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { ignoreMissing } from '../../lib/files.ts';
+import { MAX_ENV_FILE_BYTES } from '../../lib/input-rules.ts';
 import type { DockerCall } from './settings/config-command.ts';
-import { MAX_ENV_FILE_BYTES, parseEnvText, readEnvText } from './settings/parse-env.ts';
+import { parseEnvText, readEnvText } from './settings/parse-env.ts';
 import { type ProjectScan, scanProject } from './settings/scan.ts';
 
 /** Reads env files on the user's machine. `env` is the environment in which docker is found. */

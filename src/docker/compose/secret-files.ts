@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { SECRET_NAME } from '../../lib/input-rules.ts';
 
 /** The key in a pinned file that lists the secret files and the declarations that they replace. */
 const SECRETS_KEY = 'x-covey-secrets';
@@ -169,8 +170,8 @@ export function secretFilesOf(model: unknown): SecretFile[] {
 }
 
 function fileOf(reference: SecretReference, name: string, dir: string): Omit<SecretFile, 'optional'> {
-  // The name becomes a file name. `covey secret` applies the same rule.
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name))
+  // The name becomes a file name.
+  if (!SECRET_NAME.test(name))
     throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid secret name.`, {
       hint: 'Use at most 64 letters, digits, ".", "_" and "-", and start with a letter or digit.',
     });

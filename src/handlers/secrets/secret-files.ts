@@ -13,6 +13,7 @@ import type { HostProbe } from '../../engine/actions/host-ready.ts';
 import { type Check, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { hasCode, ifExists, writeIfChanged } from '../../lib/files.ts';
+import { SECRET_NAME } from '../../lib/input-rules.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
@@ -23,7 +24,7 @@ import {
   secretNameOfVersion,
 } from './variable-versions.ts';
 import type { SecretHolder } from './vault/cipher.ts';
-import { SECRET_NAME, type StoredSecret } from './vault/stored-secret.ts';
+import type { StoredSecret } from './vault/stored-secret.ts';
 import type { Vault } from './vault/vault.ts';
 
 /** The kernel's magic numbers of `tmpfs` and `ramfs`. */

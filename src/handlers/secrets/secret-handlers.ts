@@ -10,12 +10,12 @@ import {
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { MAX_SECRET_BYTES, SECRET_NAME } from '../../lib/input-rules.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import { isVariableVersion } from './variable-versions.ts';
 import type { SecretHolder } from './vault/cipher.ts';
-import { SECRET_NAME } from './vault/stored-secret.ts';
-import { MAX_SECRET_BYTES, type Vault } from './vault/vault.ts';
+import type { Vault } from './vault/vault.ts';
 
 export interface SecretHandlerDeps extends Pick<ClusterContext, 'kv' | 'logger'> {
   vault: Vault;

@@ -140,7 +140,7 @@ test('a backup is restored into a new app only under an unused name', async () =
   await page.locator('table [aria-label^="More actions"]').click();
   await byRole('button', 'Restore into a new app').click();
   await byRole('textbox', 'Name of the new app').fill(SHOP);
-  await waitForText('This name is already in use.');
+  await waitForText('An app with this name already exists.');
   await byRole('textbox', 'Name of the new app').fill('copy');
   await submit();
   expect(requestsOf('RestoreInto')).toMatchObject([

@@ -25,7 +25,7 @@ test.each([
   expect(parseDotenv(text)).toEqual({ edits: [{ name: 'A', action: 'set', value }] });
 });
 
-test.each(['hunter2', 'B="hunter2', 'B=$hunter2', '1B=hunter2', 'B="a"hunter2'])(
+test.each(['hunter2', 'B="hunter2', 'B=$hunter2', 'B!=hunter2', 'COVEY_INTERNAL_B=hunter2', 'B="a"hunter2'])(
   'rejects the .env line %j without quoting it',
   (line) => {
     expect(parseDotenv(`A=1\n${line}`)).toEqual({
@@ -34,6 +34,15 @@ test.each(['hunter2', 'B="hunter2', 'B=$hunter2', '1B=hunter2', 'B="a"hunter2'])
     });
   },
 );
+
+test('a pasted .env has the same size limit as one that `covey up` reads', () => {
+  expect(parseDotenv('#'.repeat(512 * 1024))).toEqual({ edits: [] });
+  expect(parseDotenv('#'.repeat(512 * 1024 + 1)).error).toContain('512 KiB');
+});
+
+test.each(['covey', 'con-sul'])('the form rejects the reserved app name %s', (name) => {
+  expect(appNameError(name, [])).toContain('reserved');
+});
 
 test('a new app never gets the name or the compose project of another app', () => {
   const apps = [{ name: 'shop' }, { name: 'shop2' }];

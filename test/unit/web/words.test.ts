@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import {
   appLinkOf,
   causeOf,
@@ -8,7 +9,6 @@ import {
   parseDeployDate,
   parseRoute,
   safeSiteUrl,
-  shellQuote,
 } from '../../../web/format.ts';
 
 test("links only to HTTP and HTTPS URLs from an app's record", () => {
@@ -47,7 +47,7 @@ test('formats durations and sizes, and parses deploy dates', () => {
     formatTimeSpan(89_000),
     formatTimeSpan(3_600_000),
     formatTimeSpan(50 * 3_600_000),
-  ]).toEqual([...['0 s', '89 s', '60 min', '2 days']]);
+  ]).toEqual([...['0 s', '89 s', '1 h', '2 days']]);
   expect([
     formatSize(0),
     formatSize(1536),

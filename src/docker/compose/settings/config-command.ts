@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
-import { INTERNAL_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import { baseEnvironment, type CommandOptions, type CommandResult } from '../../../lib/command.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
+import { INTERNAL_VARIABLE_PREFIX } from '../../../lib/input-rules.ts';
 import { runCompose } from '../program.ts';
 import { formatEnvFileLine } from '../secret-variables.ts';
 

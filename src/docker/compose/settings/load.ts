@@ -6,12 +6,9 @@ import { applySettings } from '../../../app/settings/apply.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import { appSummarySchema, SUMMARY_KEY } from '../../../app/settings/summary.ts';
-import {
-  type AppVariable,
-  INTERNAL_VARIABLE_PREFIX,
-  variablesOfFile,
-} from '../../../app/settings/variables.ts';
+import { type AppVariable, variablesOfFile } from '../../../app/settings/variables.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { INTERNAL_VARIABLE_PREFIX } from '../../../lib/input-rules.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { loadComposeModel } from '../load-model.ts';

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../../lib/errors.ts';
 import { ignoreMissing } from '../../../lib/files.ts';
+import { MAX_ENV_FILE_BYTES } from '../../../lib/input-rules.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { explainMissingPlugin } from '../load-model.ts';
 import { parseModel, serializeModel, unescapeDollars } from '../model.ts';
@@ -17,8 +18,6 @@ export interface EnvFileText {
   /** `format: raw`: quotes and `$` have no special meaning. */
   isRaw?: boolean | undefined;
 }
-
-export const MAX_ENV_FILE_BYTES = 512 * 1024;
 
 /**
  * Returns the text of an env file in a source, or undefined if it does not exist or is a directory,

@@ -2,11 +2,6 @@ import { z } from 'zod';
 import { parseKeyValue, SECRET_KEY, SECRET_PREFIX } from '../../../app/keys.ts';
 import type { SecretId } from './cipher.ts';
 
-/**
- * A valid secret name. It follows Docker's rule, and is safe as a file name and in a Consul key.
- */
-export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
-
 const fingerprint = z.string().regex(/^[0-9a-f]{64}$/);
 
 /** The value of `covey/secrets/APP/OWNER/NAME` in Consul, where `-` stands for the operators. */

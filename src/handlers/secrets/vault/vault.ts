@@ -19,9 +19,6 @@ import {
   secretIdOf,
 } from './stored-secret.ts';
 
-/** The same limit as for Docker's own secrets. */
-export const MAX_SECRET_BYTES = 500 * 1024;
-
 /**
  * The maximum length of the ciphertext in one Consul key. A transaction is limited to 512 KiB, and
  * encodes its values in base64 once more.

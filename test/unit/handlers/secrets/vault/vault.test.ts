@@ -5,12 +5,9 @@ import {
   type SecretId,
   type SecretKey,
 } from '../../../../../src/handlers/secrets/vault/cipher.ts';
-import {
-  createVault,
-  MAX_SECRET_BYTES,
-  type SecretKeys,
-} from '../../../../../src/handlers/secrets/vault/vault.ts';
+import { createVault, type SecretKeys } from '../../../../../src/handlers/secrets/vault/vault.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { MAX_SECRET_BYTES } from '../../../../../src/lib/input-rules.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();

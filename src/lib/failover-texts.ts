@@ -1,0 +1,13 @@
+// The texts about failover that both the CLI and the web UI show. `web/french` translates them.
+
+/** Explains each value of `FailoverSettings.suspension`. */
+export const FAILOVER_SUSPENSION_TEXTS: Readonly<Record<string, string>> = {
+  'small-cluster':
+    'Failover becomes automatic when the cluster has three nodes, of which one can be a witness.',
+  'slave-declined': 'Failover becomes automatic when you give the app a slave.',
+  'replication-off': 'Failover cannot be automatic while a volume has the label `covey.replicate: "off"`.',
+  importing: 'Failover becomes automatic when the import has finished.',
+};
+
+export const FAILOVER_STOP_TEXT =
+  'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.';

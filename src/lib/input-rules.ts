@@ -1,0 +1,28 @@
+// Rules for user input that peers enforce, and that the CLI or the web UI checks before a call.
+
+export const MAX_ENV_FILE_BYTES = 512 * 1024;
+
+/** Linux does not start a process with a variable of more than 128 KiB. */
+export const MAX_VARIABLE_BYTES = 64 * 1024;
+
+/** The same limit as for Docker's own secrets. */
+export const MAX_SECRET_BYTES = 500 * 1024;
+
+/** The limit for a compose file that is an app's complete source. */
+export const MAX_COMPOSE_BYTES = 256 * 1024;
+
+/** The limit for a file that a browser copies into an app. */
+export const MAX_BROWSER_UPLOAD_BYTES = 2 * 1024 ** 3;
+
+/** The compose loader uses this prefix for variables of its own. */
+export const INTERNAL_VARIABLE_PREFIX = 'COVEY_INTERNAL_';
+
+/** Allows the characters that compose accepts in the names of an env file. */
+export const isVariableName = (name: string): boolean =>
+  /^[\p{L}\p{N}_.[\]-]{1,128}$/u.test(name) && !name.startsWith(INTERNAL_VARIABLE_PREFIX);
+
+/** Follows Docker's rule. Such a name is safe as a file name and in a Consul key. */
+export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+
+/** A user name must be valid both in a certificate and in the name of a Docker network. */
+export const USER_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
