@@ -29,12 +29,12 @@ type OperationRequest = { requestId?: string; planOnly?: boolean };
 /**
  * Runs a command that changes an app. With `plan`, it only prints the plan. If there is a
  * `question`, it prints the plan's effects and asks for confirmation, unless `yes` is set. Then it
- * runs the operation and shows its progress.
+ * runs the operation and shows its progress. Nothing runs if `request` returns undefined.
  */
 export async function runOperationCommand<Request extends OperationRequest>(
   command: Command,
   method: RpcMethod<Request, Progress>,
-  request: NoInfer<Request> | ((session: CliSession) => Promise<NoInfer<Request>>),
+  request: NoInfer<Request> | ((session: CliSession) => Promise<NoInfer<Request> | undefined>),
   options: ConfirmationOptions & {
     question?: string | ((plan: Plan | undefined) => string) | undefined;
     /** Returns request fields that pin the confirmed plan, whatever changed during the prompt. */
@@ -47,6 +47,7 @@ export async function runOperationCommand<Request extends OperationRequest>(
   await withPeer(command, async (session) => {
     const baseRequest =
       typeof request === 'function' ? await request(session) : await withFullAppName(request, session);
+    if (baseRequest === undefined) return;
     const run = (overrides: Partial<Request>, display: ProgressOptions) =>
       runOperationOnPeer(session, method, { ...baseRequest, ...overrides }, display);
     const shownPlan =

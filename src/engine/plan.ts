@@ -55,6 +55,9 @@ export interface Plan {
   readonly purpose?: 'move' | 'failover' | 'replica';
   /** For a move or a failover. */
   readonly newMaster?: string;
+  /** For a new release: its commit, and that of the running release. */
+  readonly commit?: string | undefined;
+  readonly runningCommit?: string | undefined;
   readonly steps: readonly Readonly<Step>[];
   readonly warnings: readonly Problem[];
   /** Groups of consecutive steps, by ID, in which a node does not wait for the steps of other nodes. */

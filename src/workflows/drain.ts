@@ -22,7 +22,7 @@ interface DrainOptions {
   deployOptions: { sameCommit: boolean; wait?: boolean };
   listApps(): Promise<AppsReply>;
   /** Runs a Deploy. A caller that displays the progress itself resolves to an empty list. */
-  deploy(request: DeployRequest): AsyncIterable<Progress> | Promise<Progress[]>;
+  deploy(request: DeployRequest, app: string): AsyncIterable<Progress> | Promise<Progress[]>;
   signal: AbortSignal;
 }
 
@@ -109,7 +109,7 @@ export async function* runDrain(
         // With the same commit, a change of only the replica does not restart the app.
         const sameCommit = deployOptions.sameCommit || role === 'slave';
         const request = { repo, branch, ...to, ...deployOptions, sameCommit, requestId: randomUUID() };
-        for await (const progress of await deploy(request)) yield { move, kind: 'progress', progress };
+        for await (const progress of await deploy(request, app)) yield { move, kind: 'progress', progress };
       }
       yield { move, kind: 'moved' };
     } catch (thrown) {
@@ -182,6 +182,8 @@ export async function planDrainOperation(
       operation: 'drain',
       purpose: '',
       newMaster: '',
+      commit: '',
+      runningCommit: '',
       snapshots: [],
       target: '',
       from: '',

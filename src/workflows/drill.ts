@@ -97,6 +97,8 @@ export async function planDrillOperation(
     operation: 'drill',
     purpose: '',
     newMaster: '',
+    commit: '',
+    runningCommit: '',
     steps,
     snapshots: [],
     target: '',

@@ -5,7 +5,8 @@ import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { asksAboutCommits, describeNewerCommit, hasGitSource, printCommitDeclined } from '../newer-commit.ts';
+import { askForConfirmation, type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, replicaOption, WAIT_HELP } from '../options.ts';
 import type { CliSession } from '../session.ts';
 
@@ -17,9 +18,10 @@ interface Options extends Omit<DeployRequest, 'slave'>, ConfirmationOptions {
 
 const help = `
 A move is a deploy to another master. It deploys the newest commit of the app's
-branch, unless you pass \`--same-commit\`. Replicated volumes move with the app.
-Other volumes start empty. The app is stopped from the final data transfer until
-it is healthy on the new master.
+branch, unless you pass \`--same-commit\`. In a terminal, covey asks first if that
+is not the running commit. Replicated volumes move with the app. Other volumes
+start empty. The app is stopped from the final data transfer until it is healthy
+on the new master.
 
 By default, the app keeps its slave. If you move the app to its slave, the old
 master becomes the slave. To change only the slave, pass the current master to
@@ -45,7 +47,7 @@ export function moveCommand(): Command {
     .addOption(replicaOption('--no-replica', 'leave the app without a replica'))
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--from-replica', 'fail over from a lost master: start the app from the replicas on the new node')
-    .option('--yes', 'skip the confirmation of `--from-replica` and of unprotected writes')
+    .option('--yes', 'skip all confirmations: a newer commit, `--from-replica` and unprotected writes')
     .option('--update', "run the release's update.sh before starting the app")
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
@@ -64,11 +66,35 @@ export function moveCommand(): Command {
         // Neither a failover nor a change of the slave is a reason to run other code.
         const sameCommit = options.sameCommit || fromReplica || app.master === to;
         const placement = { master: to, slave, noSlave };
-        return { ...options, repo, branch, ...placement, sameCommit, requestId: requestId || randomUUID() };
+        const move = {
+          ...options,
+          repo,
+          branch,
+          ...placement,
+          sameCommit,
+          requestId: requestId || randomUUID(),
+        };
+        return hasGitSource(app) && asksAboutCommits(move, session)
+          ? confirmCommit(app, move, session)
+          : move;
       };
       const question = fromReplica ? `Fail over to the replicas on ${to}?` : undefined;
       await runOperationCommand(command, clusterMethods.Deploy, request, { ...options, question });
     });
+}
+
+/** Returns the request to send, or undefined if the user declines a newer commit. */
+async function confirmCommit(
+  app: App,
+  move: DeployRequest,
+  session: CliSession,
+): Promise<DeployRequest | undefined> {
+  const newer = await describeNewerCommit(app, move, session);
+  // A commit that is pushed after the check must not be deployed without a question.
+  if (newer === undefined) return { ...move, sameCommit: true };
+  if (await askForConfirmation(`${newer} Move ${app.name} and deploy that commit?`, session)) return move;
+  printCommitDeclined();
+  return undefined;
 }
 
 /** Allows a retry of the request that moved the app or its replica. The peer recognizes its ID. */

@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
 import type { ClusterCalls } from '../../workflows/calls.ts';
@@ -11,6 +13,13 @@ import {
 } from '../../workflows/drain-plan.ts';
 import { planDrainWithReadySlaves } from '../../workflows/drain-slaves.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
+import {
+  asksAboutCommits,
+  describeNewerCommit,
+  hasGitSource,
+  printCommitDeclined,
+  unknownCommitText,
+} from '../newer-commit.ts';
 import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
 import { YES_HELP } from '../options.ts';
 import { formatTable, print, printAdvice, printJson, sanitizeLine, sanitizeText } from '../output.ts';
@@ -104,18 +113,33 @@ export function drain(): Command {
         else if (planOnly || !yes) printJson(report);
         if (report.failed.length > 0) process.exitCode = EXIT_PROBLEMS;
         const hasMoves = plan.moves.length > 0;
-        const question = hasMoves ? 'Move these apps?' : `Cordon ${node} and withdraw its traffic?`;
-        if (planOnly || (!yes && !(await askForConfirmation(question, session)))) return;
+        const isChecked = asksAboutCommits(options, session);
+        const newer = isChecked ? await reportNewerCommits(plan.moves, apps, session) : [];
+        const moveQuestion =
+          newer.length > 0 ? 'Move these apps and deploy the newer commits?' : 'Move these apps?';
+        const question = hasMoves ? moveQuestion : `Cordon ${node} and withdraw its traffic?`;
+        if (planOnly || (!yes && !(await askForConfirmation(question, session)))) {
+          if (newer.length > 0) printCommitDeclined();
+          return;
+        }
+        const deploy = async (request: DeployRequest, app: string) => {
+          // A drain can take hours, during which other branches may get new commits.
+          const sameCommit = request.sameCommit || (isChecked && !newer.includes(app));
+          await runOperationOnPeer(
+            session,
+            clusterMethods.Deploy,
+            { ...request, sameCommit },
+            { isAnnounced: true },
+          );
+          return [];
+        };
         await prepare(node, options.dnsWait, session);
         try {
           for await (const event of runDrain(plan.moves, {
             node,
             deployOptions: { wait: options.wait ?? false, sameCommit: options.sameCommit ?? false },
             listApps,
-            deploy: (request) =>
-              runOperationOnPeer(session, clusterMethods.Deploy, request, { isAnnounced: true }).then(
-                () => [],
-              ),
+            deploy,
             signal,
           }))
             await reportEvent(event, report, session);
@@ -134,6 +158,28 @@ const callsOf = ({ connection }: CliSession): Pick<ClusterCalls, 'call'> => ({
   call: <Reply>(name: string, request: object, signal: AbortSignal) =>
     connection.call(clusterMethodNamed<Reply>(name), request, { signal }),
 });
+
+/** Prints a line for each app whose move may deploy a newer commit, and returns their names. */
+async function reportNewerCommits(
+  moves: readonly DrainMove[],
+  apps: readonly App[],
+  session: CliSession,
+): Promise<string[]> {
+  const names: string[] = [];
+  for (const { app: name, repo, branch, from, to } of moves) {
+    const app = apps.find((each) => each.name === name);
+    if (app === undefined || !hasGitSource(app) || from.master === to.master) continue;
+    // The plan is for the current master, because the new one may depend on the earlier moves.
+    const newer = await describeNewerCommit(app, { repo, branch }, session).catch(() => {
+      session.signal.throwIfAborted();
+      return unknownCommitText(app); // one app must not prevent the drain, and its move reports the error
+    });
+    if (newer === undefined) continue;
+    print(await session.shorten(newer));
+    names.push(name);
+  }
+  return names;
+}
 
 async function prepare(node: string, waits: boolean, session: CliSession): Promise<void> {
   const { signal, json } = session;

@@ -16,6 +16,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
       app: plan.app,
       operation: plan.operation,
       ...(plan.purpose && { purpose: plan.purpose, newMaster: plan.newMaster ?? '' }),
+      ...(plan.commit && { commit: plan.commit, runningCommit: plan.runningCommit ?? '' }),
       ...warningFields(plan.warnings.map((warning) => ({ app: plan.app, ...warning }))),
       acceptedWarnings: accepted.map((warning) => ({ app: plan.app, ...warning })),
       snapshots: [...(plan.restores ?? [])],

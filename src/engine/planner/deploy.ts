@@ -99,6 +99,8 @@ export function planDeploy(input: DeployInput): DeployPlan {
         purpose: data.from === 'replicas' ? 'failover' : 'move',
         newMaster: master,
       }),
+    commit: record.commit,
+    runningCommit: old?.commit,
     steps: steps.list,
     parallel: steps.parallel,
     warnings: [

@@ -49,6 +49,7 @@ async function startDrainPeer(fails: string[] = [], initialApps: App[] = all) {
     Cordon: async () => ({}),
     WithdrawTraffic: async () => ({}),
     async *Deploy(request) {
+      if (request.planOnly) return yield { plan: { commit: 'a', runningCommit: 'a' } };
       requests.push(request);
       const moved = apps.find(({ repo }) => repo === request.repo);
       if (fails.includes(moved?.name ?? '')) throw new CoveyError('unavailable', 'no way to git');

@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, vi } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
@@ -35,6 +36,19 @@ export function covey(args: string[], env: Record<string, string> = {}) {
     reject: false,
     stdin: 'ignore',
     timeout: 20_000,
+  });
+}
+
+/** Runs the CLI on a terminal, whose `stdout` also has the errors and the prompts. */
+export function coveyOnTerminal(args: string[], { input = '', cwd = process.cwd() } = {}) {
+  const command = [process.execPath, cliPath, ...args].map(shellQuote).join(' ');
+  return execa('script', ['-qec', command, '/dev/null'], {
+    env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'dumb' },
+    extendEnv: false,
+    reject: false,
+    timeout: 20_000,
+    input,
+    cwd,
   });
 }
 

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { emitPlan } from '../../../../src/engine/operations/progress.ts';
+import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { actionOf, type Case, identity, ids, plan, release } from './cases.ts';
 
 const FRONT = ['build@n1', 'check@n1'];
@@ -184,6 +186,14 @@ describe('a deploy plan', () => {
     expect(moved).toMatchObject({ operation: 'deploy', purpose: 'move', newMaster: 'n2' });
     expect(plan({ before: { master: 'n1' }, after: { master: 'n1' } }).purpose).toBeUndefined();
     expect(plan({ after: { master: 'n1' } }).purpose).toBeUndefined();
+  });
+
+  it('names the commit of the new release and that of the running one', () => {
+    const [commit, runningCommit] = ['a'.repeat(40), 'b'.repeat(40)];
+    const moved = plan({ before: { master: 'n1', commit: runningCommit }, after: { master: 'n2', commit } });
+    const sent: Progress[] = [];
+    emitPlan((progress) => sent.push(progress), moved);
+    expect(sent).toMatchObject([{ plan: { commit, runningCommit } }]);
   });
 
   it('passes the repository and the branch to update.sh', () => {
