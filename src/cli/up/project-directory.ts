@@ -43,7 +43,7 @@ async function nearestProjectInRepository(start: string): Promise<string | undef
   return undefined;
 }
 
-async function hasComposeFile(dir: string): Promise<boolean> {
+export async function hasComposeFile(dir: string): Promise<boolean> {
   try {
     await findComposeFile(dir);
     return true;

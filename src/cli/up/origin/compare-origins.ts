@@ -36,6 +36,9 @@ const isSamePath = (one: UploadOrigin, other: UploadOrigin): boolean =>
 const isSameInode = (one: UploadOrigin, other: UploadOrigin): boolean =>
   one.inode !== '' && one.inode === other.inode;
 
+export const isSameDirectory = (one: UploadOrigin, other: UploadOrigin): boolean =>
+  isSameInode(one, other) || isSamePath(one, other);
+
 /** Returns the most favorable verdict of all origins. */
 export function compareOrigins(
   local: UploadOrigin,
@@ -80,9 +83,7 @@ function compareRepositories(
 
 /** Returns the origins to store after a deploy of the same project, the newest first. */
 export function withOrigin(local: UploadOrigin, stored: readonly UploadOrigin[]): UploadOrigin[] {
-  const others = stored.filter(
-    (origin) => !isImported(origin) && !isSameInode(local, origin) && !isSamePath(local, origin),
-  );
+  const others = stored.filter((origin) => !isImported(origin) && !isSameDirectory(local, origin));
   // A machine has one entry, so that a job with a changing directory displaces no other machine.
   const isReplaced = (origin: UploadOrigin) =>
     isSameMachine(local, origin) && local.remote !== '' && local.remote === origin.remote;

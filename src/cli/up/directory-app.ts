@@ -1,0 +1,60 @@
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { listApps } from '../names/resolve.ts';
+import type { CliSession } from '../session.ts';
+import { isSameDirectory } from './origin/compare-origins.ts';
+import { readLocalOrigin } from './origin/local-origin.ts';
+import { findSourceDirectory, hasComposeFile } from './project-directory.ts';
+import { sourceHistoryOf } from './pushed-source.ts';
+import { defaultAppName, openSource } from './source.ts';
+import { candidateApps } from './target.ts';
+
+/**
+ * Returns the apps that `covey up` has deployed from the current directory. If there are none, the
+ * directory may be another clone, so it returns the app that `covey up` would replace.
+ */
+export async function findDirectoryApps(session: CliSession): Promise<App[]> {
+  const { signal } = session;
+  const { root } = await findSourceDirectory(undefined, {});
+  const local = await readLocalOrigin(root, '', signal);
+  // The peer's container does not see the user's directory.
+  if (local.directory === '') return [];
+  const apps = await listApps(session);
+  const name = await nameOfDirectory(signal);
+  const candidates = name === undefined ? [] : candidateApps(name, await sourceHistoryOf(root, signal), apps);
+  const named = candidates.length === 1 ? candidates[0] : undefined;
+  const inspect = async (app: App) => {
+    const settings = await loadVisibleSettings(app, session);
+    const isFromHere = settings?.source?.origins.some((origin) => isSameDirectory(local, origin));
+    return { app, hasSettings: settings?.hasSettings, isFromHere };
+  };
+  const first = named && (await inspect(named));
+  if (first?.isFromHere) return [first.app];
+  const others = await Promise.all(
+    apps.filter((app) => app !== named && app.source === 'upload').map(inspect),
+  );
+  const deployed = others.filter(({ isFromHere }) => isFromHere).map(({ app }) => app);
+  if (deployed.length > 0) return deployed;
+  return first?.hasSettings && (await hasComposeFile(root)) ? [first.app] : [];
+}
+
+/** Returns the name that `covey up` derives in the current directory, or undefined if it fails to. */
+async function nameOfDirectory(signal: AbortSignal): Promise<string | undefined> {
+  try {
+    return defaultAppName(await openSource(undefined, {}, signal));
+  } catch {
+    signal.throwIfAborted();
+    return undefined; // the app may have been deployed with `--name`
+  }
+}
+
+/** Returns undefined if the caller may not read the app, or if it has just been destroyed. */
+async function loadVisibleSettings({ name }: App, { connection, signal }: CliSession) {
+  try {
+    return await connection.call(clusterMethods.Settings, { app: name }, { signal });
+  } catch (thrown) {
+    if (!['denied', 'not-found'].includes(asCoveyError(thrown).code)) throw thrown;
+    return undefined;
+  }
+}
