@@ -1,13 +1,13 @@
 import { Command } from 'commander';
 import type { SecretsReply__Output as SecretsReply } from '../../generated/covey/v1/SecretsReply.ts';
 import type { SetSecretReply__Output as SetSecretReply } from '../../generated/covey/v1/SetSecretReply.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
-import { interruptible } from '../session.ts';
+import { interruptible, withPeer } from '../session.ts';
 import { pastableCommand } from '../suggestions.ts';
 import { readSecretValue } from './value.ts';
 
@@ -56,10 +56,17 @@ function setCommand(): Command {
       const read = () =>
         interruptible((signal) => readSecretValue(`Value of secret ${name}: `, { trim, hint }, signal));
       const source = consulService === undefined ? { value: await read() } : { place: consulService };
-      const request = { ...appSelector(app, command), name, ...source };
-      await callAndPrint(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
-        isMessage: true,
-      });
+      await withAppSelector(app, command, (selector) =>
+        callAndPrint(
+          command,
+          clusterMethods.SetSecret,
+          { ...selector, name, ...source },
+          (reply) => setText(name, reply),
+          {
+            isMessage: true,
+          },
+        ),
+      );
     });
 }
 
@@ -68,10 +75,12 @@ function listCommand(): Command {
     .addHelpText('after', '\nExample:\n  covey secret list shop')
     .action(async (app: string, _: object, command: Command) => {
       const hasProblems = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
-      await callAndPrint(command, clusterMethods.Secrets, appSelector(app, command), listText, {
-        hasProblems,
-        lookup: { fallback: appsInHistory },
-      });
+      await withAppSelector(app, command, (selector) =>
+        callAndPrint(command, clusterMethods.Secrets, selector, listText, {
+          hasProblems,
+          lookup: { fallback: appsInHistory },
+        }),
+      );
     });
 }
 
@@ -81,13 +90,14 @@ function removeCommand(): Command {
     .option('--force', 'remove the secret even if the running release uses it')
     .addHelpText('after', '\nExample:\n  covey secret remove shop db-password')
     .action(async (app: string, name: string, { force = false }: { force?: boolean }, command: Command) => {
-      const request = { ...appSelector(app, command), name, force };
-      await callAndPrint(
-        command,
-        clusterMethods.RemoveSecret,
-        request,
-        (reply) => `Removed secret ${name} from ${reply.app}.`,
-        { isMessage: true, lookup: { fallback: appsInHistory } },
+      await withAppSelector(app, command, (selector) =>
+        callAndPrint(
+          command,
+          clusterMethods.RemoveSecret,
+          { ...selector, name, force },
+          (reply) => `Removed secret ${name} from ${reply.app}.`,
+          { isMessage: true, lookup: { fallback: appsInHistory } },
+        ),
       );
     });
 }
@@ -114,7 +124,29 @@ function appSubcommand(name: string, description: string): Command {
 }
 
 /** Identifies an app by its name, or by repository and branch as a deploy does. */
-function appSelector(app: string, command: Command): { app: string } | { repo: string; branch: string } {
+type AppSelector = { app: string } | { repo: string; branch: string };
+
+/** Runs a call for an app, which may be the one that `covey up` will create in this directory. */
+async function withAppSelector(
+  app: string,
+  command: Command,
+  call: (selector: AppSelector) => Promise<void>,
+): Promise<void> {
+  try {
+    await call(appSelector(app, command));
+  } catch (thrown) {
+    if (asCoveyError(thrown).code !== 'not-found') throw thrown;
+    const { findNewAppSource } = await import('../up/new-app-secrets.ts');
+    // If this lookup fails too, the first error is the one to report.
+    const source = await withPeer(command, (session) => findNewAppSource(app, session)).catch(
+      () => undefined,
+    );
+    if (source === undefined) throw thrown;
+    await call(source);
+  }
+}
+
+function appSelector(app: string, command: Command): AppSelector {
   const { branch } = command.opts<{ branch?: string }>();
   const isUrl = /[/:]/.test(app);
   if (isUrl && branch !== undefined) return { repo: app, branch };

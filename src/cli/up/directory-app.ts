@@ -40,7 +40,7 @@ export async function findDirectoryApps(session: CliSession): Promise<App[]> {
 }
 
 /** Returns the name that `covey up` derives in the current directory, or undefined if it fails to. */
-async function nameOfDirectory(signal: AbortSignal): Promise<string | undefined> {
+export async function nameOfDirectory(signal: AbortSignal): Promise<string | undefined> {
   try {
     return defaultAppName(await openSource(undefined, {}, signal));
   } catch {

@@ -18,6 +18,7 @@ import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { assertSeedsAreIdle } from './live-data.ts';
 import { describeLocalDataChanges } from './local-data-changes.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
+import { withPlainAppName } from './new-app-secrets.ts';
 import { withOrigin } from './origin/compare-origins.ts';
 import { readLocalOrigin } from './origin/local-origin.ts';
 import { describeOtherOrigin, describeOtherSource, storedOriginsOf } from './origin/other-project.ts';
@@ -125,7 +126,9 @@ export async function upFromDirectory(
           { candidates, prompt },
         )
       : request;
-    await deployWithSettings(session, answered, { ...flags, stored });
+    await deployWithSettings(session, answered, { ...flags, stored }).catch(async (thrown: unknown) => {
+      throw await withPlainAppName(thrown, target.name, session);
+    });
   });
 }
 

@@ -161,7 +161,7 @@ function unknownAppError(app: string): CoveyError {
   const error = appNotFoundError(app);
   if (!/^[a-z0-9][a-z0-9-]{0,39}$/.test(app)) return error;
   const { repo, branch } = namedAppSource(app);
-  const beforeUp = `Before the app's first \`covey up\`, write \`${repo} --branch ${branch}\` in place of its name.`;
+  const beforeUp = `Before the app's first \`covey up\`, run the command in its directory, or write \`${repo} --branch ${branch}\` in place of its name.`;
   return new CoveyError(error.code, error.message, { hint: `${error.hint} ${beforeUp}` });
 }
 

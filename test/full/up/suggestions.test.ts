@@ -54,7 +54,8 @@ afterAll(async () => {
 
 it('the command for a missing secret lets the first deploy succeed, and the next one adds a domain', async () => {
   const up = ['up', '--master', 'node1', '--slave', 'node2', '--yes'];
-  await laptop.paste(suggestionIn(await outputOf(...up), 'secret set'), 'made-up-key');
+  // Until the app exists, its name works only in its directory.
+  await laptop.paste(`cd ${APP}; ${suggestionIn(await outputOf(...up), 'secret set')}`, 'made-up-key');
   const output = await laptop.covey(APP, ...up);
   expect(output).toMatch(PORT_WARNING);
   const added = await laptop.paste(suggestionIn(output, 'domain add').replace('HOST', `${HOST}=web:8000`));
