@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import type { FailoverReply__Output as FailoverReply } from '../../generated/covey/v1/FailoverReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { findDeployedApp, resolveAppName } from '../names/resolve.ts';
 import { runOperationCommand, runOperationOnPeer } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, switchOf, WAIT_HELP } from '../options.ts';
@@ -63,11 +64,11 @@ interface Options {
 export function showFailoverCommand(): Command {
   return new Command('show')
     .description("show an app's failover settings and its last test")
-    .argument('<app>', APP_HELP)
+    .argument('[app]', OPTIONAL_APP_HELP)
     .addOption(new Option('--wait').hideHelp()) // released, but without an effect
     .addHelpText('after', '\nExample:\n  covey failover show shop')
-    .action((name: string, options: Options, command: Command) =>
-      showOrConfigure(name, undefined, options, command),
+    .action(async (typed: string | undefined, options: Options, command: Command) =>
+      showOrConfigure(await appOrDefault(typed, command), undefined, options, command),
     );
 }
 

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { PastRelease__Output as PastRelease } from '../../generated/covey/v1/PastRelease.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
-import { APP_HELP } from '../options.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
@@ -14,9 +14,10 @@ Example:
 export function releasesCommand(): Command {
   return new Command('releases')
     .description('list the releases that an app can roll back to')
-    .argument('<app>', APP_HELP)
+    .argument('[app]', OPTIONAL_APP_HELP)
     .addHelpText('after', help)
-    .action(async (app: string, _options: object, command: Command) => {
+    .action(async (typed: string | undefined, _options: object, command: Command) => {
+      const app = await appOrDefault(typed, command);
       await callAndPrint(command, clusterMethods.Releases, { app }, ({ releases, problem }) =>
         releasesText(releases, problem),
       );

@@ -2,13 +2,13 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../generated/covey/v1/LogsRequest.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
+import { appOrDefault, findAppOfService, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { findDeployedApp, resolveAppName } from '../names/resolve.ts';
-import { APP_HELP } from '../options.ts';
 import { printJson } from '../output.ts';
-import { withPeer } from '../session.ts';
+import { type CliSession, withPeer } from '../session.ts';
 import { logEventJson, logWriter } from './log-output.ts';
 import { type PreviousLogOptions, showPreviousLogs } from './previous-logs.ts';
 
@@ -16,6 +16,9 @@ const help = `
 Each line starts with the name of its service. To preserve their order, lines
 from the containers' standard output and standard error are both printed to
 standard output. With \`--json\`, each line names its stream.
+
+In a directory that \`covey up\` deployed, a service may come first, unless its
+name refers to an app.
 
 On a terminal, covey removes control sequences. In a pipe, lines are unchanged.
 
@@ -34,7 +37,7 @@ Examples:
 export function logsCommand(): Command {
   return new Command('logs')
     .description("show the logs of an app's containers")
-    .argument('<app>', APP_HELP)
+    .argument('[app]', OPTIONAL_APP_HELP)
     .argument('[service...]', 'show only these services')
     .addOption(new Option('--service <name>', 'the same as the argument `service`').hideHelp())
     .option('--container <name>', 'show only this container')
@@ -63,32 +66,50 @@ export function logsCommand(): Command {
       savedLogOption('--release <id>', 'show the saved logs of the release whose ID starts with this'),
     )
     .addHelpText('after', help)
-    .action(
-      async (typed: string, named: string[], flags: LogsRequest & PreviousLogOptions, command: Command) => {
-        const services = [...new Set([...named, ...(flags.service ? [flags.service] : [])])];
-        // A request selects one service or all of them, so several services are filtered here.
-        const options = { ...flags, service: services.length === 1 ? services.join() : '' };
-        const isShown = ({ service }: LogsEvent) => services.length < 2 || services.includes(service);
-        const { follow, timestamps = false, previous, failed, lastGood, release } = options;
-        await withPeer(command, async (session) => {
-          if (previous || failed || lastGood || release !== undefined)
-            return showPreviousLogs(typed, { ...options, isShown }, session);
-          const { connection, signal, json } = session;
-          const app = await resolveAppName(typed, session, { prefix: 'any' });
-          if (services.length > 1) assertServicesExist(await findDeployedApp(app, session), services);
-          const show = json ? showJson : logWriter(process.stdout, timestamps);
-          const limits = { signal, ...(follow && { idle: 'never' as const }) };
-          try {
-            for await (const event of connection.stream(clusterMethods.Logs, { ...options, app }, limits))
-              if (isShown(event)) show(event);
-          } catch (thrown) {
-            if (!follow || !signal.aborted) throw thrown;
-            // Ctrl-C is the normal way to stop following, so no error is printed.
-            process.exitCode = exitCodes.cancelled;
-          }
-        });
-      },
-    );
+    .action(async (typed: string | undefined, services: string[], flags: LogFlags, command: Command) => {
+      const name = await appOrDefault(typed, command);
+      await withPeer(command, async (session) => {
+        try {
+          await showLogs(name, services, flags, session);
+        } catch (thrown) {
+          if (asCoveyError(thrown).code !== 'not-found') throw thrown;
+          // If this lookup fails too, the first error is the one to report.
+          const app = await findAppOfService(name, session).catch(() => undefined);
+          if (app === undefined) throw thrown;
+          await showLogs(app, [name, ...services], flags, session);
+        }
+      });
+    });
+}
+
+type LogFlags = LogsRequest & PreviousLogOptions;
+
+async function showLogs(
+  typed: string,
+  named: readonly string[],
+  flags: LogFlags,
+  session: CliSession,
+): Promise<void> {
+  const services = [...new Set([...named, ...(flags.service ? [flags.service] : [])])];
+  // A request selects one service or all of them, so several services are filtered here.
+  const options = { ...flags, service: services.length === 1 ? services.join() : '' };
+  const isShown = ({ service }: LogsEvent) => services.length < 2 || services.includes(service);
+  const { follow, timestamps = false, previous, failed, lastGood, release } = options;
+  if (previous || failed || lastGood || release !== undefined)
+    return showPreviousLogs(typed, { ...options, isShown }, session);
+  const { connection, signal, json } = session;
+  const app = await resolveAppName(typed, session, { prefix: 'any' });
+  if (services.length > 1) assertServicesExist(await findDeployedApp(app, session), services);
+  const show = json ? showJson : logWriter(process.stdout, timestamps);
+  const limits = { signal, ...(follow && { idle: 'never' as const }) };
+  try {
+    for await (const event of connection.stream(clusterMethods.Logs, { ...options, app }, limits))
+      if (isShown(event)) show(event);
+  } catch (thrown) {
+    if (!follow || !signal.aborted) throw thrown;
+    // Ctrl-C is the normal way to stop following, so no error is printed.
+    process.exitCode = exitCodes.cancelled;
+  }
 }
 
 /** An older peer lists no services. */

@@ -5,6 +5,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { appOrDefault } from '../names/optional-app.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 import { interruptible, withPeer } from '../session.ts';
@@ -71,9 +72,16 @@ function setCommand(): Command {
 }
 
 function listCommand(): Command {
-  return appSubcommand('list', "list an app's secrets and the services that use them, without their values")
+  return appSubcommand(
+    'list',
+    "list an app's secrets and the services that use them, without their values",
+    true,
+  )
     .addHelpText('after', '\nExample:\n  covey secret list shop')
-    .action(async (app: string, _: object, command: Command) => {
+    .action(async (typed: string | undefined, { branch }: { branch?: string }, command: Command) => {
+      if (typed === undefined && branch !== undefined)
+        command.error("error: missing required argument 'app'");
+      const app = await appOrDefault(typed, command);
       const hasProblems = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
       await withAppSelector(app, command, (selector) =>
         callAndPrint(command, clusterMethods.Secrets, selector, listText, {
@@ -113,10 +121,14 @@ function rotateCommand(): Command {
     });
 }
 
-function appSubcommand(name: string, description: string): Command {
+function appSubcommand(name: string, description: string, isAppOptional = false): Command {
+  const appHelp = 'full or short name of the app, or its repository URL with `--branch`';
   return new Command(name)
     .description(description)
-    .argument('<app>', 'full or short name of the app, or its repository URL with `--branch`')
+    .argument(
+      isAppOptional ? '[app]' : '<app>',
+      isAppOptional ? `${appHelp} (default: the app of this directory)` : appHelp,
+    )
     .option(
       '--branch <name>',
       'select this branch of the repository URL; the app does not have to be deployed yet',

@@ -8,8 +8,8 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { APP_HELP } from '../options.ts';
 import { formatDeployTime, formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { protectionsText } from '../up/site-access.ts';
@@ -22,9 +22,10 @@ import { problemsText } from './problems.ts';
 export function appCommand(): Command {
   return new Command('show')
     .description("show an app's settings, containers, volumes, releases and problems")
-    .argument('<app>', APP_HELP)
+    .argument('[app]', OPTIONAL_APP_HELP)
     .addHelpText('after', '\nExample:\n  covey app show shop')
-    .action(async (name: string, _: object, command: Command) => {
+    .action(async (typed: string | undefined, _: object, command: Command) => {
+      const name = await appOrDefault(typed, command);
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const app = await resolveAppName(name, session, { prefix: 'any' });

@@ -5,6 +5,7 @@ import type { SiteProtection__Output as SiteProtection } from '../../generated/c
 import { splitProtectedSite } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { listApps, resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, print, printJson, sanitizeLine } from '../output.ts';
@@ -88,9 +89,10 @@ function removeCommand(): Command {
 function listCommand(): Command {
   return new Command('list')
     .description("list an app's domains")
-    .argument('<app>', APP_HELP)
+    .argument('[app]', OPTIONAL_APP_HELP)
     .addHelpText('after', '\nExample:\n  covey domain list shop')
-    .action(async (name: string, _: object, command: Command) => {
+    .action(async (typed: string | undefined, _: object, command: Command) => {
+      const name = await appOrDefault(typed, command);
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const app = await resolveAppName(name, session);

@@ -4,6 +4,7 @@ import type { SettingsReply__Output as SettingsReply } from '../../generated/cov
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { APP_HELP, collectRepeatedOption } from '../options.ts';
 import { formatTable } from '../output.ts';
 import { readSecretValue } from '../secrets/value.ts';
@@ -102,9 +103,10 @@ function removeCommand(): Command {
 function listCommand(): Command {
   return new Command('list')
     .description("list an app's variables, without their values")
-    .argument('<app>', APP_HELP)
+    .argument('[app]', OPTIONAL_APP_HELP)
     .addHelpText('after', '\nExample:\n  covey env list shop')
-    .action(async (app: string, _: object, command: Command) => {
+    .action(async (typed: string | undefined, _: object, command: Command) => {
+      const app = await appOrDefault(typed, command);
       await callAndPrint(command, clusterMethods.Settings, { app }, variableListText);
     });
 }

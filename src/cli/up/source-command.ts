@@ -5,9 +5,10 @@ import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withFullAppName } from '../call-and-print.ts';
 import { assertSeesLocalFiles } from '../local-files.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 
@@ -47,7 +48,7 @@ Examples:
 export function sourceCommand(): Command {
   return new Command('source')
     .description("show or change an app's repository, branch or directory")
-    .argument('<app>', APP_HELP)
+    .argument('[app]', `${OPTIONAL_APP_HELP}; required for a change`)
     .argument('[url]', 'URL of the new git repository, or a directory to upload (default: unchanged)')
     .option('--branch <name>', 'deploy this branch or tag (default: unchanged)')
     .option('--path <dir>', 'use the compose project in this directory of the source; `.` is the root')
@@ -57,16 +58,20 @@ export function sourceCommand(): Command {
     .option('--yes', YES_HELP)
     .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
-    .action(async (app: string, url: string | undefined, flags: SourceFlags, command: Command) => {
-      const given = [url, flags.branch, flags.path].filter((each) => each !== undefined);
-      if (given.some((each) => each.trim() === ''))
-        command.error('error: the URL, `--branch` and `--path` must not be empty');
-      if (given.length === 0) return await withPeer(command, (session) => showSource(app, session));
-      // Imported on demand: the app validator is as large as the rest of the CLI.
-      if (url !== undefined && !(await (await import('./from-repository.ts')).isRepositoryUrl(url)))
-        return await changeToDirectory(command, { app, directory: url }, flags);
-      await changeSource(command, { app, repo: url ?? '' }, flags);
-    });
+    .action(
+      async (typed: string | undefined, url: string | undefined, flags: SourceFlags, command: Command) => {
+        const given = [url, flags.branch, flags.path].filter((each) => each !== undefined);
+        if (given.some((each) => each.trim() === ''))
+          command.error('error: the URL, `--branch` and `--path` must not be empty');
+        if (typed === undefined && given.length > 0) command.error("error: missing required argument 'app'");
+        const app = await appOrDefault(typed, command);
+        if (given.length === 0) return await withPeer(command, (session) => showSource(app, session));
+        // Imported on demand: the app validator is as large as the rest of the CLI.
+        if (url !== undefined && !(await (await import('./from-repository.ts')).isRepositoryUrl(url)))
+          return await changeToDirectory(command, { app, directory: url }, flags);
+        await changeSource(command, { app, repo: url ?? '' }, flags);
+      },
+    );
 }
 
 async function showSource(typed: string, session: CliSession): Promise<void> {

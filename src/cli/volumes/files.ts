@@ -4,8 +4,8 @@ import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/Fi
 import type { FilesRequest } from '../../generated/covey/v1/FilesRequest.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { type AppLookup, appsInBackups, resolveAppName } from '../names/resolve.ts';
-import { APP_HELP } from '../options.ts';
 import { formatTable, formatUtcTime, print, printJson, sanitizeText } from '../output.ts';
 import { withPeer } from '../session.ts';
 
@@ -22,9 +22,10 @@ Examples:
 export function filesCommand(): Command {
   return new Command('files')
     .description('list or download files from a volume, snapshot or backup')
-    .argument('<app>', `${APP_HELP}; with \`--from-backup\`, it may be a removed app`)
+    .usage('[options] [app] <path>')
+    .argument('[app]', `${OPTIONAL_APP_HELP}; with \`--from-backup\`, it may be a removed app`)
     .argument(
-      '<path>',
+      '[path]',
       'short or full name of a volume, optionally followed by a path in it, such as data/uploads',
     )
     .option('--snapshot <name>', 'read from this snapshot, as listed by `covey snapshot list`')
@@ -34,32 +35,41 @@ export function filesCommand(): Command {
       'use the newest backup at or before this time or age, such as 2026-03-01 or 2h (requires `--from-backup`)',
     )
     .addHelpText('after', help)
-    .action(async (typed: string, volumePath: string, options: FilesRequest, command: Command) => {
-      if (options.at && !options.fromBackup) command.error('error: `--at` requires `--from-backup`');
-      const [volume = '', ...path] = volumePath.split('/');
-      const lookup: AppLookup = { prefix: 'any', ...(options.fromBackup && { fallback: appsInBackups }) };
-      await withPeer(command, async (session) => {
-        const { connection, signal, json } = session;
-        const request = {
-          ...options,
-          app: await resolveAppName(typed, session, lookup),
-          volume,
-          path: path.join('/'),
-        };
-        const entries: FileEntry[] = [];
-        let isFile = false;
-        for await (const { entry, data } of connection.stream(clusterMethods.Files, request, { signal })) {
-          if (entry) entries.push(entry);
-          if (!data) continue;
-          isFile = true;
-          await write(data);
-        }
-        if (isFile) return;
-        const sorted = entries.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-        if (json) printJson({ entries: sorted });
-        else print(entriesText(sorted));
-      });
-    });
+    .action(
+      async (
+        first: string | undefined,
+        second: string | undefined,
+        options: FilesRequest,
+        command: Command,
+      ) => {
+        const volumePath = second ?? first ?? command.error("error: missing required argument 'path'");
+        if (options.at && !options.fromBackup) command.error('error: `--at` requires `--from-backup`');
+        const typed = await appOrDefault(second === undefined ? undefined : first, command);
+        const [volume = '', ...path] = volumePath.split('/');
+        const lookup: AppLookup = { prefix: 'any', ...(options.fromBackup && { fallback: appsInBackups }) };
+        await withPeer(command, async (session) => {
+          const { connection, signal, json } = session;
+          const request = {
+            ...options,
+            app: await resolveAppName(typed, session, lookup),
+            volume,
+            path: path.join('/'),
+          };
+          const entries: FileEntry[] = [];
+          let isFile = false;
+          for await (const { entry, data } of connection.stream(clusterMethods.Files, request, { signal })) {
+            if (entry) entries.push(entry);
+            if (!data) continue;
+            isFile = true;
+            await write(data);
+          }
+          if (isFile) return;
+          const sorted = entries.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+          if (json) printJson({ entries: sorted });
+          else print(entriesText(sorted));
+        });
+      },
+    );
 }
 
 /** On a terminal, removes control sequences from the file's contents. */

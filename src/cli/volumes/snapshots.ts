@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
+import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { appsInHistory } from '../names/resolve.ts';
-import { APP_HELP } from '../options.ts';
 import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
@@ -18,14 +18,14 @@ Example:
 export function snapshotsCommand(): Command {
   return new Command('list')
     .description("list an app's snapshots on all nodes")
-    .argument('<app>', `${APP_HELP}; it may be a destroyed app`)
+    .argument('[app]', `${OPTIONAL_APP_HELP}; it may be a destroyed app`)
     .option('--node <node>', 'list only the snapshots on this node')
     .addHelpText('after', help)
-    .action(async (app: string, { node = '' }: { node?: string }, command: Command) => {
+    .action(async (typed: string | undefined, { node = '' }: { node?: string }, command: Command) => {
       await callAndPrint(
         command,
         clusterMethods.Snapshots,
-        { app, node },
+        { app: await appOrDefault(typed, command), node },
         (reply) => snapshotsText(reply.snapshots, reply.problems),
         { lookup: { fallback: appsInHistory } },
       );
