@@ -5,6 +5,7 @@ import { listApps } from '../names/resolve.ts';
 import type { CliSession } from '../session.ts';
 import { isSameDirectory } from './origin/compare-origins.ts';
 import { readLocalOrigin } from './origin/local-origin.ts';
+import { storedOriginsOf } from './origin/other-project.ts';
 import { findSourceDirectory, hasComposeFile } from './project-directory.ts';
 import { sourceHistoryOf } from './pushed-source.ts';
 import { defaultAppName, openSource } from './source.ts';
@@ -26,7 +27,7 @@ export async function findDirectoryApps(session: CliSession): Promise<App[]> {
   const named = candidates.length === 1 ? candidates[0] : undefined;
   const inspect = async (app: App) => {
     const settings = await loadVisibleSettings(app, session);
-    const isFromHere = settings?.source?.origins.some((origin) => isSameDirectory(local, origin));
+    const isFromHere = storedOriginsOf(settings).some((origin) => isSameDirectory(local, origin));
     return { app, hasSettings: settings?.hasSettings, isFromHere };
   };
   const first = named && (await inspect(named));

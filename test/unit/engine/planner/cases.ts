@@ -27,6 +27,7 @@ const volume = (short: string, replicated = true): ReleaseVolume => ({
 export interface App {
   master: string;
   slave?: string | null;
+  commit?: string;
   /** The short names of the replicated volumes. `local` lists the others. */
   volumes?: string[];
   local?: string[];
@@ -41,13 +42,24 @@ export interface App {
 export const full = (names: string[] = []) => names.map((name) => volume(name).full);
 
 export const record = (
-  { master, slave = null, volumes, urls = [], domains = [], takeover, caddyfile = '', haproxy = {} }: App,
+  {
+    master,
+    slave = null,
+    commit,
+    volumes,
+    urls = [],
+    domains = [],
+    takeover,
+    caddyfile = '',
+    haproxy = {},
+  }: App,
   id: string,
 ): AppRecord => ({
   repo_url: identity.repoUrl,
   branch: identity.branch,
   master,
   slave,
+  ...(commit && { commit }),
   ip: '10.0.0.1',
   deploy_id: id,
   deploy_date: '',
